@@ -135,6 +135,9 @@ func assignOffsets(batches []byte, base model.Offset, epoch model.LeaderEpoch, l
 // addRun writes batches that have their offsets to the active segment, or to a new one if they do not fit, and makes
 // them readable. They are already validated, so only the disk can fail.
 func (l *Log) addRun(r batchRun, now model.Timestamp) error {
+	if err := l.needActiveFile(); err != nil {
+		return err
+	}
 	s, err := l.segmentForAppend(r, now)
 	if err != nil {
 		return err
@@ -180,9 +183,12 @@ func (l *Log) addBatch(s *logSegment, b record.Batch, position int64, now model.
 // writeRun writes to the end of the segment's file. Batches that go to the journal need no zeros ahead, since no sync of this file
 // follows them.
 func (l *Log) writeRun(s *logSegment, batches []byte, position int64, forJournal bool) error {
-	if _, err := s.file.WriteAt(batches, position); err != nil || forJournal {
+	if _, err := s.file.WriteAt(batches, position); err != nil {
 		return err
 	}
 	n := int64(len(batches))
+	if err := l.preallocate(s, position+n); err != nil || forJournal {
+		return err
+	}
 	return l.writeZerosAhead(s, n, position+n)
 }

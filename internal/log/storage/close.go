@@ -47,6 +47,11 @@ func (l *Log) lockForClosing() (unlock func()) {
 // closeFiles seals and syncs the active segment, and makes a final checkpoint.
 func (l *Log) closeFiles() error {
 	s := l.active()
+	if s.file == nil {
+		if err := l.reopenActiveFile(); err != nil {
+			return err
+		}
+	}
 	if err := s.seal(l.fs); err != nil {
 		return l.disk.fail("write index of "+s.logPath, err)
 	}
@@ -78,12 +83,15 @@ func (l *Log) markClosed(deleted bool) {
 	}
 	dirty := l.sealedDirty
 	l.sealedDirty = nil
-	active := l.active().file
+	if active := l.active().file; active != nil {
+		dirty = append(dirty, active)
+	}
+	l.countSmallSegmentsLocked()
 	l.mu.Unlock()
+	l.disk.writeFiles.remove(l)
 	for _, h := range dirty {
 		h.release()
 	}
-	active.release()
 	for _, s := range l.segments {
 		for _, name := range s.fileNames() {
 			l.disk.handles.forget(name)

@@ -185,6 +185,7 @@ func (l *Log) replace(group []*logSegment, cleaned *logSegment, removedTo model.
 		return err
 	}
 	l.segments = next
+	l.countSmallSegmentsLocked()
 	return nil
 }
 

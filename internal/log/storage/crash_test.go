@@ -213,6 +213,7 @@ func (w *world) actions() map[string]func(*rapid.T) {
 			w.must(w.withConcurrentAppends(func() error { return w.b.disk.checkpointJournal(true, nil) }))
 			w.done()
 		},
+		"closeFile": w.closeFile,
 		"truncate":  w.truncate,
 		"advance":   w.advance,
 		"retain":    w.retain,
@@ -221,6 +222,20 @@ func (w *world) actions() map[string]func(*rapid.T) {
 		"startOver": w.startOver,
 		"":          func(t *rapid.T) { w.t = t; w.check(w.b, "now") },
 	}
+}
+
+// closeFile closes the log's file, as another log would that needs one.
+func (w *world) closeFile(t *rapid.T) {
+	w.t = t
+	files := w.b.disk.writeFiles
+	unlimited := files.limit
+	files.limit = func() int { return 0 }
+	files.makeRoom()
+	files.limit = unlimited
+	if files.Open() != 0 {
+		t.Fatalf("%d files are open", files.Open())
+	}
+	w.done()
 }
 
 func (w *world) append(t *rapid.T) {

@@ -30,6 +30,13 @@ type DiskOptions struct {
 	FollowerCacheBytes int64
 	// ReadFilesMax is how many files for reading are kept open; 0 is 256.
 	ReadFilesMax int
+	// SendFilesMax is how many FileRecords may be in use at a time; 0 is 1,024.
+	SendFilesMax int
+	// WriteFiles bounds the files that are open for writing, together with other Disks; nil is no limit.
+	WriteFiles *WriteFiles
+	// SmallSegmentsMax is how many small segments the logs may have before each is held to an even share (small_segments.go); 0 is
+	// no limit.
+	SmallSegmentsMax int64
 	// Reserve is how much of the volume is kept free (log.dir.reserve.bytes); -1 depends on its
 	// size.
 	Reserve int64
@@ -81,6 +88,7 @@ type Disk struct {
 	syncedAtStart      bool            // ReplayJournal has synced the whole file system
 	indexBytesRead     atomic.Int64    // see startIndexBytes
 	handles            handleCache
+	writeFiles         *WriteFiles
 	remover            remover
 	points             checkpoints
 	space              freeSpace
@@ -93,6 +101,10 @@ type Disk struct {
 	progress    commitProgress
 	cold        coldReads
 	fileRecords atomic.Int64 // number of FileRecords that are not released
+
+	fileRecordsMax   int64
+	smallSegments    atomic.Int64 // of all open logs
+	smallSegmentsMax int64
 
 	commit        queue // logs to sync
 	report        queue // logs whose Durable has to be called without a commit
@@ -114,7 +126,8 @@ func NewDisk(o DiskOptions) *Disk {
 		commit: newQueue(), report: newQueue(), checkpointing: newQueue(),
 		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
 		diskUncheckedBytesMax: diskUncheckedBytesMax, muchUnchecked: make(chan struct{}, 1),
-		zeros: make([]byte, aheadBytesMax+aheadBlock),
+		zeros: make([]byte, aheadBytesMax+aheadBlock), writeFiles: cmp.Or(o.WriteFiles, NewWriteFiles(nil)),
+		fileRecordsMax: int64(cmp.Or(o.SendFilesMax, fileRecordsMax)), smallSegmentsMax: o.SmallSegmentsMax,
 	}
 	if o.CountWith != nil {
 		d.commits = o.CountWith.commits
@@ -160,7 +173,10 @@ func (d *Disk) Run(ctx context.Context) error {
 // CloseReadFiles closes the cached read-only files that are not in use, to free file descriptors.
 func (d *Disk) CloseReadFiles() { d.handles.closeAll() }
 
-// Logs returns the number of open logs. Each keeps one file open.
+// WriteFiles returns what bounds the files that the logs write to.
+func (d *Disk) WriteFiles() *WriteFiles { return d.writeFiles }
+
+// Logs returns the number of open logs.
 func (d *Disk) Logs() int { return int(d.points.opened.Load()) }
 
 // Err returns ErrFenced, wrapped around its cause, after a write or sync has failed.

@@ -8,6 +8,10 @@ import (
 	"time"
 )
 
+// removalsMax is how many removals may wait. With more, all are due: file.delete.delay.ms may be for ever, and each holds memory and
+// inodes.
+const removalsMax = 20_000
+
 // remover removes files and directories some time after they were renamed (file.delete.delay.ms). The delay protects
 // reads that are about to open them, and operators who have deleted the wrong topic. After a restart they are found
 // by their suffix: in a partition's directory by Open, in the data directory by the next Run.
@@ -28,7 +32,11 @@ type removal struct {
 func (r *remover) schedule(path string, delay time.Duration) {
 	r.mu.Lock()
 	r.due = append(r.due, removal{path, time.Now().Add(delay)})
+	many := len(r.due)%removalsMax == 0
 	r.mu.Unlock()
+	if many {
+		r.expedite()
+	}
 	signal(r.wake)
 }
 

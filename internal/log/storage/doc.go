@@ -45,14 +45,16 @@
 //	        checkpoints.write   while the checkpoint files are written
 //	          checkpoints.mu    for the points in memory
 //	            Log.mu          for what readers see, and what is durable
-//	              leaves: diskJournal.mu, queue, remover, handleCache, indexFile, cursors, removal.file, coldReads, appendRate
+//	              leaves: diskJournal.mu, queue, remover, handleCache, WriteFiles.mu, indexFile, cursors, removal.file,
+//	                      coldReads, appendRate
 //
 // An append holds write while it writes to the file, but never during a sync. Its
 // acknowledgement needs syncing. So a slow sync of sealed segments holds up neither:
 // checkpoints, retention, AdvanceStart and the cleaner sync with maintenance at most, and take write
 // for a moment, to read the log's state and to change it. Segments are added without maintenance.
 // Truncating, closing and moving the log hold write and syncing throughout, since nothing can
-// be appended then anyway.
+// be appended then anyway. When open files are short, a log that needs one takes write of another log, without waiting for
+// it, and then its syncing, to sync that log and close its file (WriteFiles).
 //
 // Log.mu is not held during I/O, except for renames that replace segments (replaceFiles, and replaceAll, which also
 // creates the empty file): no consistent view of the log exists meanwhile. Durable is called with no lock held.

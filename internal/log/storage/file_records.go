@@ -20,8 +20,8 @@ const (
 	// sendfileSmallBatchesMax is how many small batches may come before large ones, as at the beginning of
 	// many logs.
 	sendfileSmallBatchesMax = 32
-	// fileRecordsMax limits the FileRecords in use at a time: each may keep a file open, and so hold the disk space of a
-	// deleted one.
+	// fileRecordsMax limits the FileRecords in use at a time by default: each may keep a file open, and so hold the disk space
+	// of a deleted one.
 	fileRecordsMax = 1024
 )
 
@@ -76,7 +76,7 @@ func (l *Log) ReadFileRecords(r Read) (*FileRecords, error) {
 
 func (l *Log) fileRecords(v *view, i int, r Read) (*FileRecords, error) {
 	s := v.segments[i]
-	if s.size.Load()-s.fromDisk.Load() < sendfileBytesMin || l.disk.fileRecords.Load() >= fileRecordsMax {
+	if s.size.Load()-s.fromDisk.Load() < sendfileBytesMin || l.disk.fileRecords.Load() >= l.disk.fileRecordsMax {
 		return nil, nil //nolint:nilnil // as above
 	}
 	f, err := v.open(l.disk, i)

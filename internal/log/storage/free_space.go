@@ -295,7 +295,7 @@ func (l *Log) handleFailedAppend(s *logSegment, at int64, err error) error {
 	if err := s.file.Truncate(at); err != nil { // otherwise recovery might find a refused batch
 		return l.disk.fail("take back an append to "+s.logPath, err)
 	}
-	l.write.ahead.filledTo = 0
+	l.write.ahead.filledTo, l.write.reservedTo, l.activeFile.cut = 0, 0, true
 	l.disk.MarkFull(s.logPath)
 	return fmt.Errorf("append to %s: %w: %w; %s", l.tp, ErrNoSpace, err, fullAdvice)
 }

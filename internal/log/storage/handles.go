@@ -17,7 +17,8 @@ const readFilesMax = 256
 // being read.
 type handle struct {
 	vfs.File
-	refs atomic.Int32
+	refs  atomic.Int32
+	count *atomic.Int64 // if not nil, it counts the file while that is open
 }
 
 // newHandle wraps a file, with one reference for the caller.
@@ -35,8 +36,12 @@ func (h *handle) acquire() *handle {
 
 // release drops a reference. A failure to close is ignored: everything that has to be durable has been synced.
 func (h *handle) release() {
-	if h.refs.Add(-1) == 0 {
-		_ = h.Close()
+	if h.refs.Add(-1) != 0 {
+		return
+	}
+	_ = h.Close()
+	if h.count != nil {
+		h.count.Add(-1)
 	}
 }
 

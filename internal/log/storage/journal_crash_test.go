@@ -21,6 +21,7 @@ type journalWorld struct {
 	mem     *vfs.Mem
 	disks   []*Disk
 	logs    [3]*journaledLog
+	files   int // how many the logs may keep open
 	appends int
 	step    string
 	seen    map[string]int // situations, counted over all seeds
@@ -51,9 +52,10 @@ func (w *journalWorld) must(err error) {
 
 // recoverLogs does what a node does at its start.
 func (w *journalWorld) recoverLogs(fs vfs.FS, durable func(*journaledLog) func(model.Offset)) (disks []*Disk, logs [3]*Log) {
+	files := limitedTo(w.files)
 	for _, dir := range journalDirs {
 		w.must(vfs.MkdirAllSynced(fs, dir))
-		d := newQuietDisk(fs, dir)
+		d := NewDisk(DiskOptions{FS: fs, Dir: dir, Logger: quiet(), WriteFiles: files})
 		d.points.inOrder = true
 		w.must(d.ReplayJournal(func() error { return errors.New("a crash has damaged the journal") }))
 		d.EnableJournal()
@@ -298,7 +300,7 @@ func TestTheJournalLosesNothingAndBringsNothingBack(t *testing.T) {
 	}
 	for seed := range seeds {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			w := &journalWorld{t: t, rng: rand.New(rand.NewPCG(seed, 2)), seen: seen}
+			w := &journalWorld{t: t, rng: rand.New(rand.NewPCG(seed, 2)), seen: seen, files: []int{100, 1, 100, 2}[seed%4]}
 			for i := range w.logs {
 				w.logs[i] = &journaledLog{tp: model.TopicPartition{Topic: "t", Partition: model.Partition(i)}}
 			}

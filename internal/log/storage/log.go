@@ -30,7 +30,7 @@ type Log struct {
 
 	// write is held to change the log, also while the file is written: that keeps appends in
 	// order. It is held during a sync only to truncate, close or move the log, when nothing can
-	// be appended anyway. Readers do not need it.
+	// be appended anyway, and when open files are short (WriteFiles). Readers do not need it.
 	write struct {
 		sync.Mutex
 		producers *producerTable
@@ -41,6 +41,7 @@ type Log struct {
 		// raising is the number of callers that have raised the start offset and wait until that is durable.
 		raising     int
 		ahead       aheadState
+		reservedTo  int64       // with preallocate, the active segment has disk space up to here
 		recentBytes recentCount // of appends
 	}
 
@@ -59,8 +60,10 @@ type Log struct {
 	isFollower atomic.Bool  // the last records came from a leader, and this node was not elected since
 	lastRead   atomic.Int64 // time of the last read by a client; Unix nanoseconds
 
-	removal tombstoneRemoval
-	entries journalEntries
+	removal       tombstoneRemoval
+	entries       journalEntries
+	activeFile    activeFileState
+	smallSegments atomic.Int64 // sealed ones
 
 	// mu guards what readers see. It is never held during I/O, except for renames
 	// (compact_swap.go).

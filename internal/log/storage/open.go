@@ -45,6 +45,14 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		l.abandon()
 		return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
 	}
+	l.active().file.NoReadAhead()                 // recovery has used read-ahead; see coldReads
+	if l.config().Preallocate && !r.found.Clean { // releases what the last process has reserved
+		if err := l.trim(l.active()); err != nil {
+			l.abandon()
+			return nil, r.found, r.failed("trim "+l.active().logPath, err)
+		}
+	}
+	l.countSmallSegmentsLocked() // nobody else knows the log yet
 	if err := o.Disk.register(l); err != nil {
 		l.abandon()
 		return nil, r.found, err
@@ -62,7 +70,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 	l.addUnchecked(r.found.BytesChecked) // otherwise the next crash would have all of it checked again
 	r.found.Took = time.Since(r.started)
 	r.report()
-	l.active().file.NoReadAhead() // recovery has used read-ahead; see coldReads
+	l.keepOrCloseActiveFile()
 	return l, r.found, nil
 }
 
@@ -71,6 +79,10 @@ var checkBuffers = sync.Pool{New: func() any { return new([segment.ScanBufferByt
 
 // abandon closes the files of a log that could not be opened.
 func (l *Log) abandon() {
+	l.disk.smallSegments.Add(-l.smallSegments.Swap(0))
+	for _, h := range l.sealedDirty {
+		h.release()
+	}
 	for _, s := range l.segments {
 		if s.file != nil {
 			s.file.release()
@@ -134,6 +146,7 @@ func (r *recovery) loadFiles(found *dirListing) error {
 	l := r.log
 	for _, base := range found.segments {
 		s := newSegment(l.dir, base)
+		l.disk.handles.forget(s.logPath) // a late read may have cached the file of an earlier log in this directory
 		s.size.Store(found.sizes[baseName(base)+logSuffix])
 		s.created, s.unread, s.linked = found.written[base], true, found.linked[base]
 		s.noteFromDisk(s.size.Load())

@@ -12,7 +12,7 @@ import (
 // view is a snapshot of the log's segments and offsets, for one read.
 type view struct {
 	segments   []*logSegment
-	activeFile *handle // the reader releases it; nil if not taken
+	activeFile *handle // the reader releases it; nil if not taken, or if the file is closed
 	activeSize int64
 	start, end model.Offset
 	generation uint64
@@ -29,9 +29,10 @@ func (l *Log) view() view {
 
 func (l *Log) viewLocked() view {
 	v := view{segments: l.segments, start: l.start, end: l.end, generation: l.generation, closed: l.closed}
-	if !l.closed {
-		s := l.active()
-		v.activeFile, v.activeSize = s.file.acquire(), s.size.Load()
+	s := l.active()
+	v.activeSize = s.size.Load()
+	if !l.closed && s.file != nil {
+		v.activeFile = s.file.acquire()
 	}
 	return v
 }
@@ -44,10 +45,15 @@ func (v *view) release() {
 
 // open opens the files of segment i. The caller releases the result.
 func (v *view) open(d *Disk, i int) (*segmentFiles, error) {
-	if i == len(v.segments)-1 {
+	last := i == len(v.segments)-1
+	if last && v.activeFile != nil {
 		return d.files(v.segments[i], v.activeFile.acquire(), v.activeSize), nil
 	}
-	return d.openSealed(v.segments[i])
+	f, err := d.openSealed(v.segments[i])
+	if last && err == nil {
+		f.size = v.activeSize // it may have grown since
+	}
+	return f, err
 }
 
 // readConsistently runs a read on a view, and repeats it if a segment was truncated, replaced or removed meanwhile. The view is

@@ -79,8 +79,13 @@ func (r *recovery) finishSegment(i int, trusted bool) error {
 	if err := s.seal(l.fs); err != nil {
 		return r.failed("write index of "+s.logPath, err)
 	}
-	l.sealedDirty = append(l.sealedDirty, s.file)
-	s.file = nil
+	// Only the last one stays open, for drop: a log may have more segments to check than the process has files.
+	earlier := unsynced{sealed: l.sealedDirty}
+	defer earlier.release()
+	l.sealedDirty, s.file = []*handle{s.file}, nil
+	if err := earlier.sync(l.fs, l.dir); err != nil {
+		return r.failed("sync "+l.tp.String(), err)
+	}
 	return nil
 }
 
@@ -188,7 +193,7 @@ func (r *recovery) drop(i int) error {
 		return err
 	}
 	s.newest = s.times.last
-	if err := s.open(l.fs); err != nil {
+	if err := l.openSegment(s); err != nil {
 		return r.failed("open segment", err)
 	}
 	return s.readFirst(s.file, s.size.Load())

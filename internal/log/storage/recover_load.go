@@ -101,7 +101,7 @@ func (r *recovery) snapshotAt(base model.Offset, i int) error {
 func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 	l := r.log
 	s := l.segments[i]
-	if err := s.open(l.fs); err != nil {
+	if err := l.openSegment(s); err != nil {
 		return false, r.failed("open segment", err)
 	}
 	size, err := s.file.Size()

@@ -282,6 +282,7 @@ func (l *Log) forgetOldest(n int) model.Offset {
 	defer l.mu.Unlock()
 	l.generation++
 	l.segments = l.segments[n:]
+	l.countSmallSegmentsLocked()
 	l.removalUnsynced = true
 	return l.start
 }

@@ -23,7 +23,7 @@ func (l *Log) segmentForAppend(r batchRun, now model.Timestamp) (*logSegment, er
 		return s, nil
 	}
 	if used+int64(len(r.batches)) > c.SegmentBytes || r.last-s.base > segment.RelativeOffsetMax ||
-		s.indexFull(c.IndexBytes) || l.pastSegmentAge(s, r.newest, now, c) {
+		(s.indexFull(c.IndexBytes) || l.pastSegmentAge(s, r.newest, now, c)) && l.mayRollEarly(s, now.Time(), c) {
 		// The new segment begins where the last one ends, also if compaction has left a gap before the batches:
 		// recovery takes a gap between segments for a lost end.
 		base := l.end
@@ -72,7 +72,7 @@ func (l *Log) jitter(base model.Offset, c *Config) time.Duration {
 	return time.Duration(h.Sum64()>>1) % min(c.SegmentJitter, c.SegmentAge)
 }
 
-// roll seals the last segment and begins another at base. It syncs no file: the next group commit
+// roll seals the last segment and begins another at base. Unless open files are short, it syncs none: the next group commit
 // includes the sealed file and the new name, and reports nothing as durable before both are.
 //
 // Crash points: (1) After the indexes are written, before the new file exists: the segment is
@@ -83,6 +83,12 @@ func (l *Log) roll(base model.Offset) error {
 	old := l.active()
 	if old.base == base { // the segment is empty, so it can be the new one
 		return nil
+	}
+	if err := l.needActiveFile(); err != nil {
+		return err
+	}
+	if err := l.makeRoomToRoll(); err != nil {
+		return err
 	}
 	if err := l.syncFirstSegmentName(); err != nil {
 		return l.disk.fail("sync directory", err)
@@ -106,8 +112,13 @@ func (l *Log) roll(base model.Offset) error {
 	l.sealedDirty = append(l.sealedDirty, old.file)
 	l.dirDirty = true
 	old.file = nil // sealedDirty has the handle now
+	l.countSmallSegmentsLocked()
+	behind := len(l.sealedDirty) > 1
 	l.mu.Unlock()
-	l.write.ahead.filledTo = 0
+	l.write.ahead.filledTo, l.write.reservedTo, l.activeFile.cut = 0, 0, false
+	if behind { // flush.ms or flush.messages must not keep ever more files open
+		l.requestSync()
+	}
 	return nil
 }
 
@@ -138,14 +149,25 @@ func (l *Log) createSegment(base model.Offset) (*logSegment, error) {
 	}
 	l.disk.handles.forget(s.logPath)
 	f.NoReadAhead()
-	s.file = newHandle(f)
-	if c := l.config(); c.Preallocate {
-		if err := f.Preallocate(0, c.SegmentBytes); err != nil {
-			s.file.release()
-			return nil, err
-		}
-	}
+	s.file = l.writeHandle(f)
 	return s, nil
+}
+
+// With preallocate, space is reserved in steps from preallocateBytesMin to preallocateBytesMax.
+const (
+	preallocateBytesMin = 64 << 10
+	preallocateBytesMax = 64 << 20
+)
+
+// preallocate reserves disk space after the end of the active segment, if the setting asks for it: at most as much as the segment
+// has, so that a topic cannot take the disk without writing to it.
+func (l *Log) preallocate(s *logSegment, end int64) error {
+	c := l.config()
+	if !c.Preallocate || end < max(l.write.reservedTo, preallocateBytesMin) || end >= c.SegmentBytes {
+		return nil
+	}
+	l.write.reservedTo = min(end+min(end, preallocateBytesMax), c.SegmentBytes)
+	return s.file.Preallocate(end, l.write.reservedTo-end)
 }
 
 // trim truncates the zeros and preallocated space after a segment's batches.
@@ -154,7 +176,7 @@ func (l *Log) trim(s *logSegment) error {
 	if err != nil {
 		return err
 	}
-	if size == s.size.Load() && !l.config().Preallocate {
+	if size == s.size.Load() && !l.config().Preallocate && l.write.reservedTo == 0 {
 		return nil
 	}
 	return s.file.Truncate(s.size.Load())

@@ -43,7 +43,7 @@ type logSegment struct {
 	last        batchID           // of the last batch; it may be unknown in a sealed segment
 	sinceIndex  int               // bytes since the last index entry
 	sealedAt    int               // the number of time entries when sealing last added one
-	file        *handle           // set for the last segment only
+	file        *handle           // set for the last segment only, unless WriteFiles has closed it; changed under Log.mu too
 
 	// indexesSynced is set if the segment is sealed and its index files are durable. Log.maintenance
 	// guards it.
@@ -102,13 +102,13 @@ func (s *logSegment) noteFromDisk(to int64) {
 	}
 }
 
-// open opens the .log for writing, and creates it if there is none.
-func (s *logSegment) open(fs vfs.FS) error {
-	f, err := fs.OpenReadWrite(s.logPath)
+// openSegment opens a segment's .log for writing, and creates it if there is none.
+func (l *Log) openSegment(s *logSegment) error {
+	f, err := l.fs.OpenReadWrite(s.logPath)
 	if err != nil {
 		return fmt.Errorf("open segment: %w", err)
 	}
-	s.file = newHandle(f)
+	s.file = l.writeHandle(f)
 	return nil
 }
 
@@ -212,9 +212,9 @@ func (s *logSegment) syncIndexes(fs vfs.FS) error {
 	return errors.Join(syncFile(fs, s.offsets.path), syncFile(fs, s.times.path), s.aborted.sync(fs))
 }
 
-// largestTimestamp returns the greatest timestamp in the segment.
+// largestTimestamp returns the greatest timestamp in a sealed segment.
 func (s *logSegment) largestTimestamp(c *handleCache) (segment.TimeEntry, error) {
-	if s.file != nil || s.newest.Timestamp != model.NoTimestamp {
+	if s.newest.Timestamp != model.NoTimestamp {
 		return s.newest, nil
 	}
 	e, err := s.lastTimeEntry(c)

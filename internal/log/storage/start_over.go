@@ -42,6 +42,9 @@ func (l *Log) StartOver(start model.Offset, producers []byte) (changed bool, err
 // first, and then the new one is created. Without any segment, recovery begins at the log-start checkpoint. The
 // producers' snapshot is durable before the new segment is.
 func (l *Log) startOver(start model.Offset, producers *producerTable) error {
+	if err := l.needActiveFile(); err != nil {
+		return err
+	}
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
 	if err := l.leaveJournal(); err != nil { // the new segment may get the name of an old one
@@ -100,7 +103,7 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 		h.release()
 	}
 	oldFile.release()
-	l.write.producers, l.write.ahead.filledTo = producers, 0
+	l.write.producers, l.write.ahead.filledTo, l.write.reservedTo = producers, 0, 0
 	l.committedTo.Store(0)
 	l.noteTransactions()
 	l.logger.Info("log started over", "tp", l.tp.String(), "start", start)
@@ -123,6 +126,7 @@ func (l *Log) replaceAll(start model.Offset) error {
 		return err
 	}
 	l.segments = []*logSegment{s}
+	l.countSmallSegmentsLocked()
 	l.start, l.end, l.synced, l.durableEnd, l.recoveryPoint = start, start, start, start, start
 	l.sealedDirty, l.dirDirty, l.dirSyncing = nil, false, true
 	return nil

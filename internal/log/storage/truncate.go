@@ -39,6 +39,9 @@ func (l *Log) TruncateTo(to model.Offset) error {
 	if to < l.segments[0].base {
 		return l.startOver(to, newProducerTable())
 	}
+	if err := l.needActiveFile(); err != nil {
+		return err
+	}
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
 	if err := l.syncAll(); err != nil { // syncs what remains, which makes the rest simpler
@@ -159,7 +162,7 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 			return err
 		}
 		f.NoReadAhead()
-		file, old = newHandle(f), active.file
+		file, old = l.writeHandle(f), active.file
 	}
 	l.mu.Lock()
 	l.generation++
@@ -170,6 +173,7 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 	active.file = nil
 	s.file = file
 	l.segments = l.segments[: i+1 : i+1]
+	l.countSmallSegmentsLocked()
 	l.mu.Unlock()
 	if old != nil {
 		old.release()
@@ -183,7 +187,7 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 	if err := s.file.Truncate(cut.position); err != nil {
 		return err
 	}
-	l.write.ahead.filledTo = 0
+	l.write.ahead.filledTo, l.write.reservedTo = 0, 0
 	if err := s.file.Sync(); err != nil {
 		return err
 	}

@@ -60,8 +60,8 @@ func (l *Log) writeZerosAhead(s *logSegment, run, end int64) error {
 	syncs := l.syncs.Load()
 	need := aheadInput{end: end, filledTo: a.filledTo, limit: l.config().SegmentBytes, logBytes: end,
 		bytes: a.bytesWritten, syncs: syncs - a.syncsBefore}
-	if l.segments[0] != s {
-		need.logBytes += aheadBytesMax // a log with full segments is not small
+	if n := len(l.segments); n > 1 {
+		need.logBytes += l.segments[n-2].size.Load() // a log with full segments is not small
 	}
 	to, reset := need.decide()
 	if reset {

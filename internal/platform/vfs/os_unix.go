@@ -85,7 +85,9 @@ func diskUsage(dir string) (Usage, error) {
 		return Usage{}, err
 	}
 	//nolint:unconvert // signed on some systems
-	return usageOfBlocks(uint64(s.Bsize), s.Blocks, s.Bfree, uint64(s.Bavail)), nil
+	u := usageOfBlocks(uint64(s.Bsize), s.Blocks, s.Bfree, uint64(s.Bavail))
+	u.Inodes = s.Files
+	return u, nil
 }
 
 // usageOfBlocks leaves out the free blocks that are not available, as the percentage of df does. A volume that reserves

@@ -109,4 +109,5 @@ type Info struct {
 // Usage has the size of a disk and its free space, in bytes.
 type Usage struct {
 	TotalBytes, FreeBytes uint64
+	Inodes                uint64 // how many files it can hold; 0 if there is no such limit
 }

@@ -1,0 +1,48 @@
+package storage
+
+import "time"
+
+// A segment costs four files, a kilobyte of memory and a copy of the producers' state, however few records it has. With segment.ms=1, a
+// tiny segment.index.bytes or made-up timestamps, every batch would get its own. So beyond these limits a small segment is rolled only
+// when it is full by segment.bytes, or old by the node's clock.
+const (
+	// smallSegmentBytes is the size below which a segment is small: half of the least segment.bytes.
+	smallSegmentBytes = 512 << 10
+	// smallSegmentsPerLog is how many a log may have. Once the disk has DiskOptions.SmallSegmentsMax, it is an even share of that.
+	smallSegmentsPerLog = 2000
+	// smallSnapshotBytes is the size up to which the producers' state may be larger than the segment that it follows.
+	smallSnapshotBytes = 64 << 10
+	// A small segment is old after smallSegmentAgeMax, or after a retentionShare-th of retention.ms, so that retention is not much late.
+	smallSegmentAgeMax = 24 * time.Hour
+	retentionShare     = 4
+)
+
+// mayRollEarly reports whether the active segment may be rolled before it is full. The caller holds write.
+func (l *Log) mayRollEarly(s *logSegment, now time.Time, c *Config) bool {
+	size, old := s.size.Load(), smallSegmentAgeMax
+	if c.Delete && c.RetentionAge >= 0 {
+		old = min(old, max(c.RetentionAge/retentionShare, time.Second))
+	}
+	if size >= smallSegmentBytes || now.Sub(s.created).Abs() >= old {
+		return true
+	}
+	d, own := l.disk, l.smallSegments.Load()
+	switch {
+	case own >= smallSegmentsPerLog, int64(len(l.write.producers.byID))*snapshotEntrySize > max(size, smallSnapshotBytes):
+		return false
+	case d.smallSegmentsMax > 0 && d.smallSegments.Load() >= d.smallSegmentsMax:
+		return own < d.smallSegmentsMax/max(d.points.opened.Load(), 1)
+	}
+	return true
+}
+
+// countSmallSegmentsLocked updates the counts after the list of segments has changed, or the log was closed.
+func (l *Log) countSmallSegmentsLocked() {
+	var n int64
+	for _, s := range l.segments[:len(l.segments)-1] {
+		if !l.closed && s.size.Load() < smallSegmentBytes {
+			n++
+		}
+	}
+	l.disk.smallSegments.Add(n - l.smallSegments.Swap(n))
+}
