@@ -213,6 +213,14 @@ groups:
           summary: '{{ $labels.instance }} uses more than 90% of its file descriptors.'
           description: 'Raise its limit (LimitNOFILE, ulimit -n).'
 
+      - alert: ChronikReplicasNearLimit
+        expr: kafka_server_replicamanager_partitioncount > 0.8 * chronik_replicas_user_limit
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has nearly as many replicas as one user may have.'
+          description: 'Delete topics, add nodes, or raise max.replicas.per.user.'
+
       # A node keeps file descriptors for its logs, and so refuses clients before ChronikFilesRunOut fires.
       - alert: ChronikConnectionsRefused
         expr: increase(chronik_connections_closed_total{reason=~"too few open files allowed|max.connections reached"}[5m]) > 0

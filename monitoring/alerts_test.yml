@@ -209,6 +209,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'kafka_server_replicamanager_partitioncount{job="j", instance="a"}', values: 79x9 81x50}
+      - {series: 'chronik_replicas_user_limit{job="j", instance="a"}', values: 100x60}
+    alert_rule_test:
+      - {alertname: ChronikReplicasNearLimit, eval_time: 14m}
+      - alertname: ChronikReplicasNearLimit
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations:
+              summary: 'a has nearly as many replicas as one user may have.'
+              description: 'Delete topics, add nodes, or raise max.replicas.per.user.'
+
+  - interval: 1m
+    input_series:
       - {series: 'process_open_fds{job="j", instance="a"}', values: 89x9 91x50}
       - {series: 'process_max_fds{job="j", instance="a"}', values: 100x60}
       - {series: 'chronik_build_info{job="j", instance="a"}', values: 1x60}

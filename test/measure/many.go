@@ -62,8 +62,8 @@ func manyFlags(set *flag.FlagSet) measurement {
 	return s
 }
 
-// Check also checks the limit of open files. A node needs one file per partition, and reserves a tenth of the limit for
-// everything else.
+// Check also checks the limit of open files. With less than about one file per partition, the
+// measurement would be one of closing and opening files.
 func (s *many) Check() error {
 	if s.topicCount < 1 || s.partitions < 1 {
 		return errors.New("-topics and -partitions must be at least 1")

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -92,6 +93,9 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		return Pending{}, nil, err
 	}
 	if err != nil {
+		if _, damaged := errors.AsType[*storage.CorruptError](err); damaged { // of the log's file, not of the batches
+			p.reportDamage(err)
+		}
 		return Pending{}, nil, fmt.Errorf("append %s: %w", p.name, err)
 	}
 	return p.replicate(state, batches, appended, a.Acks)

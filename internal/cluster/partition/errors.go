@@ -15,8 +15,6 @@ var (
 	ErrFencedLeaderEpoch = errors.New("leader epoch is older than the partition's")
 	// ErrUnknownLeaderEpoch: the caller's leader epoch is newer than ours.
 	ErrUnknownLeaderEpoch = errors.New("leader epoch is newer than the partition's")
-	// ErrTooManyLogs: the process may not open more files.
-	ErrTooManyLogs = errors.New("too many logs for the limit of open files")
 	// ErrNotEnoughReplicas: the ISR is smaller than
 	// min.insync.replicas, or lacks a second rack; nothing was appended.
 	ErrNotEnoughReplicas = errors.New("ISR is smaller than min.insync.replicas")

@@ -2,7 +2,6 @@ package partition
 
 import (
 	"errors"
-	"fmt"
 
 	"golang.org/x/sync/errgroup"
 
@@ -73,17 +72,6 @@ func (s *Set) BuildLogs(all []NewLog, fill func([]*storage.Log) error) error {
 		}
 		return logs[i].Close()
 	}))
-}
-
-// CheckRoom returns an error if the given number of additional logs would exceed this node's limit of open logs.
-func (s *Set) CheckRoom(logs int) error {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
-	if limit := s.options.LogsMax; limit > 0 && len(s.open)+logs > limit {
-		return fmt.Errorf("the node would have %d logs, and can keep %d open; add nodes, or raise the limit of open files "+
-			"(ulimit -n, or LimitNOFILE= of its systemd unit)", len(s.open)+logs, limit)
-	}
-	return nil
 }
 
 // DiscardLogs deletes logs that BuildLogs has created. It skips logs that a partition has opened.

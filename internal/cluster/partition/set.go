@@ -41,8 +41,6 @@ type Options struct {
 	// Static has the broker settings from startup, which are the defaults for topics.
 	Static      map[string]string
 	Maintenance Maintenance
-	// LogsMax limits the logs that are open, each with a file of its own; 0 is no limit.
-	LogsMax int
 	// LagMax is replica.lag.time.max.ms.
 	LagMax time.Duration
 	// Peers carries messages to other replicas; nil if this node is alone.
@@ -242,7 +240,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 		s.logger.Error("A new copy of a topic may have records of an earlier one; delete the topic here", "error", err)
 	}
 	s.setMoveRate(image)
-	placements := s.withinLimit(s.handleLosses(s.undelete(s.withoutEarlierCopies(s.placements(delta, image)))))
+	placements := s.handleLosses(s.undelete(s.withoutEarlierCopies(s.placements(delta, image))))
 	s.makeDirs(placements)
 	if !s.started {
 		s.addStoredTails(image, placements)

@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -56,30 +55,6 @@ func (s *Set) applyPlacements(placements []placement) {
 		})
 	}
 	group.Wait()
-}
-
-// withinLimit takes new partitions beyond Options.LogsMax offline, and leaves them out of the result. A process that
-// ran out of file descriptors could neither accept a connection nor roll a segment.
-func (s *Set) withinLimit(placements []placement) []placement {
-	if s.options.LogsMax == 0 {
-		return placements
-	}
-	s.mu.RLock()
-	logs := len(s.open)
-	s.mu.RUnlock()
-	return slices.DeleteFunc(placements, func(to placement) bool {
-		if s.Get(to.name) != nil {
-			return false
-		}
-		if logs < s.options.LogsMax {
-			logs++
-			return false
-		}
-		s.setOffline(to.name, fmt.Errorf("%w: %d are open, each with a file; "+
-			"raise the limit of open files for this process (ulimit -n, or LimitNOFILE= of its systemd unit), and restart it",
-			ErrTooManyLogs, logs))
-		return true
-	})
 }
 
 // makeDirs makes the directories of new partitions together: one by one, a topic of 10,000

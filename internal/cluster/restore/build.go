@@ -114,7 +114,6 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 	var claimed []builtLog
 	var offsets int64
 	names := make(map[string]bool)
-	count := 0
 	for _, wanted := range w.Topics {
 		t := p.Image.Topics.ByID(wanted.ID)
 		if t == nil || slices.ContainsFunc(wanted.Partitions, func(n model.Partition) bool { return n < 0 || int(n) >= len(t.Partitions) }) {
@@ -125,7 +124,6 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 			return fmt.Errorf("the settings of topic %s: %w", wanted.Name, err)
 		}
 		names[wanted.Name] = true
-		count += len(wanted.Partitions)
 		for _, n := range wanted.Partitions {
 			l := planLog(p, t, n)
 			if l.cut == 0 {
@@ -142,9 +140,6 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 		}
 	}
 	b.progress.Set("", 0, offsets)
-	if err := s.Relay.Partitions.CheckRoom(count); err != nil {
-		return err
-	}
 	var loading error
 	if err = s.claimLogs(b.restore, names, claimed); err == nil {
 		err = s.Relay.Partitions.BuildLogs(logs, func(opened []*storage.Log) error {

@@ -55,7 +55,7 @@ func (p *plan) settingsAndAccess() (units [][]meta.Record) {
 // topicRecords returns the records that create a topic.
 func (p *plan) topicRecords(t topicPlan) []meta.Record {
 	id := t.source.ID
-	records := []meta.Record{&meta.TopicRecord{ID: id, Name: t.name, Internal: t.source.Internal}}
+	records := []meta.Record{&meta.TopicRecord{ID: id, Name: t.name, Internal: t.source.Internal, Creator: t.source.Creator}}
 	mirror := t.source.Mirror
 	if mirror != nil {
 		// Mirrors are not restored; mark the topic as promoted, since consumers may still move over from the source.

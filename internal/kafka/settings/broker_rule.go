@@ -38,6 +38,13 @@ func orMinusOne() rule {
 	return notZero(-1, "0 is not a usable size; write -1 to let chronik choose, or at least 1", "-1 or [1,...]")
 }
 
+// replicasPerUser keeps twice the number below the leaders that one entry of the metadata log can take from a broker.
+func replicasPerUser() rule {
+	r := notZero(-1, "0 would refuse every topic; write -1 to let chronik choose", "-1 or [1,...,120000]")
+	r.high, r.hasHigh = 120_000, true
+	return r
+}
+
 // coldReadRates refuses rates below what every consumer gets anyway. Such a number was probably meant as megabytes.
 func coldReadRates() rule {
 	r := atLeast(-1)

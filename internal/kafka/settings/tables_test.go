@@ -28,7 +28,7 @@ func ownNames() []string {
 		"sasl.oauthbearer.jwks.endpoint.truststore.location", "sasl.oauthbearer.required.scope",
 		"sasl.oauthbearer.groups.claim.delimiter", "sasl.oauthbearer.groups.claim.name",
 		"log.cold.read.bytes.per.second", "log.dir.reserve.bytes", "delete.topic.grace.ms", "advertised.admin.url",
-		"log.scrub.bytes.per.second", "log.scrub.interval.ms",
+		"log.scrub.bytes.per.second", "log.scrub.interval.ms", "max.replicas.per.user",
 		"balancer.check.interval.seconds", "balancer.enable", "balancer.max.bytes.per.second", "coordinator.max.bytes.per.user",
 		"log.remote.storage.enable", "remote.log.copy.interval.ms", "remote.restore.retention.ms", "remote.storage.lag.max.ms",
 		"remote.storage.object.bytes", "remote.storage.url", "remote.sweep.interval.ms", "schema.subject.rights",

@@ -83,7 +83,7 @@ var topicTable = inScope(TopicScope, []Definition{
 	{Name: "min.insync.replicas", Type: Int, Since: 29, Null: true, rule: atLeast(1), Fallbacks: []string{"min.insync.replicas"},
 		Doc: "The minimum size of the ISR for a produce with acks=all to be accepted. If unset, a majority of the replication factor."},
 	{Name: "preallocate", Type: Boolean, Since: 29, Default: "false", Fallbacks: []string{"log.preallocate"},
-		Doc: "Whether the disk space of a new segment is allocated in advance."},
+		Doc: "Whether a segment's disk space is allocated ahead of its records: as much as it has already, and at most 64 MiB."},
 	{Name: "remote.copy.lag.bytes", Type: Long, Since: 31, Default: "-1", rule: atLeast(-1),
 		Fallbacks: []string{"log.remote.copy.lag.bytes"},
 		Doc: "Records are copied to the object store once this many newer bytes follow them, or remote.copy.lag.ms has passed. " +

@@ -6,12 +6,14 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// BalanceCluster converts an image to the balancer's model of the cluster, without loads.
+// BalanceCluster converts an image to the balancer's model of the cluster, without loads. A broker that is full counts as cordoned.
 func BalanceCluster(image *meta.Image) *balance.Cluster {
-	c := new(balance.Cluster)
+	c, limit := new(balance.Cluster), newReplicaLimit(image, Env{})
 	for _, b := range image.Brokers.Sorted() {
+		free := limit.free(b.ID, "", true)
 		c.Brokers = append(c.Brokers, balance.Broker{
-			ID: b.ID, Rack: b.Rack, Alive: !b.Fenced && !b.Leaving, Cordoned: image.Cordoned(b.ID), FreeBytes: -1,
+			ID: b.ID, Rack: b.Rack, Alive: !b.Fenced && !b.Leaving, FreeBytes: -1,
+			Cordoned: image.Cordoned(b.ID) || min(free.live, free.stored) <= 0,
 		})
 	}
 	for _, t := range image.Topics.Sorted() {

@@ -36,6 +36,8 @@ type Env struct {
 	// default.replication.factor, for a client that asks for -1.
 	Partitions        int32
 	ReplicationFactor int16
+	// UserReplicasMax is the controller's own max.replicas.per.user; 0 means no limit.
+	UserReplicasMax int32
 	// Grace returns delete.topic.grace.ms. If it is nil, topics are deleted at once.
 	Grace func(*meta.Image) time.Duration
 	// Voters lists the voters of the metadata quorum.

@@ -40,7 +40,7 @@ func (CreatePartitions) Name() string { return "CreatePartitions" }
 func (c CreatePartitions) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := CreatePartitionsResult{Topics: make([]GrownTopic, len(c.Topics))}
 	repeats := repeated(c.Topics, func(t GrowTopic) string { return t.Name })
-	placer, room := newPlacer(image), int32(newPartitionsMax)
+	placer, room := newPlacer(image, env), int32(newPartitionsMax)
 	var records []meta.Record
 	for i := range c.Topics {
 		t := &c.Topics[i]
@@ -94,6 +94,9 @@ func addPartitions(image *meta.Image, placer *placer, topic *meta.Topic, t *Grow
 		return nil, tooManyPartitions()
 	}
 	partitions, err := newPartitions(image, placer, topic, t)
+	if err == nil {
+		err = placer.limit.take(topic.Creator, partitions, false)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -108,7 +111,7 @@ func newPartitions(image *meta.Image, placer *placer, topic *meta.Topic, t *Grow
 	have, factor := len(topic.Partitions), len(topic.Partitions[0].Target())
 	more := int(t.Count) - have
 	if t.Assignments == nil {
-		return placer.place(topic.Partitions, more, factor, topic.Name)
+		return placer.place(topic.Partitions, more, factor, topic.Name, topic.Creator)
 	}
 	if len(t.Assignments) != more {
 		return nil, wire.Errorf(kerr.InvalidReplicaAssignment,

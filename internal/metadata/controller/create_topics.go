@@ -20,6 +20,7 @@ const newPartitionsMax = 10_000
 type CreateTopics struct {
 	Topics       []CreateTopic
 	ValidateOnly bool
+	User         string `json:",omitzero"` // as meta.Topic.Creator
 }
 
 // CreateTopic says what topic to create.
@@ -57,7 +58,8 @@ func (c CreateTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	}
 	d := topicCreation{
 		image: image, env: env,
-		placer:    newPlacer(image),
+		placer:    newPlacer(image, env),
+		creator:   creatorOf(c.User, image.Version),
 		taken:     make(map[string]string, len(c.Topics)),
 		room:      newPartitionsMax,
 		repeats:   repeated(c.Topics, func(t CreateTopic) string { return t.Name }),
@@ -96,6 +98,7 @@ type topicCreation struct {
 	image     *meta.Image
 	env       Env
 	placer    *placer
+	creator   string
 	repeats   map[string]bool
 	taken     map[string]string // names created by this command, by collisionKey
 	spellings *Spellings
@@ -118,6 +121,9 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	if out.Err == nil && len(partitions) > d.room {
 		out.Err = tooManyPartitions()
 	}
+	if out.Err == nil && !isInternal(t.Name, d.image.Version) && t.Name != AuditTopic { // a full cluster needs those too
+		out.Err = d.placer.limit.take(d.creator, partitions, false)
+	}
 	if out.Err != nil {
 		return out, nil
 	}
@@ -127,7 +133,7 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	out.ID = d.env.NewID()
 	out.Partitions = int32(len(partitions))
 	out.ReplicationFactor = int16(len(partitions[0].Replicas))
-	return out, topicRecords(&out, partitions, d.image.Version)
+	return out, topicRecords(&out, partitions, d.creator, d.image.Version)
 }
 
 func tooManyPartitions() *wire.Error {
@@ -172,7 +178,7 @@ func (d *topicCreation) partitions(t *CreateTopic) ([]meta.Partition, *wire.Erro
 	case count > newPartitionsMax:
 		return nil, tooManyPartitions()
 	}
-	return d.placer.place(nil, int(count), int(factor), t.Name)
+	return d.placer.place(nil, int(count), int(factor), t.Name, d.creator)
 }
 
 // defaultFactor returns default.replication.factor, capped at the number of nodes so that a cluster that starts with
@@ -277,9 +283,9 @@ func topicConfigs(given map[string]*string, inForce meta.Version) (map[string]st
 	return values, nil
 }
 
-func topicRecords(t *CreatedTopic, partitions []meta.Partition, v meta.Version) []meta.Record {
+func topicRecords(t *CreatedTopic, partitions []meta.Partition, creator string, v meta.Version) []meta.Record {
 	records := make([]meta.Record, 0, 1+len(partitions)+len(t.Configs))
-	records = append(records, &meta.TopicRecord{ID: t.ID, Name: t.Name, Internal: isInternal(t.Name, v)})
+	records = append(records, &meta.TopicRecord{ID: t.ID, Name: t.Name, Internal: isInternal(t.Name, v), Creator: creator})
 	for i, p := range partitions {
 		records = append(records, &meta.PartitionRecord{Topic: t.ID, Index: model.Partition(i), Partition: p})
 	}

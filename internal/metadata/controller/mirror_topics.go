@@ -49,7 +49,7 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		return nil, nil, err
 	}
 	d := topicCreation{
-		image: image, env: env, placer: newPlacer(image), taken: map[string]string{}, room: newPartitionsMax,
+		image: image, env: env, placer: newPlacer(image, env), taken: map[string]string{}, room: newPartitionsMax,
 		repeats: repeated(c.Topics, func(t MirrorTopic) string { return t.Name }), spellings: NewSpellings(image),
 	}
 	sameID := repeated(c.Topics, func(t MirrorTopic) model.TopicID { return t.ID })

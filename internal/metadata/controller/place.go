@@ -31,10 +31,15 @@ import (
 // Cordoned brokers get no replicas. The exception is an internal topic that could not be created otherwise: groups and
 // transactions must work during maintenance, and with their full replication factor.
 //
+// Brokers on which the topic's creator has no room (replicaLimit) come last, but racks go first: no room in a rack is a refusal,
+// not a partition that survives fewer failures.
+//
 // Placement depends only on the image, and so ignores disk usage. It scans all partitions once, and all brokers once
 // per new replica; there are only tens of brokers.
 type placer struct {
 	image      *meta.Image
+	limit      *replicaLimit
+	wholePool  bool // as in replicaLimit.take
 	ring, down []*meta.Broker
 	cordoned   []*meta.Broker
 	racks      []int   // the number of each broker's rack, by position in the ring
@@ -42,15 +47,18 @@ type placer struct {
 
 	// Counts for the topic that is being placed.
 	topicHeld, topicLed        []int32
+	heldMax                    []int32   // the most that topicHeld may become within the limit
 	follow                     [][]int32 // partitions by leader and second replica
 	start, heldShare, ledShare int32
 	inRack                     []int32 // replicas per rack of the partition that is being placed
 }
 
-func newPlacer(image *meta.Image) *placer { return newPlacerAvoiding(image, image.Cordoned) }
+func newPlacer(image *meta.Image, env Env) *placer {
+	return newPlacerAvoiding(image, newReplicaLimit(image, env), image.Cordoned)
+}
 
-func newPlacerAvoiding(image *meta.Image, cordoned func(model.NodeID) bool) *placer {
-	p := &placer{image: image}
+func newPlacerAvoiding(image *meta.Image, limit *replicaLimit, cordoned func(model.NodeID) bool) *placer {
+	p := &placer{image: image, limit: limit}
 	var order []string // racks, in the order of their first broker
 	byRack := make(map[string][]*meta.Broker)
 	numbers := make(map[string]int)
@@ -112,11 +120,12 @@ func (all positions) count(partitions []meta.Partition, held, led []int32) {
 	}
 }
 
-// place assigns count new partitions of factor replicas each to a topic that already has the partitions in have.
-func (p *placer) place(have []meta.Partition, count, factor int, topic string) ([]meta.Partition, *wire.Error) {
+// place assigns count new partitions of factor replicas each to a topic that already has the partitions in have. The caller
+// takes them from the limit.
+func (p *placer) place(have []meta.Partition, count, factor int, topic, creator string) ([]meta.Partition, *wire.Error) {
 	spare, internal := p.down, isInternal(topic, p.image.Version)
 	if internal && len(p.ring) == 0 && len(p.cordoned) > 0 { // only a cordoned broker can lead
-		return newPlacerAvoiding(p.image, func(model.NodeID) bool { return false }).place(have, count, factor, topic)
+		return newPlacerAvoiding(p.image, p.limit, func(model.NodeID) bool { return false }).place(have, count, factor, topic, creator)
 	}
 	if lacking := factor - len(p.ring) - len(p.down); lacking > 0 && internal {
 		spare = slices.Concat(spare, p.cordoned[:min(lacking, len(p.cordoned))])
@@ -137,6 +146,11 @@ func (p *placer) place(have []meta.Partition, count, factor int, topic string) (
 	}
 	alive := min(factor, len(p.ring))
 	p.begin(have, len(have)+count, alive, topic)
+	p.heldMax = slices.Clone(p.topicHeld)
+	for at, b := range p.ring {
+		free := p.limit.free(b.ID, creator, p.wholePool)
+		p.heldMax[at] += int32(min(free.live, free.stored, count))
+	}
 	partitions := make([]meta.Partition, count)
 	for i := range partitions {
 		isr := p.replicas(alive)
@@ -197,7 +211,7 @@ func (p *placer) replicas(factor int) []model.NodeID {
 }
 
 // precedence ranks a broker. It is compared lexicographically, and the lowest wins.
-type precedence [5]int32
+type precedence [6]int32
 
 // best returns the ring position with the lowest precedence. Ties go to the first from the topic's start position.
 func (p *placer) best(of func(at int) (precedence, bool)) int {
@@ -225,7 +239,7 @@ func (x *precedence) before(y *precedence) bool {
 }
 
 func (p *placer) leads(at int) (precedence, bool) {
-	return precedence{over(p.topicLed[at], p.ledShare), p.led[at], p.topicLed[at], p.held[at]}, true
+	return precedence{over(p.topicHeld[at], p.heldMax[at]), over(p.topicLed[at], p.ledShare), p.led[at], p.topicLed[at], p.held[at]}, true
 }
 
 // heldSlack is by how many replicas a broker may exceed the minimum and still count as equal. Without slack, followers
@@ -234,7 +248,8 @@ const heldSlack = 2
 
 func (p *placer) follows(leader, at int, least int32) precedence {
 	return precedence{
-		p.inRack[p.racks[at]], over(p.topicHeld[at], p.heldShare), max(least+heldSlack, p.held[at]), p.follow[leader][at], p.held[at],
+		p.inRack[p.racks[at]], over(p.topicHeld[at], p.heldMax[at]), over(p.topicHeld[at], p.heldShare),
+		max(least+heldSlack, p.held[at]), p.follow[leader][at], p.held[at],
 	}
 }
 

@@ -68,19 +68,22 @@ func (c AlterReassignments) before(p model.Protocol) Command {
 }
 
 // Decide implements Command.
-func (c AlterReassignments) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+func (c AlterReassignments) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := ReassignmentsAltered{Partitions: make([]Reassigned, len(c.Partitions))}
 	decided := make(map[partitionKey]bool, len(c.Partitions))
+	limit := newReplicaLimit(image, env)
 	var records []meta.Record
 	for i := range c.Partitions {
-		of, err := c.reassign(image, &c.Partitions[i], decided)
+		of, err := c.reassign(image, &c.Partitions[i], decided, limit)
 		result.Partitions[i].Err = err
 		records = append(records, of...)
 	}
 	return records, result, nil
 }
 
-func (c AlterReassignments) reassign(image *meta.Image, r *Reassign, decided map[partitionKey]bool) ([]meta.Record, *wire.Error) {
+func (c AlterReassignments) reassign(
+	image *meta.Image, r *Reassign, decided map[partitionKey]bool, limit *replicaLimit,
+) ([]meta.Record, *wire.Error) {
 	key, found, err := PartitionName{r.Topic, r.Partition}.find(image)
 	if err != nil {
 		return nil, err
@@ -110,6 +113,9 @@ func (c AlterReassignments) reassign(image *meta.Image, r *Reassign, decided map
 	}
 	if all := len(target) + len(without(p.Replicas, target)); all > meta.ReplicasMax {
 		return nil, tooManyReplicas(all)
+	}
+	if err := limit.take("", []meta.Partition{{Replicas: without(target, p.Replicas)}}, true); err != nil {
+		return nil, err
 	}
 	decided[key] = true
 	return moveTo(image, key, p, originals, target), nil

@@ -38,8 +38,9 @@ type RegisterBroker struct {
 	Relaxed bool // as in meta.Broker
 	// Supports is the range of metadata versions that the incarnation knows. It is zero from release 0.1, which knows
 	// only the first version, and when sent to a controller of that release, which rejects unknown fields.
-	Supports    meta.Range `json:",omitzero"`
-	IgnoresCase bool       `json:",omitzero"` // as in meta.Broker
+	Supports        meta.Range `json:",omitzero"`
+	IgnoresCase     bool       `json:",omitzero"` // as in meta.Broker
+	UserReplicasMax int32      `json:",omitzero"` // likewise
 }
 
 // RegisteredBroker is the result of RegisterBroker.
@@ -65,7 +66,9 @@ func (c RegisterBroker) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 	if image.Version >= meta.Version2 {
 		next.Supports, next.ClusterAddress = c.Supports, c.ClusterAddress
 	}
-	next.IgnoresCase = c.IgnoresCase && image.Version >= meta.Version5
+	if image.Version >= meta.Version5 {
+		next.IgnoresCase, next.UserReplicasMax = c.IgnoresCase, max(c.UserReplicasMax, 0)
+	}
 	old := image.Brokers.ByID(c.Node)
 	if old != nil {
 		switch {
@@ -114,7 +117,7 @@ func (c RegisterBroker) check(image *meta.Image) error {
 
 // since implements extendedCommand.
 func (c RegisterBroker) since() model.Protocol {
-	if c.IgnoresCase {
+	if c.IgnoresCase || c.UserReplicasMax != 0 {
 		return model.Protocol5
 	}
 	if !c.Supports.IsZero() || c.ClusterAddress != "" {
@@ -127,7 +130,7 @@ func (c RegisterBroker) since() model.Protocol {
 // releases know.
 func (c RegisterBroker) before(p model.Protocol) Command {
 	if p <= model.Protocol5 {
-		c.IgnoresCase = false
+		c.IgnoresCase, c.UserReplicasMax = false, 0
 	}
 	if p <= model.Protocol2 {
 		c.Supports, c.ClusterAddress = meta.Range{}, ""

@@ -149,7 +149,11 @@ func missingRecords(image *meta.Image, env Env, given []meta.Record) []meta.Reco
 type Placer struct{ placer *placer }
 
 // NewPlacer returns a placer for the brokers and topics of an image.
-func NewPlacer(image *meta.Image) Placer { return Placer{newPlacer(image)} }
+func NewPlacer(image *meta.Image) Placer {
+	p := newPlacer(image, Env{})
+	p.wholePool = true
+	return Placer{p}
+}
 
 // Place assigns a topic's partitions. It lowers the replication factor to the number of brokers that can take replicas.
 func (p Placer) Place(topic string, partitions, factor int) ([]meta.Partition, *wire.Error) {
@@ -157,5 +161,9 @@ func (p Placer) Place(topic string, partitions, factor int) ([]meta.Partition, *
 	if isInternal(topic, p.placer.image.Version) {
 		room += len(p.placer.cordoned)
 	}
-	return p.placer.place(nil, partitions, min(factor, max(room, 1)), topic)
+	placed, err := p.placer.place(nil, partitions, min(factor, max(room, 1)), topic, "")
+	if err == nil {
+		err = p.placer.limit.take("", placed, true)
+	}
+	return placed, err
 }

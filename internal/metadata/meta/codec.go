@@ -69,13 +69,18 @@ const (
 // layoutOf returns the layout in which records of a type are written under a metadata version.
 func layoutOf(t RecordType, v Version) uint64 {
 	switch t {
+	case TopicType:
+		if v >= Version5 {
+			return 2
+		}
+		return 1
 	case BrokerChangeType:
 		return 2
 	case PartitionType, PartitionChangeType:
 		return 3
 	case RegisterBrokerType:
 		if v >= Version5 {
-			return 5
+			return 6
 		}
 		if v >= Version2 {
 			return 4

@@ -362,6 +362,7 @@ func clusterRecords() []Record {
 		&RegisterBrokerRecord{Broker{ID: 5, Epoch: 78, Leaving: true, Relaxed: true, UnsyncedSince: 70, RelaxedBefore: true}},
 		&RegisterBrokerRecord{Broker{ID: 6, Epoch: 79, Supports: Range{Oldest: Version1, Newest: Version2}, ClusterAddress: "h:1"}},
 		&RegisterBrokerRecord{Broker{ID: 7, Epoch: 80, IgnoresCase: true}},
+		&RegisterBrokerRecord{Broker{ID: 8, Epoch: 81, UserReplicasMax: 1000}}, &TopicRecord{ID: id(8), Name: "t", Creator: "alice"},
 		&PartitionRecord{Topic: id(7), Index: 9, Partition: Partition{Replicas: []model.NodeID{3, 1, 2},
 			ISR: []model.NodeID{3, 1}, Lost: []model.NodeID{3, 1}, Leader: model.NoNode}},
 		&PartitionChangeRecord{Topic: id(7), Index: 1, Leader: 2, SetLost: true, Lost: []model.NodeID{1, 2}},

@@ -93,7 +93,7 @@ func (i *Image) yieldTopics(yield func(Record) bool) bool {
 }
 
 func (t *Topic) yieldRecords(yield func(Record) bool) bool {
-	if !yield(&TopicRecord{ID: t.ID, Name: t.Name, Internal: t.Internal}) {
+	if !yield(&TopicRecord{ID: t.ID, Name: t.Name, Internal: t.Internal, Creator: t.Creator}) {
 		return false
 	}
 	if t.FlushChanged != 0 && !yield(&FlushChangeRecord{Topic: t.ID, Index: t.FlushChanged}) {

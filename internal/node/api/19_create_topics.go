@@ -55,7 +55,7 @@ func (h *Handler) createTopics(ctx context.Context, c call, r *kmsg.CreateTopics
 			return result.Topics, m.noteResult(err)
 		}
 		result, err := submit[controller.CreateTopicsResult](ctx, h.Controller,
-			controller.CreateTopics{Topics: topics, ValidateOnly: r.ValidateOnly})
+			controller.CreateTopics{Topics: topics, ValidateOnly: r.ValidateOnly, User: c.creator()})
 		return result.Topics, m.noteResult(err)
 	})
 	m.done += createdPartitions(created)
@@ -64,6 +64,14 @@ func (h *Handler) createTopics(ctx context.Context, c call, r *kmsg.CreateTopics
 		resp.Topics = append(resp.Topics, h.createdTopic(c, &created[i]))
 	}
 	return resp, nil
+}
+
+// creator returns the caller as meta.Topic.Creator has it.
+func (c call) creator() string {
+	if c.Conn.Principal == model.AnonymousPrincipal() {
+		return ""
+	}
+	return c.Conn.Principal.Name
 }
 
 func createdPartitions(topics []controller.CreatedTopic) (n int) {

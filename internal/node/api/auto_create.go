@@ -19,7 +19,7 @@ func (h *Handler) autoCreate(ctx context.Context, c call, r *kmsg.MetadataReques
 		return nil
 	}
 	failed := make(map[string]error)
-	create := controller.CreateTopics{}
+	create := controller.CreateTopics{User: c.creator()}
 	var checkName func(string) error // most requests create nothing
 	asked := make(map[string]bool, len(r.Topics))
 	for _, t := range r.Topics {

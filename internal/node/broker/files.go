@@ -7,9 +7,9 @@ import (
 
 // fileLimit is the process's limit of open files, sockets included, and divides it among their users:
 //
-//	clients   what the others leave; idle connections are closed in favour of logs
-//	logs      one each, for the active segment; at least an eighth is reserved
-//	reading   a cache of older segments and indexes, closed in a shortage
+//	shared    what the others leave, for clients' connections and the files that logs write to (sharedFiles)
+//	reading   a cache of other segments and of indexes, closed in a shortage
+//	sending   segments that responses are being sent from
 //	nodes     connections of the cluster port
 //	admin     connections of the admin listener
 //	http      connections of http.addr, and of the Kafka clients that serve its records
@@ -27,22 +27,13 @@ func fileLimitOf(limit uint64) fileLimit {
 }
 
 const (
-	// nonLogFilesMin is the least number of files reserved for everything but partition logs. A tenth of the limit
-	// is reserved if that is more.
-	nonLogFilesMin = 512
 	// transientFiles covers the files that are open only briefly, and those of the Go runtime.
 	transientFiles = 48
 	// clientsMin is how many client connections are allowed however low the limit is.
 	clientsMin = 8
+	// logFilesMin is how many files logs may keep open however low it is.
+	logFilesMin = 4
 )
-
-// logs returns how many partitions the node may hold, each with its active segment open; 0 means any number.
-func (f fileLimit) logs() int {
-	if f <= 2*nonLogFilesMin {
-		return int(f / 2)
-	}
-	return int(f - max(nonLogFilesMin, f/10))
-}
 
 // share returns a fraction of the limit within bounds, or the upper bound if there is no limit.
 func (f fileLimit) share(of fileLimit, least, most int) int {
@@ -53,6 +44,7 @@ func (f fileLimit) share(of fileLimit, least, most int) int {
 }
 
 func (f fileLimit) reading() int { return f.share(8, 16, 256) }
+func (f fileLimit) sending() int { return f.share(32, 4, 1024) }
 func (f fileLimit) nodes() int   { return f.share(8, 24, 1024) }
 func (f fileLimit) admin() int   { return f.share(32, 4, 64) }
 func (f fileLimit) http() int    { return f.share(8, 16, 4096) }
@@ -60,19 +52,49 @@ func (f fileLimit) http() int    { return f.share(8, 16, 4096) }
 // httpClients returns how many Kafka clients serve records at http.addr. Each has a few connections.
 func (f fileLimit) httpClients() int { return min(f.http()/8, 256) }
 
-// clients returns how many client connections are allowed while this many logs are open.
-func (f fileLimit) clients(logs int, clustered, http bool) int {
+// shared returns what is left for clients and logs.
+func (f fileLimit) shared(clustered, http bool) sharedFiles {
 	if f == 0 {
 		return math.MaxInt
 	}
-	others := transientFiles + f.reading() + f.admin()
+	others := transientFiles + f.reading() + f.sending() + f.admin()
 	if clustered {
 		others += f.nodes()
 	}
 	if http {
 		others += f.http() + f.http()/2
 	}
-	return max(int(f)-others-max(logs+int(f)/16, int(f)/8), clientsMin)
+	return sharedFiles(int(f) - others)
+}
+
+// sharedFiles is a number of files that clients and logs share. Clients can always have half, however many replicas there are, and logs
+// an eighth. The rest goes to whoever comes first, except that logs leave a sixteenth for new connections.
+type sharedFiles int
+
+// clients returns how many client connections are allowed while logs have this many files open.
+func (s sharedFiles) clients(logFiles int) int {
+	return max(int(s)-min(max(logFiles, int(s/8)), int(s/2)), clientsMin)
+}
+
+// logs returns how many files logs may keep open while there are this many client connections.
+func (s sharedFiles) logs(connections int) int {
+	return max(min(int(s-s/16)-connections, int(s/2)), int(s/8), logFilesMin)
+}
+
+func (b *Broker) sharedFiles() sharedFiles {
+	return b.files.shared(b.config.Cluster != nil, b.config.HTTP != nil)
+}
+
+// logFilesMax is the limit of storage.WriteFiles.
+func (b *Broker) logFilesMax() int {
+	if b.givenLogFiles > 0 {
+		return b.givenLogFiles
+	}
+	connections := 0
+	if b.server != nil {
+		connections = b.server.Stats().Connections
+	}
+	return b.sharedFiles().logs(connections)
 }
 
 // advice tells the operator how to raise the limit.

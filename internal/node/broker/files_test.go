@@ -5,49 +5,50 @@ import (
 	"testing"
 )
 
-func TestLogsLeaveFilesToOthers(t *testing.T) {
-	f := func(limit uint64, want int) {
-		t.Helper()
-		if got := fileLimitOf(limit).logs(); got != want {
-			t.Errorf("of %d files %d are for logs, want %d", limit, got, want)
-		}
-	}
-	f(0, 0)
-	f(256, 128)
-	f(1024, 512)
-	f(4096, 3584)
-	f(20_000, 18_000)
-	f(math.MaxUint64, 0) // no limit
-}
-
-// The shares of the descriptor limit, with at least an eighth for logs, stay within it, unless the clients' share was
-// raised to clientsMin.
+// Whichever of clients and logs comes first, all shares stay within the limit, clients can have half of what is shared, and logs leave
+// room for a new connection.
 func TestFilesAreNotPromisedTwice(t *testing.T) {
-	for _, limit := range []fileLimit{200, 256, 1024, 4096, 65_536, 1_048_576} {
-		for _, logs := range []int{0, 10, int(limit / 16), int(limit / 4)} {
-			clients := limit.clients(logs, true, false)
-			if clients == clientsMin {
-				continue
+	for _, limit := range []fileLimit{256, 1024, 4096, 11_112, 65_536, 1_048_576} {
+		s := limit.shared(true, true)
+		others := transientFiles + limit.reading() + limit.sending() + limit.nodes() + limit.admin() + limit.http()*3/2
+		for _, logsFirst := range []int{0, s.logs(0) / 2, s.logs(0)} {
+			clients := s.clients(logsFirst)
+			if sum := others + clients + max(logsFirst, s.logs(clients)); sum > int(limit) || clients < int(s/2) {
+				t.Errorf("of %d files %d are promised after logs have opened %d, %d of them to clients", limit, sum, logsFirst, clients)
 			}
-			sum := clients + transientFiles + limit.reading() + limit.nodes() + limit.admin() + max(logs, int(limit)/8)
-			if sum > int(limit) {
-				t.Errorf("of %d files %d are promised with %d logs, %d of them to clients", limit, sum, logs, clients)
+		}
+		for clients := range s.clients(0) {
+			if s.clients(s.logs(clients)) <= clients {
+				t.Fatalf("of %d files logs take %d, and leave none after %d connections", limit, s.logs(clients), clients)
 			}
 		}
 	}
 }
 
 func TestClientsGetWhatOthersLeave(t *testing.T) {
-	f := func(limit uint64, logs, want int) {
+	f := func(limit uint64, logFiles, want int) {
 		t.Helper()
-		if got := fileLimitOf(limit).clients(logs, false, false); got != want {
-			t.Errorf("of %d files, with %d logs, %d are for clients, want %d", limit, logs, got, want)
+		if got := fileLimitOf(limit).shared(false, false).clients(logFiles); got != want {
+			t.Errorf("of %d files, with %d of logs, %d are for clients, want %d", limit, logFiles, got, want)
 		}
 	}
-	f(200, 1, 200-48-25-6-25)
-	f(200, 100, 9)
-	f(200, 150, clientsMin)
-	f(1024, 50, 1024-48-128-32-128)
-	f(524_288, 5000, 524_288-48-256-64-65_536)
-	f(0, 5000, math.MaxInt)
+	f(80, 1, clientsMin)
+	f(1024, 50, 686)
+	f(1024, 10_000, 392)
+	f(11_112, 10_000, 5199)
+	f(math.MaxUint64, 5000, math.MaxInt-math.MaxInt/8) // no limit
+}
+
+func TestTheDefaultNumberOfReplicasFollowsTheMachine(t *testing.T) {
+	f := func(memoryBytes, smallFiles int64, want int32) {
+		t.Helper()
+		if got := defaultUserReplicas(memoryBytes, smallFiles); got != want {
+			t.Errorf("with %d bytes and room for %d files: %d, want %d", memoryBytes, smallFiles, got, want)
+		}
+	}
+	f(512<<20, 1<<30, 10_922)
+	f(64<<30, 655_360, 10_240)
+	f(64<<30, 1<<30, userReplicasMax)
+	f(0, 1<<30, userReplicasMax)
+	f(32<<20, 1000, userReplicasMin)
 }

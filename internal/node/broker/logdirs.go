@@ -21,12 +21,13 @@ import (
 // newDisks creates a storage.Disk for each directory, in the order of datadir.Directories.All, which begins with
 // the data directory. If any of them fails, the node stops (ADR 6).
 func (b *Broker) newDisks() {
-	all := b.dirs.All()
+	all, writeFiles := b.dirs.All(), storage.NewWriteFiles(b.logFilesMax)
 	for _, dir := range all {
 		o := storage.DiskOptions{
 			FS: b.fs, Dir: dir.Path, Logger: b.logger, CheckpointInterval: b.config.Storage.CheckpointInterval,
 			Reserve: b.config.Storage.ReserveBytes, OnFull: b.becameFull, OnLowSpace: b.wakePurger,
-			ReadFilesMax:       max(b.files.reading()/len(all), 1),
+			ReadFilesMax: max(b.files.reading()/len(all), 1), SendFilesMax: max(b.files.sending()/len(all), 1), WriteFiles: writeFiles,
+			SmallSegmentsMax:   b.smallSegmentsMax(dir.Path),
 			FollowerCacheBytes: b.config.Memory.AvailableBytes / followedShare / int64(len(all)), Failed: b.fail,
 			CleanShutdown: dir.Clean, Rebooted: b.dir.Rebooted,
 		}
@@ -85,7 +86,7 @@ func (b *Broker) applyColdReadLimit(image *meta.Image) {
 	}
 }
 
-// openLogs is how many logs are open, each with a file.
+// openLogs is how many logs are open.
 func (b *Broker) openLogs() int {
 	logs := 0
 	for _, disk := range b.disks {

@@ -64,8 +64,8 @@ func (b *Broker) buildAdmin() error {
 		Audit: b.audit, Budget: b.budget, Certificates: b.certificates.inUse, CommitStall: b.commitStall, Store: b.storeMetrics(),
 		UnappliedSettings: b.dynamic.unapplied,
 		Mirrors:           b.mirrorMetrics, Registry: b.registryMetrics, HTTP: b.http, Clients: b.handler.Telemetry.Stats,
-		Disk:      metrics.Disk{Usage: func() (vfs.Usage, error) { return b.fs.Usage(b.dir.Path) }, Err: b.diskErr},
-		LogDirs:   b.logDirUsages(),
+		Disk:    metrics.Disk{Usage: func() (vfs.Usage, error) { return b.fs.Usage(b.dir.Path) }, Err: b.diskErr},
+		LogDirs: b.logDirUsages(), LogFiles: b.disk.WriteFiles(), UserReplicasMax: b.replicasMax(),
 		Elections: b.observability.elections, Replication: &b.observability.replication, Transactions: b.observability.transactions,
 	})
 	if err != nil {

@@ -33,7 +33,6 @@ func (b *Broker) partitionOptions() partition.Options {
 			ProducerExpirationInterval: s.ProducerCheckInterval,
 			Scrub:                      partition.Scrub{BytesPerSecond: s.ScrubBytesPerSecond, Interval: s.ScrubInterval},
 		},
-		LogsMax:     b.files.logs(),
 		LagMax:      b.config.Replication.LagMax,
 		RoleChanged: b.roleChanged, Metadata: b.router, DiskLost: b.dirs.DiskLost(), Incomplete: b.markIncomplete,
 		Shrunk: b.observability.replication.Shrunk, Expanded: b.observability.replication.Expanded,
@@ -62,7 +61,7 @@ func (b *Broker) controllerEnv() controller.Env {
 	return controller.Env{
 		Node: b.config.NodeID, Now: time.Now(), NewID: model.NewUUID,
 		Partitions: int32(t.DefaultPartitions), ReplicationFactor: t.DefaultReplicationFactor,
-		Heard: b.supportedVersions, Grace: b.deleteGrace,
+		Heard: b.supportedVersions, Grace: b.deleteGrace, UserReplicasMax: b.replicasMax(),
 	}
 }
 
@@ -124,7 +123,7 @@ func (b *Broker) serverOptions() server.Options {
 	limits := b.config.Limits
 	limits.ThrottleConnection = b.handler.ThrottleConnection
 	limits.FilesAdvice = b.files.advice()
-	limits.ConnectionsForFiles = func() int { return b.files.clients(b.openLogs(), b.config.Cluster != nil, b.config.HTTP != nil) }
+	limits.ConnectionsForFiles = func() int { return b.sharedFiles().clients(b.disk.WriteFiles().Open()) }
 	return server.Options{Listeners: b.bound, Handler: b.handlerWithoutSASL(), Limits: limits, Logger: b.logger}
 }
 

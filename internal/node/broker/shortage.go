@@ -49,10 +49,13 @@ func (b *Broker) retryFileOperation(op vfs.Op, lack vfs.Shortage, err error, tri
 	return true
 }
 
-// freeFiles closes cached files and idle connections.
+// freeFiles closes cached files and those of idle logs, or else idle connections.
 func (b *Broker) freeFiles() {
 	for _, disk := range b.disks {
 		disk.CloseReadFiles()
+	}
+	if len(b.disks) > 0 && b.disks[0].WriteFiles().CloseIdle(transientFiles) > 0 {
+		return
 	}
 	if b.server != nil {
 		b.server.CloseIdle()

@@ -55,6 +55,13 @@ func logFamilies() []family {
 			help:    "Time in which an append was waiting for an fsync that came 25 ms or more after it. Its rate nears 1 at a disk's limit.",
 			collect: one(func(s *scrape) float64 { return s.commits.Delays.Elapsed.Seconds() }),
 		},
+		scalar("chronik_log_files_open", gauge, "Segment files that are open for writing.",
+			func(s *scrape) float64 { return float64(s.logFilesOpen) }),
+		scalar("chronik_log_files_reopened_total", counter,
+			"How often a replica has opened its file again for a write. If it grows fast, raise the limit of open files.",
+			func(s *scrape) float64 { return float64(s.logFilesReopened) }),
+		scalar("chronik_replicas_user_limit", gauge, "The setting max.replicas.per.user. All users together may have twice as many.",
+			func(s *scrape) float64 { return float64(s.userReplicasMax) }),
 		scalar("chronik_group_commit_stalled_seconds", gauge, "For how long a disk has been in an fsync without finishing one.",
 			func(s *scrape) float64 { return s.commitStall.Seconds() }),
 		{

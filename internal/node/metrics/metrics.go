@@ -61,6 +61,9 @@ type Sources struct {
 	Clients func(now time.Time) telemetry.Stats
 	// CommitStall returns for how long a disk has been in a commit without finishing one. It may be nil.
 	CommitStall func() time.Duration
+	// LogFiles may be nil.
+	LogFiles        *storage.WriteFiles
+	UserReplicasMax int32 // max.replicas.per.user
 	// Alarms returns the faults of the node's storage. It may be nil.
 	Alarms func() []nodeinfo.Alarm
 }

@@ -42,6 +42,8 @@ type scrape struct {
 	shares   share.Stats
 	budget   coordinator.BudgetStats
 
+	logFilesOpen, logFilesReopened, userReplicasMax int64
+
 	certificates []host.Certificate
 	commitStall  time.Duration
 	unapplied    int
@@ -147,6 +149,10 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	}
 	s.http = from.HTTP.Stats()
 	s.audit, s.budget, s.replication = from.Audit.Stats(), from.Budget.Stats(), from.Replication
+	s.userReplicasMax = int64(from.UserReplicasMax)
+	if f := from.LogFiles; f != nil {
+		s.logFilesOpen, s.logFilesReopened = int64(f.Open()), f.Reopened()
+	}
 	s.replicas.each = make([]replica, 0, m.mu.replicas)
 	s.replicas.followers = make([]Follower, 0, m.mu.followers)
 	s.replicas.collect(from.Partitions, from.Node)

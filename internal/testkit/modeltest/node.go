@@ -154,6 +154,7 @@ func (w *world) launchOn(n *node, disk *vfs.Mem) {
 		OpenStore:  func(url string) (objstore.Store, error) { return w.openStore(url, n.id, p) },
 		Config:     n.config, Logger: slog.New(&nodeLog{world: w, node: n, process: p}),
 		FS: fs, Store: w.viewOf(p.store, n.id, p), Snapshots: snapshotLimits(w.cluster["snapshot-entries"]),
+		LogFilesMax: w.cluster["log-files"],
 	})
 	if err != nil {
 		w.fail(kindNode, "node %d cannot be made: %v", n.id, err)

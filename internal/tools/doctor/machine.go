@@ -17,6 +17,8 @@ const (
 	availableBytesMin = 128 << 20
 	// skewMax is far more than synchronised clocks differ by.
 	skewMax = time.Second
+	// reopenedOften is how often each log has to have opened its file again, on average, before files count as short.
+	reopenedOften = 100
 
 	onlyLinux = "Only Linux reports it: skip this check elsewhere."
 )
@@ -37,15 +39,27 @@ func checkFiles(p *host.Page, out *findings) {
 	if f.Open == 0 {
 		out.unchecked("the number of open files is not known", onlyLinux)
 	}
-	status := max(pressure(f.Open, f.OpenMax), pressure(f.Logs, f.LogsMax))
-	if f.OpenMax > 0 && f.OpenMax < filesFew {
+	status := pressure(f.Open, f.OpenMax)
+	meaning := "At the limit clients are refused. Writing to more partitions than can be open is slow."
+	if f.LogFilesMax == 0 && f.LogsMax > 0 { // a release that keeps a file open for each log
+		status = max(status, pressure(f.Logs, f.LogsMax))
+		meaning = "Each partition and each connection takes one. At the limit clients are refused and partitions stay offline."
+	} else if pressure(f.Logs, f.LogsMax) != OK {
+		out.add(Finding{
+			Status: Warning, What: fmt.Sprintf("the node has %d replicas, and max.replicas.per.user is %d", f.Logs, f.LogsMax),
+			Meaning:  "One user's topics may have that many here, and all together twice as many. Further partitions are refused.",
+			Remedy:   "Add nodes, give the node more memory and disk, with which that limit grows unless it is set, or find topics to delete:",
+			Commands: run("chronik topic list"),
+		})
+	}
+	if f.OpenMax > 0 && f.OpenMax < filesFew || f.Logs > f.LogFilesMax && f.Reopened > reopenedOften*f.Logs {
 		status = max(status, Warning)
 	}
 	if status != OK {
 		enough := max(1<<17, 2*f.OpenMax)
 		finding := Finding{
-			Status: status, What: fmt.Sprintf("only %d files may be open; %d are, %d of them logs", f.OpenMax, f.Open, f.Logs),
-			Meaning:  "Each partition and each connection takes one. At the limit clients are refused and partitions stay offline.",
+			Status: status, What: fmt.Sprintf("only %d files may be open; %d are, with %d replicas", f.OpenMax, f.Open, f.Logs),
+			Meaning:  meaning,
 			Remedy:   "Start the node with a higher limit: LimitNOFILE= in its systemd unit, or in its shell:",
 			Commands: run("ulimit -n %d", enough),
 		}
