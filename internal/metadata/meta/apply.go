@@ -226,7 +226,7 @@ func (r *TopicRecord) apply(e *editor) error {
 	if _, ok := e.byName.get(nameKey(r.Name)); ok {
 		return fmt.Errorf("there is a topic %q already", r.Name)
 	}
-	e.putTopic(&Topic{ID: r.ID, Name: r.Name, Internal: r.Internal})
+	e.putTopic(&Topic{ID: r.ID, Name: r.Name, Internal: r.Internal, Creator: r.Creator})
 	return nil
 }
 

@@ -55,6 +55,9 @@ type Topic struct {
 	// Internal is set for topics that clients may not write, such as
 	// __consumer_offsets.
 	Internal bool
+	// Creator is the name of the user for whom its replicas count. It is "" for the anonymous user and the cluster itself, and for
+	// a topic that was created before Version5 was in force.
+	Creator string
 	// FlushChanged is the index of the last change to the topic's own flush.messages or flush.ms, or 0. Until a broker
 	// has applied that change, it may still acknowledge records under the older values.
 	FlushChanged uint64
@@ -259,6 +262,8 @@ type Broker struct {
 	// IgnoresCase is set if one of its disks takes names that differ only in case for the same. It is not set if the broker
 	// registered before Version5 was in force.
 	IgnoresCase bool
+	// UserReplicasMax is its max.replicas.per.user; 0 if it registered before Version5 was in force.
+	UserReplicasMax int32
 }
 
 // Endpoint is an advertised listener.

@@ -35,21 +35,34 @@ type TopicRecord struct {
 	ID       model.TopicID
 	Name     string
 	Internal bool
+	Creator  string
 }
 
 // Type implements Record.
 func (*TopicRecord) Type() RecordType { return TopicType }
 
-func (*TopicRecord) since() Version { return Version1 }
+func (r *TopicRecord) since() Version {
+	if r.Creator != "" {
+		return Version5
+	}
+	return Version1
+}
 
-func (r *TopicRecord) encode(b []byte, _ uint64) []byte {
+func (r *TopicRecord) encode(b []byte, layout uint64) []byte {
 	b = append(b, r.ID[:]...)
 	b = appendText(b, r.Name)
-	return appendBool(b, r.Internal)
+	b = appendBool(b, r.Internal)
+	if layout >= 2 {
+		b = appendText(b, r.Creator)
+	}
+	return b
 }
 
 func (r *TopicRecord) decode(d *decoder) {
 	r.ID, r.Name, r.Internal = d.uuid(), d.text(), d.bool()
+	if d.layout >= 2 {
+		r.Creator = d.text()
+	}
 }
 
 // PartitionRecord creates a partition. Partitions of a topic are created in the
@@ -215,7 +228,7 @@ type RegisterBrokerRecord struct{ Broker }
 func (*RegisterBrokerRecord) Type() RecordType { return RegisterBrokerType }
 
 func (r *RegisterBrokerRecord) since() Version {
-	if r.IgnoresCase {
+	if r.IgnoresCase || r.UserReplicasMax != 0 {
 		return Version5
 	}
 	if !r.Supports.IsZero() || r.ClusterAddress != "" {
@@ -253,6 +266,9 @@ func (r *RegisterBrokerRecord) encode(b []byte, layout uint64) []byte {
 	if layout >= 5 {
 		b = appendBool(b, r.IgnoresCase)
 	}
+	if layout >= 6 {
+		b = binary.AppendVarint(b, int64(r.UserReplicasMax))
+	}
 	return b
 }
 
@@ -284,6 +300,9 @@ func (r *RegisterBrokerRecord) decode(d *decoder) {
 	}
 	if d.layout >= 5 {
 		r.IgnoresCase = d.bool()
+	}
+	if d.layout >= 6 {
+		r.UserReplicasMax = d.int32()
 	}
 }
 

@@ -49,8 +49,11 @@ type Broker struct {
 	logger *slog.Logger
 	fs     vfs.FS // retries during shortages: see retryFileOperation
 	files  fileLimit
-	listen listenFunc                                                  // nil means TCP
-	dial   func(ctx context.Context, address string) (net.Conn, error) // nil means TCP
+
+	givenLogFiles int                                                         // Options.LogFilesMax
+	replicasMax   func() int32                                                // userReplicasMax, computed once
+	listen        listenFunc                                                  // nil means TCP
+	dial          func(ctx context.Context, address string) (net.Conn, error) // nil means TCP
 
 	dialSource func(ctx context.Context, address string) (net.Conn, error) // Options.DialSource
 	givenStore objstore.Store                                              // Options.Store
@@ -138,6 +141,8 @@ type Options struct {
 	OpenStore func(url string) (objstore.Store, error)
 	// Snapshots says how often the metadata is snapshotted; zero means quorum.DefaultSnapshotLimits.
 	Snapshots quorum.SnapshotLimits
+	// LogFilesMax is how many files the logs may keep open; 0 means their share of the process's limit.
+	LogFilesMax int
 	// Console builds the web console if Config enables it; nil means that no console is served.
 	Console ConsoleFactory
 }
@@ -154,8 +159,9 @@ func New(o Options) (*Broker, error) {
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
 		full: make(chan struct{}, 1), purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
 		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
-		consoleFactory: o.Console, openOther: o.OpenStore,
+		consoleFactory: o.Console, openOther: o.OpenStore, givenLogFiles: o.LogFilesMax,
 	}
+	b.replicasMax = sync.OnceValue(b.userReplicasMax)
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
 	b.diskWatch = diskwatch.New(o.FS, append([]string{o.Config.DataDir}, o.Config.LogDirs...))
 	b.fs = vfs.NewRetrying(b.diskWatch.FS(), b.retryFileOperation)
@@ -391,7 +397,7 @@ func (b *Broker) registration() controller.RegisterBroker {
 		Node: b.config.NodeID, ClusterID: b.dir.ClusterID(), Incarnation: b.incarnation, Directory: b.dir.ID(),
 		Endpoints: b.endpoints, Rack: b.config.Rack, Unclean: b.dir.Rebooted,
 		Relaxed:  settings.Layers{Static: b.config.Static}.FlushRelaxed(false),
-		Supports: meta.Supported, IgnoresCase: b.partitions.IgnoresCase(),
+		Supports: meta.Supported, IgnoresCase: b.partitions.IgnoresCase(), UserReplicasMax: b.replicasMax(),
 	}
 }
 

@@ -81,6 +81,7 @@ type Config struct {
 	Memory       Memory
 
 	CoordinatorUserBytesMax int64 // coordinator.max.bytes.per.user
+	UserReplicasMax         int32 // max.replicas.per.user; -1 depends on the machine
 	Log                     Logging
 	// Static holds the given broker settings by name, as DescribeConfigs shows them (settings.Layers.Static). It
 	// contains no secrets.

@@ -192,6 +192,7 @@ func build(g given, memory Memory) *Config {
 		Memory: memory,
 
 		CoordinatorUserBytesMax: memory.forCoordinators(integer(g, "coordinator.max.bytes.per.user")),
+		UserReplicasMax:         int32(integer(g, "max.replicas.per.user")),
 		Log:                     logging(g),
 		Static:                  static(g),
 	}

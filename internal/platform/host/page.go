@@ -84,12 +84,16 @@ type Journal struct {
 	LastOverflow time.Time `json:"last_overflow,omitzero"`
 }
 
-// Files are the open files of the process, connections among them. Each log keeps one open.
+// Files are the open files of the process, connections among them.
 type Files struct {
 	Open    int64 `json:"open"`
 	OpenMax int64 `json:"open_max"`
+	// Logs is the number of replicas, and LogsMax is max.replicas.per.user. Before release 0.5 it was how many files they could have.
 	Logs    int64 `json:"logs"`
 	LogsMax int64 `json:"logs_max"`
+	// LogFilesMax is how many files the logs may keep open, and Reopened how often one had to open its file again.
+	LogFilesMax int64 `json:"log_files_max,omitzero"`
+	Reopened    int64 `json:"reopened,omitzero"`
 }
 
 // Memory is that of the process and its machine.

@@ -22,6 +22,7 @@ type load struct {
 func loads() []load {
 	return slices.Concat(
 		kafkaLoads(),
+		replicaLoads(),
 	)
 }
 
