@@ -37,3 +37,17 @@ func TestWhatIsNoFileIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestAFullFileReplacesThePreviousOne(t *testing.T) {
+	s := FileSink{Path: filepath.Join(t.TempDir(), "audit.log"), RotateBytes: 4}
+	for _, line := range bytes.Fields([]byte("a b c d e")) {
+		if err := s.Write(t.Context(), [][]byte{line}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for suffix, want := range map[string]string{"": "e\n", ".old": "c\nd\n"} {
+		if got, err := os.ReadFile(s.Path + suffix); string(got) != want {
+			t.Errorf("audit.log%s has %q: %v", suffix, got, err)
+		}
+	}
+}

@@ -21,14 +21,14 @@ const advice13 = "TLS 1.3 cannot be served with only some of its suites: name al
 // CipherSuites returns the suites of ssl.cipher.suites, or nil for an empty list. It skips those that Go lacks or
 // considers insecure, since lists made for Java have many. That only narrows the list, and at least one must remain.
 func CipherSuites(names []string) ([]uint16, error) {
-	served := slices.DeleteFunc(tls.CipherSuites(), func(s *tls.CipherSuite) bool { return !isOffered(s.ID) })
+	served := tls.CipherSuites()
 	var ids []uint16
 	for _, name := range names {
 		at := slices.IndexFunc(served, func(s *tls.CipherSuite) bool { return s.Name == name })
 		switch {
-		case at >= 0:
+		case at >= 0 && isOffered(served[at].ID):
 			ids = append(ids, served[at].ID)
-		case !looksLikeSuite(name):
+		case at < 0 && !looksLikeSuite(name):
 			return nil, fmt.Errorf("%q is not a cipher suite; use the standard names, such as TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384", name)
 		}
 	}

@@ -224,3 +224,14 @@ func FuzzAcceptor(f *testing.F) {
 		}
 	})
 }
+
+func TestEachKeyOfTheTicketsVersionIsTried(t *testing.T) {
+	first, second := kerberostest.NewService(t, "kafka/h", 1, "one"), kerberostest.NewService(t, "kafka/h", 1, "two")
+	acceptor := acceptorOf(t, first, second, kerberostest.NewService(t, "kafka/h", 2, "three"))
+	for _, s := range []kerberostest.Service{first, second, kerberostest.NewService(t, "kafka/h", 7, "two")} {
+		_, err := acceptor.Accept(attempt{s, alice, 0, time.Hour, nil}.token(t), new(Replays))
+		require.NoError(t, err)
+	}
+	_, err := acceptor.Accept(attempt{kerberostest.NewService(t, "kafka/h", 1, "four"), alice, 0, time.Hour, nil}.token(t), new(Replays))
+	says(t, err, "does not decrypt")
+}
