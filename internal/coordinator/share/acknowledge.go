@@ -35,7 +35,11 @@ func (v *Call) acknowledgeLocked(p *Part) error {
 	case !sp.servingLocked():
 		return wire.Errorf(kerr.InvalidRecordState, "the records were acquired from an earlier leader, and will be delivered again")
 	}
-	sp.changeLocked(func(w *inflight.Window) { p.ticket, err = w.Acknowledge(time.Now(), v.session.owner, p.Acks) })
+	acknowledge := (*inflight.Window).Acknowledge
+	if v.closes {
+		acknowledge = (*inflight.Window).AcknowledgeLast
+	}
+	sp.changeLocked(func(w *inflight.Window) { p.ticket, err = acknowledge(w, time.Now(), v.session.owner, p.Acks) })
 	if err == nil {
 		p.acked = sp
 	}

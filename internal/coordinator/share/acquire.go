@@ -68,10 +68,6 @@ func (a *acquisition) take(p *Part) {
 	}
 	p.Acquired = claim.Ranges
 	a.records += claim.Records
-	if partition.AwaitsStore(err) { // the log wakes the fetch
-		a.AwaitsStore = true
-		return
-	}
 	if err == nil || claim.Records > 0 { // the next fetch meets the error again
 		return
 	}
@@ -99,8 +95,11 @@ func (a *acquisition) takeRun(p *Part, claim *inflight.Claim) (more bool, err er
 		From: first, MaxBytes: size, MinOneBatch: whole, Isolation: a.isolation,
 		Epoch: sp.epoch, LastEpoch: model.NoLeaderEpoch, Grow: a.limits.Grow,
 	})
-	if partition.AwaitsStore(err) {
-		return false, err
+	if partition.AwaitsStore(err) { // the log wakes the fetch
+		a.AwaitsStore = true
+		a.group.mu.Lock()
+		defer a.group.mu.Unlock()
+		return sp.window.PassRetries(claim, first, p.offsets.LocalStart), nil
 	}
 	a.bytes += max(size, len(read.Batches))
 	if err == nil {

@@ -58,7 +58,8 @@ type Call struct {
 	session   *session
 	watch     *partition.Watch
 	isolation partition.Isolation
-	turn      int // see session
+	turn      int  // see session
+	closes    bool // the request has CloseEpoch
 }
 
 // Begin opens or continues a session. The caller calls End unless there is an error, which is for
@@ -67,6 +68,13 @@ func (m *Manager) Begin(r Request) (*Call, error) {
 	owner := strconv.Quote(r.Member) + r.Principal.String()
 	g := m.lockGroup(r.Group)
 	defer g.unlock()
+	if s := g.sessions[owner]; s != nil && !s.lost.IsZero() {
+		if r.Epoch == CloseEpoch {
+			s.lost = time.Time{}
+		} else {
+			s.closeLocked()
+		}
+	}
 	var (
 		s   *session
 		err error
@@ -83,7 +91,7 @@ func (m *Manager) Begin(r Request) (*Call, error) {
 	s.addLocked(r.Add)
 	s.forgetLocked(r.Forget)
 	values := g.valuesLocked()
-	v := &Call{Keys: s.keys, LockDuration: values.LockDuration, group: g, session: s, watch: r.Watch, turn: s.turn}
+	v := &Call{Keys: s.keys, LockDuration: values.LockDuration, group: g, session: s, watch: r.Watch, turn: s.turn, closes: r.Epoch == CloseEpoch}
 	if values.ReadCommitted {
 		v.isolation = partition.ReadCommitted
 	}

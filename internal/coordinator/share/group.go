@@ -60,7 +60,7 @@ func (g *group) rulesLocked() inflight.Rules {
 	v := g.valuesLocked()
 	return inflight.Rules{
 		LockDuration: v.LockDuration, DeliveryLimit: v.DeliveryLimit, LocksMax: v.LocksMax,
-		Renew: v.Renew, DeadLetters: v.DeadLetter.Topic != "",
+		Renew: v.Renew, DeadLetters: v.DeadLetter.Topic != "", Backoff: v.Backoff, Delay: v.Delay,
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -83,12 +84,16 @@ type fakePartition struct {
 	Log
 	epoch   model.LeaderEpoch
 	batches []record.Batch
+	start   model.Offset
+	local   model.Offset // reads below it wait for the object store
 }
 
-func batchOfTen(base model.Offset) record.Batch {
+func batchOfTen(base model.Offset) record.Batch { return batchOfTenAt(base, 0) }
+
+func batchOfTenAt(base model.Offset, ts model.Timestamp) record.Batch {
 	b := record.NewBuilder(record.BuildOptions{BaseOffset: base})
 	for range 10 {
-		b.Append(0, nil, nil)
+		b.Append(ts, nil, nil)
 	}
 	return b.Build()
 }
@@ -100,8 +105,8 @@ func (l *fakePartition) State() *partition.State {
 	return &partition.State{Partition: meta.Partition{LeaderEpoch: l.epoch}}
 }
 
-func (*fakePartition) Visible(model.LeaderEpoch) (partition.Offsets, error) {
-	return partition.Offsets{HighWatermark: 100}, nil
+func (l *fakePartition) Visible(model.LeaderEpoch) (partition.Offsets, error) {
+	return partition.Offsets{Start: l.start, LocalStart: l.local, HighWatermark: 100}, nil
 }
 
 func (*fakePartition) EpochEnd(_, _ model.LeaderEpoch) (storage.EpochEnd, error) {
@@ -121,6 +126,9 @@ func (l *fakePartition) Extent(first, end model.Offset, bytesMax int) (n int, _ 
 }
 
 func (l *fakePartition) Read(r partition.Read) (read partition.ReadResult, err error) {
+	if r.From < l.local {
+		return read, partition.ErrRemotePending
+	}
 	for _, b := range l.batches {
 		if b.LastOffset() >= r.From && len(read.Batches) < r.MaxBytes {
 			read.Batches = append(read.Batches, b...)
@@ -150,6 +158,7 @@ type leader struct {
 	log         *fakePartition
 	deadLetters fakeDeadLetters
 	stop        func()
+	image       atomic.Pointer[meta.Image]
 }
 
 func withLeader(t *testing.T, test func(*testing.T, *leader)) {
@@ -161,18 +170,15 @@ func withLeader(t *testing.T, test func(*testing.T, *leader)) {
 }
 
 func newLeader(t *testing.T, states *memoryStates, epoch model.LeaderEpoch) *leader {
-	g := meta.Resource{Type: meta.GroupResource, Name: "g"}
-	image, _, err := (&meta.Image{Version: meta.Version3}).Apply([]meta.Record{
-		&meta.ConfigRecord{Resource: g, Name: "share.auto.offset.reset", Value: "earliest"},
-		&meta.ConfigRecord{Resource: g, Name: "errors.deadletterqueue.topic.name", Value: "dlq.g"},
-	}, 1)
-	require.NoError(t, err)
 	l := &leader{t: t, states: states, log: &fakePartition{epoch: epoch}, deadLetters: make(fakeDeadLetters)}
+	l.image.Store(&meta.Image{Version: meta.Version5})
+	l.set("share.auto.offset.reset", "earliest")
+	l.set("errors.deadletterqueue.topic.name", "dlq.g")
 	for i := range model.Offset(10) {
 		l.log.batches = append(l.log.batches, batchOfTen(10*i))
 	}
 	l.Manager = NewManager(Options{
-		Image: func() *meta.Image { return image }, States: states, DeadLetters: l.deadLetters, Logger: slog.New(slog.DiscardHandler),
+		Image: l.image.Load, States: states, DeadLetters: l.deadLetters, Logger: slog.New(slog.DiscardHandler),
 		Static: map[string]string{"group.share.max.share.sessions": "10", "group.share.partition.max.record.locks": "60"},
 	})
 	ctx, cancel := context.WithCancel(t.Context())
@@ -181,6 +187,16 @@ func newLeader(t *testing.T, states *memoryStates, epoch model.LeaderEpoch) *lea
 	l.stop = func() { cancel(); running.Wait() }
 	t.Cleanup(l.stop)
 	return l
+}
+
+// set changes a setting of the group.
+func (l *leader) set(name, value string) {
+	old := l.image.Load()
+	image, _, err := old.Apply([]meta.Record{
+		&meta.ConfigRecord{Resource: meta.Resource{Type: meta.GroupResource, Name: "g"}, Name: name, Value: value},
+	}, old.Index+1)
+	require.NoError(l.t, err)
+	l.image.Store(image)
 }
 
 // member is a share consumer. It calls the manager as package api does.
@@ -204,6 +220,7 @@ func (m *member) ask(records int, acks ...inflight.Ack) Part {
 	if err != nil {
 		return Part{Err: err, AckErr: err}
 	}
+	closes := m.request.Epoch == CloseEpoch
 	m.request.Epoch++
 	parts := []Part{{Key: testKey(), Log: m.log, Acks: acks}}
 	v.Acknowledge(parts)
@@ -217,7 +234,7 @@ func (m *member) ask(records int, acks ...inflight.Ack) Part {
 			records = 0
 		}
 	}
-	v.End(false)
+	v.End(closes)
 	v.Await(m.t.Context(), parts)
 	return parts[0]
 }
@@ -240,4 +257,11 @@ func (m *member) acks(kind int8, first, last model.Offset) {
 	if err := m.ask(0, ack(kind, first, last)).AckErr; err != nil {
 		m.t.Errorf("%s acknowledges %d to %d: %v", m.request.Member, first, last, err)
 	}
+}
+
+// close ends the member's session in good order.
+func (m *member) close(acks ...inflight.Ack) {
+	m.t.Helper()
+	m.request.Epoch = CloseEpoch
+	require.NoError(m.t, m.ask(0, acks...).AckErr)
 }

@@ -88,7 +88,9 @@ func listBatches(read *partition.ReadResult) (batches []inflight.Batch) {
 			delete(aborting, b.ProducerID())
 		}
 		aborted := b.Attributes().Transactional() && aborting[b.ProducerID()]
-		batches = append(batches, inflight.Batch{First: b.BaseOffset(), Last: b.LastOffset(), Skip: control || aborted || b.Count() == 0})
+		batches = append(batches, inflight.Batch{
+			First: b.BaseOffset(), Last: b.LastOffset(), Skip: control || aborted || b.Count() == 0, Timestamp: b.MaxTimestamp(),
+		})
 	}
 	return batches
 }

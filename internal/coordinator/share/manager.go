@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator/share/deadletter"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -47,6 +48,8 @@ type Manager struct {
 		groups   map[string]*group
 		stats    Stats
 		sessions *quota.Pool[model.Principal] // nil before the first
+		idle     idleWindows
+		discards map[string]nodeinfo.Discards // by group
 	}
 }
 
@@ -55,6 +58,7 @@ func NewManager(o Options) *Manager {
 	m := &Manager{options: o}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	m.mu.groups = make(map[string]*group)
+	m.mu.discards = make(map[string]nodeinfo.Discards)
 	return m
 }
 

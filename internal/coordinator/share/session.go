@@ -25,6 +25,10 @@ const (
 // never close if the client's machine is gone.
 const sessionIdleMax = 2 * time.Minute
 
+// closeWaitMax is how long a session of a group with back-off outlives its connection, for the request that closes it.
+// franz-go ends a waiting fetch by closing the connection, and then closes the session over another.
+const closeWaitMax = time.Second
+
 // session is a member's share session. The group's lock guards it.
 type session struct {
 	group *group
@@ -37,6 +41,7 @@ type session struct {
 	fetch  *Call            // the only request that may acquire records, or nil
 	turn   int              // the index of the key that the next fetch begins with, so that none starves
 	closed bool
+	lost   time.Time // when its connection ended, unless the member has closed it since
 
 	connection context.Context // of the request that opened it
 	detach     func() bool     // stops watching connection
@@ -63,10 +68,22 @@ func (g *group) openLocked(owner string, user model.Principal, connection contex
 		g.mu.Lock()
 		defer g.unlock()
 		if s.connection == connection {
-			s.closeLocked()
+			s.loseLocked()
 		}
 	})
 	return s, nil
+}
+
+// loseLocked ends a session whose connection has ended.
+func (s *session) loseLocked() {
+	s.lost = time.Now()
+	if s.closed || s.group.valuesLocked().Backoff.First == 0 {
+		s.closeLocked()
+		return
+	}
+	s.wakeLocked()
+	s.fetch = nil
+	s.idle.Reset(closeWaitMax)
 }
 
 // countSession counts a new session. It fails if the user has sessionsMax, or its share of what other users have left.
@@ -149,7 +166,7 @@ func (s *session) closeIfIdle() {
 	if s.fetch != nil {
 		s.used = time.Now()
 	}
-	if left := sessionIdleMax + s.group.valuesLocked().LockDuration - time.Since(s.used); left > 0 && !s.closed {
+	if left := sessionIdleMax + s.group.valuesLocked().LockDuration - time.Since(s.used); left > 0 && !s.closed && s.lost.IsZero() {
 		s.idle.Reset(left)
 		return
 	}
@@ -168,7 +185,7 @@ func (s *session) closeLocked() {
 	s.idle.Stop()
 	s.forgetLocked(s.keys)
 	for _, sp := range g.partitions {
-		sp.changeLocked(func(w *inflight.Window) { w.ReleaseAll(s.owner) })
+		sp.changeLocked(func(w *inflight.Window) { w.ReleaseAll(s.owner, s.lost) })
 	}
 	delete(g.sessions, s.owner)
 	g.manager.uncountSession(s.user)

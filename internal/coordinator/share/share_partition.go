@@ -50,20 +50,23 @@ func (g *group) partitionLocked(key sharestate.Key, log Log, epoch model.LeaderE
 func (sp *sharePartition) servingLocked() bool { return sp.window != nil && sp.dropped == nil }
 
 // changeLocked runs an event on the window, if the partition is serving. Then it wakes fetches, updates the metrics,
-// and schedules the write and the lock timer.
+// and schedules the write and the timer.
 func (sp *sharePartition) changeLocked(event func(*inflight.Window)) {
 	if !sp.servingLocked() {
 		return
 	}
 	w := sp.window
 	before, _, had := w.Next(&inflight.Claim{RecordsMax: 1})
-	w.Rules = sp.group.rulesLocked()
+	w.SetRules(sp.group.rulesLocked())
 	event(w)
 	if after, _, has := w.Next(&inflight.Claim{RecordsMax: 1}); has && (!had || after < before) {
 		sp.wakeLocked()
 	}
 	if w.Counts != (inflight.Counts{}) {
 		sp.group.manager.count(func(s *Stats) { s.Add(w.Counts) })
+		if w.Counts.Exhausted > 0 && discards(sp.group.valuesLocked()) {
+			sp.group.manager.countDiscards(sp.group.id, w.Counts.Exhausted)
+		}
 		w.Counts = inflight.Counts{}
 	}
 	if !w.Clean() {
@@ -79,7 +82,7 @@ func (sp *sharePartition) wakeLocked() {
 	}
 }
 
-// armLocked sets the timer for the first lock to expire. Most locks end by an acknowledgement, so the timer is never
+// armLocked sets the timer for the first lock or wait to end. Most locks end by an acknowledgement, so the timer is never
 // moved to a later time: it fires without effect, and is set again.
 func (sp *sharePartition) armLocked() {
 	first, ok := sp.window.Deadline()
@@ -104,6 +107,9 @@ func (sp *sharePartition) expire() {
 // maybeDropLocked drops a partition that no session fetches from, once all its state is stored.
 func (sp *sharePartition) maybeDropLocked() {
 	if w := sp.window; len(sp.sessions) == 0 && (w == nil || w.Clean() && w.Locked() == 0 && len(w.Letters()) == 0) {
+		if sp.servingLocked() && w.HasRetries() {
+			sp.group.manager.keepIdle(sp)
+		}
 		sp.dropLocked(errReplaced)
 	}
 }

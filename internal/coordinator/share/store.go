@@ -152,12 +152,15 @@ func (sp *sharePartition) finishLoad(ctx context.Context, stored sharestate.Stat
 	}
 	g.mu.Lock()
 	defer g.unlock()
-	if err != nil {
+	if err != nil || sp.dropped != nil {
 		sp.dropLocked(err)
 		return
 	}
 	stored.LeaderEpoch = sp.epoch
 	sp.window = inflight.New(time.Now(), stored, start, g.rulesLocked())
+	if idle := g.manager.takeIdle(sp); idle != nil {
+		sp.window.ResumeWaits(time.Now(), idle)
+	}
 	g.storing.addLocked(sp)
 }
 

@@ -106,6 +106,16 @@ func countComplete(batches []Batch) int32 {
 	return int32(min(count, math.MaxInt32))
 }
 
+// countWaiting counts the offsets of ordered batches that are available after a failed delivery.
+func countWaiting(batches []Batch) (count int64) {
+	for _, b := range batches {
+		if b.State == Available && b.Deliveries > 0 {
+			count += int64(b.Last - b.First + 1)
+		}
+	}
+	return count
+}
+
 func (s *State) isInvalid() bool {
 	return s.Start < NoStart || slices.ContainsFunc(s.Batches, Batch.isInvalid) ||
 		slices.ContainsFunc(s.Ends, func(e EpochEnd) bool { return e.End < 0 })

@@ -58,7 +58,8 @@ func (s *States) Alter(now time.Time, w *coordinator.Waiter, group string, start
 func (s *States) Describe(w *coordinator.Waiter, group string) coordinator.Outcome {
 	var results []Result
 	for _, key := range s.keys(group) {
-		results = append(results, Result{State: s.groups[group][key].summary()})
+		e := s.groups[group][key]
+		results = append(results, Result{State: e.summary(), Waiting: countWaiting(e.Batches)})
 	}
 	return answer(w, results, nil)
 }

@@ -2,6 +2,7 @@ package sharestate
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -74,7 +75,7 @@ func replyOf(response any) (r reply) {
 // Between nodes they are encoded as the values of records are:
 //
 //	request  int16 0 | int8 operation | string group | keys | states | optional: string principal type | string name
-//	reply    int16 0 | int16 error code | results
+//	reply    int16 0 | int16 error code | results | optional, for each result: int64 waiting
 //	result   state | int16 error code
 //	state    key | int32 state epoch | int32 leader epoch | int64 start | int32 complete | batches | ends
 //	end      int32 leader epoch | int64 offset
@@ -101,9 +102,15 @@ func decodeRequest(body []byte) (*request, error) {
 }
 
 func (r reply) encode() []byte {
-	return codec.AppendArray(appendCode(codec.Value(), r.err), r.results, func(w codec.Writer, result Result) codec.Writer {
+	w := codec.AppendArray(appendCode(codec.Value(), r.err), r.results, func(w codec.Writer, result Result) codec.Writer {
 		return appendCode(appendState(w, result.State), result.Err)
 	})
+	if slices.ContainsFunc(r.results, func(result Result) bool { return result.Waiting > 0 }) {
+		for _, result := range r.results {
+			w = w.Int64(result.Waiting)
+		}
+	}
+	return w
 }
 
 // decodeReply also checks that there is a result for each state that needs one.
@@ -112,6 +119,9 @@ func (r *request) decodeReply(body []byte) (reply, error) {
 	read := reply{err: readCode(fields), results: codec.ReadArray(fields, func(r *codec.Reader) Result {
 		return Result{State: readState(r), Err: readCode(r)}
 	})}
+	for i := 0; i < len(read.results) && fields.More(); i++ {
+		read.results[i].Waiting = fields.Int64()
+	}
 	if (r.op == opRead || r.op == opWrite) && read.err == nil && len(read.results) != len(r.states) {
 		fields.Fail(fmt.Errorf("%d results for %d partitions", len(read.results), len(r.states)))
 	}

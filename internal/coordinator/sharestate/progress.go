@@ -10,9 +10,9 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 )
 
-// batchesMax bounds a state, so that its snapshot fits into a batch of the topic. Leaders stay
-// far below: group.share.partition.max.record.locks bounds what they have in flight.
-const batchesMax = 1 << 15
+// BatchesMax bounds a state, so that its snapshot fits into a batch of the topic. Leaders stay
+// below it: see inflight.Window.
+const BatchesMax = 1 << 15
 
 // Read answers with a []Result, one for each requested state. It fences leaders with an older epoch, and drops the
 // state of records that the new leader does not have. A partition that is not initialized gets
@@ -89,7 +89,7 @@ func (d *draft) write(change State) Result {
 	next := *e
 	change.Batches = ordered(change.Batches)
 	next.apply(change)
-	if len(next.Batches) > batchesMax {
+	if len(next.Batches) > BatchesMax {
 		return errorResult(change.Key, kerr.InvalidRequest)
 	}
 	next.changed = merge(next.Start, e.changed, change.Batches)

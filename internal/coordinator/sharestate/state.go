@@ -70,5 +70,7 @@ type EpochEnd struct {
 // Result is the answer for one partition. Its Key is set even if there is an error.
 type Result struct {
 	State
-	Err *kerr.Error
+	// Waiting is only from Describe: the number of records that wait for another delivery, or are in it.
+	Waiting int64
+	Err     *kerr.Error
 }

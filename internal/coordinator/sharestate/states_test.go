@@ -85,7 +85,7 @@ func TestInvalidStateIsRejectedWithoutARecord(t *testing.T) {
 	d.one(opInitialize, State{})
 	for _, batches := range [][]Batch{
 		{{-1, 0, Available, 0}}, {{2, 1, Available, 0}}, {{0, math.MaxInt64, Archived, 0}}, {{0, 0, 1, 0}},
-		{{0, 0, Available, -1}}, everyOther(batchesMax + 1),
+		{{0, 0, Available, -1}}, everyOther(BatchesMax + 1),
 	} {
 		if got := d.one(opWrite, State{StateEpoch: 1, Batches: batches}).results[0]; got.Err != kerr.InvalidRequest {
 			t.Errorf("%v: %v", batches[0], got.Err)

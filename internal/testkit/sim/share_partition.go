@@ -228,7 +228,7 @@ func (s *sharePartition) acknowledge(member string, acks []inflight.Ack, answer 
 // endSession releases what a member holds.
 func (s *sharePartition) endSession(member string, answer func(any)) {
 	s.note("ends the session of %s", member)
-	s.window.ReleaseAll(member)
+	s.window.ReleaseAll(member, time.Time{})
 	s.p.c.checkers.Deliveries.sessionEnded(s, member)
 	answer(true)
 }

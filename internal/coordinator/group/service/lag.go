@@ -176,7 +176,7 @@ func lagOf(now time.Time, image *meta.Image, states []sharestate.Result, logs []
 		if t == nil || s.Start < 0 && s.Start != uncommitted {
 			continue
 		}
-		p := insight.PartitionLag{Topic: t.Name, Partition: s.Partition, Offset: s.Start}
+		p := insight.PartitionLag{Topic: t.Name, Partition: s.Partition, Offset: s.Start, Waiting: s.Waiting}
 		if s.Start == uncommitted {
 			p.Offset, s.Start = model.NoOffset, log.Start
 		}
@@ -184,7 +184,10 @@ func lagOf(now time.Time, image *meta.Image, states []sharestate.Result, logs []
 			// The leader's count leaves out transaction markers. The state's count leaves out records that were
 			// acknowledged out of order.
 			p.End, p.Records = new(log.End), new(min(log.Unread, s.Lag(log)))
-			p.Deleted, p.Blocked = int64(max(log.Start-s.Start, 0)), log.Blocked
+			// Behind a record that waits for a retry, most offsets may be finished.
+			unfinished := log.End - s.Start - model.Offset(s.Complete)
+			p.Deleted, p.Blocked = int64(max(min(log.Start-s.Start, unfinished), 0)), log.Blocked
+			p.Waiting = min(p.Waiting, *p.Records)
 			if *p.Records == 0 {
 				p.Seconds = new(0.0)
 			} else if log.Since >= 0 {

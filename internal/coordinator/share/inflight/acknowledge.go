@@ -48,6 +48,17 @@ func Validate(acks []Ack, typeMax int8) error {
 // Acknowledge applies all of acks, which have passed Validate, or none. Offsets below the start are ignored, as in
 // Kafka. The returned ticket also covers the changes that finished those offsets.
 func (w *Window) Acknowledge(now time.Time, member string, acks []Ack) (Ticket, error) {
+	return w.acknowledge(now, now, member, acks)
+}
+
+// AcknowledgeLast is Acknowledge for the request that closes a session. Clients release there what they have not
+// processed, so those records do not back off.
+func (w *Window) AcknowledgeLast(now time.Time, member string, acks []Ack) (Ticket, error) {
+	return w.acknowledge(now, time.Time{}, member, acks)
+}
+
+// acknowledge applies acks. failed is for the records that are released; see backOff.
+func (w *Window) acknowledge(now, failed time.Time, member string, acks []Ack) (Ticket, error) {
 	for _, a := range acks {
 		if err := w.checkHeld(member, a); err != nil {
 			return 0, err
@@ -55,12 +66,12 @@ func (w *Window) Acknowledge(now time.Time, member string, acks []Ack) (Ticket, 
 	}
 	for _, a := range acks {
 		if len(a.Types) == 1 {
-			w.apply(now, w.cut(a.First, a.Last+1), a.Types[0])
+			w.apply(now, failed, w.cut(a.First, a.Last+1), a.Types[0])
 			continue
 		}
 		for from, to := 0, 1; from < len(a.Types); to++ {
 			if to == len(a.Types) || a.Types[to] != a.Types[from] {
-				w.apply(now, w.cut(a.First+model.Offset(from), a.First+model.Offset(to)), a.Types[from])
+				w.apply(now, failed, w.cut(a.First+model.Offset(from), a.First+model.Offset(to)), a.Types[from])
 				from = to
 			}
 		}
@@ -78,7 +89,7 @@ func (w *Window) checkHeld(member string, a Ack) error {
 		return wire.Errorf(kerr.InvalidRecordState, "offsets %d to %d are not acquired", a.First, a.Last)
 	case a.Last >= w.end:
 		return wire.Errorf(kerr.InvalidRequest, "offset %d is past the acquired records", a.Last)
-	case !w.Rules.Renew && slices.Contains(a.Types, Renew):
+	case !w.rules.Renew && slices.Contains(a.Types, Renew):
 		return wire.Errorf(kerr.InvalidRecordState,
 			"Renewing acquisition locks is not enabled for the group (share.renew.acknowledge.enable).")
 	}
@@ -92,7 +103,7 @@ func (w *Window) checkHeld(member string, a Ack) error {
 	return nil
 }
 
-func (w *Window) apply(now time.Time, spans []span, kind int8) {
+func (w *Window) apply(now, failed time.Time, spans []span, kind int8) {
 	for i := range spans {
 		switch s := &spans[i]; kind {
 		case Gap:
@@ -102,13 +113,13 @@ func (w *Window) apply(now time.Time, spans []span, kind int8) {
 			w.become(s, sharestate.Acknowledged)
 		case Release:
 			w.Counts.Released += s.length()
-			w.release(s)
+			w.release(s, failed)
 		case Reject:
 			w.Counts.Rejected += s.length()
 			w.stopDelivery(s, true)
 		case Renew:
 			w.Counts.Renewed += s.length()
-			s.until = now.Add(w.Rules.LockDuration)
+			s.until = now.Add(w.rules.LockDuration)
 		}
 	}
 }

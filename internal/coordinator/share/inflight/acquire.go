@@ -18,6 +18,8 @@ type Batch struct {
 	// Skip marks a batch that is not delivered: a control batch, an empty one, or an aborted one under
 	// read_committed.
 	Skip bool
+	// Timestamp is the greatest of its records.
+	Timestamp model.Timestamp
 }
 
 // Range is records that a member has acquired, First to Last inclusive.
@@ -44,13 +46,21 @@ type Claim struct {
 // Next returns the first run of offsets [first, end) that the claim can get, if the log has them.
 func (w *Window) Next(c *Claim) (first, end model.Offset, ok bool) {
 	first, end, deliveries := w.freeRun(c.from)
-	end = min(end, first+model.Offset(c.RecordsMax-c.Records), w.limit(), w.isolationEnd(c, first, end, deliveries))
+	end = min(end, first+model.Offset(c.RecordsMax-c.Records), w.limit(0), w.isolationEnd(c, first, end, deliveries))
 	return first, end, first < end
 }
 
-// limit returns the offset from which nothing is delivered until the start moves.
-func (w *Window) limit() model.Offset {
-	return max(w.end, w.start+model.Offset(w.Rules.LocksMax))
+// limit returns the offset from which nothing is delivered for now, if Rules.LocksMax may be exceeded by overshoot.
+func (w *Window) limit(overshoot int) model.Offset {
+	room := model.Offset(w.rules.LocksMax + overshoot)
+	if w.rules.backsOff() {
+		room = w.finished + min(room, model.Offset(spansMax-w.finishedSpans))
+	}
+	limit := max(w.end, w.start+room)
+	if !w.young.until.IsZero() {
+		return min(limit, w.young.offset)
+	}
+	return limit
 }
 
 // freeRun returns the first free offsets at or after from that were delivered equally often.
@@ -65,7 +75,7 @@ func (w *Window) freeRun(from model.Offset) (first, end model.Offset, deliveries
 
 // suspect reports whether records have used up half of their deliveries.
 func (w *Window) suspect(deliveries int16) bool {
-	return int(deliveries) >= max(2, (w.Rules.DeliveryLimit+1)/2)
+	return int(deliveries) >= max(2, (w.rules.DeliveryLimit+1)/2)
 }
 
 // isolationEnd returns how far the claim may take a run of available records. A poison record that crashes its consumer
@@ -77,7 +87,7 @@ func (w *Window) isolationEnd(c *Claim, first, end model.Offset, deliveries int1
 		return c.isolatedEnd
 	case !w.suspect(deliveries):
 		return end
-	case int(deliveries)+1 >= w.Rules.DeliveryLimit:
+	case int(deliveries)+1 >= w.rules.DeliveryLimit:
 		return first + 1
 	}
 	return first + max(1, (end-first)/2)
@@ -90,16 +100,19 @@ func (w *Window) isolationEnd(c *Claim, first, end model.Offset, deliveries int1
 // A claim may go on with further batches. It never returns to a batch that it has seen.
 func (w *Window) Acquire(now time.Time, c *Claim, from, end model.Offset, batches []Batch) {
 	defer w.normalize()
-	limit := w.limit()
+	limit := w.limit(0)
 	for _, b := range batches {
 		w.skip(from, b.First)
 		from = max(from, b.First)
 		if from >= limit || c.Records >= c.RecordsMax {
 			return
 		}
-		if b.Skip {
+		switch {
+		case b.Skip:
 			w.skip(from, b.Last+1)
-		} else {
+		case w.holdBack(now, b, from):
+			return
+		default:
 			w.lock(now, c, from, b.Last+1)
 		}
 		from, c.from = b.Last+1, b.Last+1
@@ -109,9 +122,9 @@ func (w *Window) Acquire(now time.Time, c *Claim, from, end model.Offset, batche
 
 // lock gives the claim free records of one batch.
 func (w *Window) lock(now time.Time, c *Claim, from, batchEnd model.Offset) {
-	limit := w.limit()
+	limit := w.limit(0)
 	if !c.Strict {
-		limit = max(limit, w.start+model.Offset(w.Rules.LocksMax+overshootMax))
+		limit = w.limit(overshootMax)
 	}
 	for {
 		first, end, deliveries := w.freeRun(from)
@@ -127,7 +140,7 @@ func (w *Window) lock(now time.Time, c *Claim, from, batchEnd model.Offset) {
 			c.isolatedEnd = isolatedEnd
 		}
 		s := &w.cut(first, end)[0]
-		s.deliveries, s.owner, s.until = deliveries+1, c.Member, now.Add(w.Rules.LockDuration)
+		s.deliveries, s.owner, s.until = deliveries+1, c.Member, now.Add(w.rules.LockDuration)
 		w.Counts.Delivered += s.length()
 		if deliveries > 0 {
 			w.Counts.Redelivered += s.length()
@@ -150,18 +163,24 @@ func (c *Claim) add(r Range) {
 	c.Ranges = append(c.Ranges, r)
 }
 
-// skip archives the free offsets in [first, end).
+// skip archives the offsets in [first, end) that are free or waiting.
 func (w *Window) skip(first, end model.Offset) {
 	spans := w.cut(first, end)
 	for i := range spans {
-		if spans[i].free() {
-			w.become(&spans[i], sharestate.Archived)
+		if s := &spans[i]; s.unowned() {
+			if s.deliveries > 0 {
+				w.Counts.Deleted += s.length()
+			}
+			w.become(s, sharestate.Archived)
 		}
 	}
 }
 
 // LogStartsAt archives the records below the log start offset. A member may still acknowledge those that it holds.
 func (w *Window) LogStartsAt(start model.Offset) {
+	if start > w.young.offset {
+		w.young = youngBatch{}
+	}
 	if start > w.start {
 		w.skip(w.start, start)
 		w.normalize()

@@ -3,7 +3,8 @@
 //
 //	available ──Acquire──▶ acquired ──accept──────────────────────────▶ acknowledged
 //	    ▲                   │    └─reject, or released at the limit─▶ archiving ─▶ archived
-//	    └─release, expiry───┘
+//	    ├─release, expiry───┤
+//	    └─due─── waiting ◀──┘ the same, if the group has a back-off
 //
 // A shell drives a Window like this:
 //

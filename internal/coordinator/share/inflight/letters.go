@@ -10,7 +10,7 @@ type Letter struct {
 
 // stopDelivery ends the delivery of a span. It goes through state Archiving if the group has a dead-letter topic.
 func (w *Window) stopDelivery(s *span, rejected bool) {
-	if !w.Rules.DeadLetters {
+	if !w.rules.DeadLetters {
 		w.become(s, sharestate.Archived)
 		return
 	}

@@ -6,10 +6,11 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 )
 
-// Deadline returns when the first lock ends; false if there is none.
+// Deadline returns when the first lock, back-off or delay ends; false if there is none.
 func (w *Window) Deadline() (first time.Time, ok bool) {
+	first, ok = w.young.until, !w.young.until.IsZero()
 	for i := range w.spans {
-		if s := &w.spans[i]; s.owner != "" && (!ok || s.until.Before(first)) {
+		if s := &w.spans[i]; !s.until.IsZero() && (!ok || s.until.Before(first)) {
 			first, ok = s.until, true
 		}
 	}
@@ -26,32 +27,41 @@ func (w *Window) Locked() (records int64) {
 	return records
 }
 
-// Expire releases the records whose locks have ended.
+// Expire releases the records whose locks have ended, and frees those whose back-off or delay has.
 func (w *Window) Expire(now time.Time) {
 	for i := range w.spans {
-		if s := &w.spans[i]; s.owner != "" && !s.until.After(now) {
+		switch s := &w.spans[i]; {
+		case s.until.IsZero() || s.until.After(now):
+		case s.owner == "":
+			s.until = time.Time{}
+		default:
 			w.Counts.Expired += s.length()
-			w.release(s)
+			w.release(s, now)
 		}
+	}
+	if !w.young.until.After(now) {
+		w.young = youngBatch{}
 	}
 	w.normalize()
 }
 
-// ReleaseAll releases the records of a member whose session has ended.
-func (w *Window) ReleaseAll(member string) {
+// ReleaseAll releases the records of a member whose session has ended. lost is when its connection broke, and
+// the records back off from then. It is zero if the member has closed the session.
+func (w *Window) ReleaseAll(member string, lost time.Time) {
 	for i := range w.spans {
 		if s := &w.spans[i]; s.owner == member {
 			w.Counts.Released += s.length()
-			w.release(s)
+			w.release(s, lost)
 		}
 	}
 	w.normalize()
 }
 
 // release makes a span available again, or archives it if it has reached the delivery limit.
-func (w *Window) release(s *span) {
-	if int(s.deliveries) < w.Rules.DeliveryLimit {
+func (w *Window) release(s *span, failed time.Time) {
+	if int(s.deliveries) < w.rules.DeliveryLimit {
 		w.become(s, sharestate.Available)
+		w.backOff(s, failed)
 		return
 	}
 	w.Counts.Exhausted += s.length()

@@ -1,13 +1,16 @@
 package inflight
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -16,7 +19,17 @@ type modelRecord struct {
 	state      sharestate.DeliveryState
 	deliveries int16
 	owner      string
-	until      time.Time
+	until      time.Time // the end of its lock
+	failed     time.Time // the start of its back-off, while it waits
+}
+
+func (r *modelRecord) final() bool {
+	return r.state == sharestate.Acknowledged || r.state == sharestate.Archived
+}
+
+// sameAs reports whether a span's or a stored state is the record's. Under back-off, finished records are all alike.
+func (r *modelRecord) sameAs(state sharestate.DeliveryState, deliveries int16) bool {
+	return state == r.state && deliveries == r.deliveries || r.final() && state == sharestate.Archived && deliveries == finishedDeliveries
 }
 
 // world drives a window and a model of each record with the same random events.
@@ -35,6 +48,7 @@ type world struct {
 	writes       []Write
 	accepted     map[model.Offset]Ticket // 0 once it is answered
 	deadLettered map[model.Offset]bool
+	backedOff    bool // the rules have had a back-off
 }
 
 const logEnd = 120
@@ -45,6 +59,7 @@ func newWorld(t *testing.T, seed uint64) *world {
 	}
 	for at := model.Offset(0); at < logEnd; {
 		b := Batch{First: at, Last: min(at+model.Offset(w.IntN(8)), logEnd-1), Skip: w.IntN(8) == 0}
+		b.Timestamp = model.TimestampOf(w.now) + model.Timestamp(int(at)*50+w.IntN(1000)) // not in order
 		at = b.Last + 1
 		if w.IntN(8) == 0 {
 			continue // compacted away
@@ -57,7 +72,47 @@ func newWorld(t *testing.T, seed uint64) *world {
 	w.window = New(w.now, sharestate.State{Start: sharestate.NoStart}, 0, Rules{
 		LockDuration: time.Second, DeliveryLimit: 2 + w.IntN(5), LocksMax: 5 + w.IntN(40), Renew: true, DeadLetters: w.IntN(2) == 0,
 	})
+	if seed%2 == 1 {
+		w.changeWaits()
+	}
 	return w
+}
+
+// changeWaits gives the group another back-off and delay, or none.
+func (w *world) changeWaits() {
+	rules := w.window.rules
+	rules.Backoff = settings.Backoff{First: time.Duration(w.IntN(4)) * 300 * time.Millisecond, Max: time.Duration(1+w.IntN(4)) * time.Second}
+	rules.Delay = time.Duration(w.IntN(3)) * time.Second
+	w.window.SetRules(rules)
+	w.backedOff = w.backedOff || rules.backsOff()
+	w.passTime(0)
+}
+
+// due returns when the record's back-off ends, or zero if it does not wait.
+func (w *world) due(r *modelRecord) time.Time {
+	if r.failed.IsZero() {
+		return time.Time{}
+	}
+	b := w.window.rules.Backoff
+	return r.failed.Add(min(b.First<<(r.deliveries-1), b.Max))
+}
+
+// tooYoung reports whether the delay held a record back some time ago.
+func (w *world) tooYoung(o model.Offset, ago time.Duration) bool {
+	b := w.log[slices.IndexFunc(w.log, func(b Batch) bool { return b.Last >= o })]
+	delay := w.window.rules.Delay
+	return delay > 0 && time.UnixMilli(int64(b.Timestamp)).Add(delay).After(w.now.Add(-ago))
+}
+
+// limit returns the offset at which delivery has to stop.
+func (w *world) limit() model.Offset {
+	limit := w.window.Start() + model.Offset(w.window.rules.LocksMax)
+	for _, s := range w.window.spans {
+		if s.final() && w.window.rules.backsOff() {
+			limit += s.end - s.first
+		}
+	}
+	return limit
 }
 
 func (w *world) member() string { return fmt.Sprint("m", w.IntN(3)) }
@@ -70,15 +125,15 @@ func (w *world) fetch() {
 		switch o := model.Offset(o); {
 		case r == nil || r.state != sharestate.Available || r.owner != "":
 		case o < w.logStart:
-			r.state = sharestate.Archived
-		case oldest < 0:
+			r.state, r.failed = sharestate.Archived, time.Time{}
+		case oldest < 0 && r.failed.IsZero():
 			oldest = o
 		}
 	}
 	before := w.window.end
 	fetchFrom(w.window, w.now, &c, w.log, logEnd, 1+w.IntN(4))
-	limit := w.window.Start() + model.Offset(w.window.Rules.LocksMax)
-	if c.Records == 0 && oldest >= 0 && oldest < limit || c.Records > 0 && c.Ranges[0].First != oldest {
+	limit := w.limit()
+	if c.Records == 0 && oldest >= 0 && oldest < limit && !w.tooYoung(oldest, delaySlackMax) || c.Records > 0 && c.Ranges[0].First != oldest {
 		w.Fatalf("got %v, but the oldest free record is %d", c.Ranges, oldest)
 	}
 	slack, last := 7, model.NoOffset // the rest of a batch
@@ -89,19 +144,23 @@ func (w *world) fetch() {
 		for o := got.First; o <= got.Last; o++ {
 			r := w.records[o]
 			if _, accepted := w.accepted[o]; accepted || w.deadLettered[o] || o <= last || r == nil ||
-				*r != (modelRecord{deliveries: got.Deliveries - 1}) {
+				*r != (modelRecord{deliveries: got.Deliveries - 1}) || w.tooYoung(o, 0) {
 				w.Fatalf("got %v, but %d is %+v", c.Ranges, o, r)
 			}
 			r.deliveries, r.owner, r.until, last = got.Deliveries, c.Member, w.now.Add(time.Second), o
 		}
+	}
+	if w.backedOff { // the window may be beyond its limit, and end within a batch that has a retry
+		before += model.Offset(slack)
 	}
 	if c.Records > c.RecordsMax+slack || last >= max(before, limit+model.Offset(slack)) {
 		w.Fatalf("%+v is too much; the limit is %d", c, limit)
 	}
 }
 
-func (w *world) applyAck(r *modelRecord, kind int8) {
-	rules := w.window.Rules
+// applyAck changes a record. One that is released backs off, unless its member is closing its session.
+func (w *world) applyAck(r *modelRecord, kind int8, closing bool) {
+	rules := w.window.rules
 	if kind == Renew {
 		r.until = w.now.Add(rules.LockDuration)
 		return
@@ -112,6 +171,9 @@ func (w *world) applyAck(r *modelRecord, kind int8) {
 		r.state = sharestate.Acknowledged
 	case kind == Release && int(r.deliveries) < rules.DeliveryLimit:
 		r.state = sharestate.Available
+		if rules.backsOff() && !closing {
+			r.failed = w.now
+		}
 	case kind != Gap && rules.DeadLetters:
 		r.state = sharestate.Archiving
 	}
@@ -136,14 +198,18 @@ func (w *world) acknowledge() {
 			}
 		}
 	}
-	ticket, err := w.window.Acknowledge(w.now, member, acks)
+	acknowledge, closing := w.window.Acknowledge, w.IntN(8) == 0
+	if closing {
+		acknowledge = w.window.AcknowledgeLast
+	}
+	ticket, err := acknowledge(w.now, member, acks)
 	if (err == nil) != valid || Validate(acks, Renew) != nil {
 		w.Fatalf("%s acknowledges %v: %v", member, acks, err)
 	}
 	for _, a := range acks {
 		for o := a.First; o <= a.Last && valid; o++ {
 			kind := a.Types[min(int(o-a.First), len(a.Types)-1)]
-			w.applyAck(w.records[o], kind)
+			w.applyAck(w.records[o], kind, closing)
 			if kind == Accept {
 				w.accepted[o] = ticket
 			}
@@ -151,24 +217,30 @@ func (w *world) acknowledge() {
 	}
 }
 
-func (w *world) wait() {
-	w.now = w.now.Add(time.Duration(w.IntN(6)) * 100 * time.Millisecond)
+func (w *world) wait() { w.passTime(time.Duration(w.IntN(6)) * 100 * time.Millisecond) }
+
+func (w *world) passTime(d time.Duration) {
+	w.now = w.now.Add(d)
 	if first, ok := w.window.Deadline(); ok && !first.After(w.now) {
 		w.window.Expire(w.now)
 	}
 	for _, r := range w.records {
-		if r != nil && r.owner != "" && !r.until.After(w.now) {
-			w.applyAck(r, Release)
+		switch {
+		case r == nil:
+		case r.owner != "" && !r.until.After(w.now):
+			w.applyAck(r, Release, false)
+		case !w.due(r).After(w.now):
+			r.failed = time.Time{}
 		}
 	}
 }
 
 func (w *world) leave() {
-	member := w.member()
-	w.window.ReleaseAll(member)
+	member, lost := w.member(), []time.Time{{}, w.now}[w.IntN(2)]
+	w.window.ReleaseAll(member, lost)
 	for _, r := range w.records {
 		if r != nil && r.owner == member {
-			w.applyAck(r, Release)
+			w.applyAck(r, Release, lost.IsZero())
 		}
 	}
 }
@@ -203,8 +275,10 @@ func (w *world) writeDeadLetters() {
 	w.window.Archive(letters)
 }
 
-// crash restarts the window from the stored state.
+// crash restarts the window from the stored state. If it was idle, it may be resumed as by the same leader.
 func (w *world) crash() {
+	previous := w.window
+	resumes := previous.Clean() && previous.Locked() == 0 && w.IntN(2) == 0
 	for o, ticket := range w.accepted {
 		w.accepted[o] = 0
 		if !w.window.Committed(ticket) {
@@ -220,28 +294,37 @@ func (w *world) crash() {
 		if r == nil {
 			continue
 		}
-		if s.state > r.state || s.deliveries > r.deliveries || w.window.Clean() && r.owner == "" && s != *r {
+		if !r.sameAs(s.state, s.deliveries) && (s.state > r.state || s.deliveries > r.deliveries || w.window.Clean() && r.owner == "") {
 			w.Fatalf("%d is %+v, and stored as %+v", o, r, s)
+		}
+		switch {
+		case resumes:
+			s.failed = r.failed
+		case s.state == sharestate.Available && s.deliveries > 0 && previous.rules.backsOff():
+			s.failed = w.now
 		}
 		*r = s
 	}
-	w.window, w.writes = New(w.now, state, 0, w.window.Rules), nil
+	w.window, w.writes = New(w.now, state, 0, w.window.rules), nil
+	if resumes {
+		w.window.ResumeWaits(w.now, previous)
+	}
 }
 
 func (w *world) compare() {
 	require.NoError(w, w.window.Check())
 	for i, r := range w.records {
-		var got modelRecord
+		var got spanState
 		switch o := model.Offset(i); {
-		case r == nil, o < w.window.start && (r.state == sharestate.Acknowledged || r.state == sharestate.Archived):
+		case r == nil, o < w.window.start && r.final():
 			continue
 		case o < w.window.start:
 			w.Fatalf("%d is lost: %+v", o, r)
 		case o < w.window.end:
-			s := w.window.spans[w.window.find(o)]
-			got = modelRecord{s.state, s.deliveries, s.owner, s.until}
+			got = w.window.spans[w.window.find(o)].spanState
 		}
-		if got != *r {
+		if !r.sameAs(got.state, got.deliveries) || got.owner != r.owner || got.until != cmp.Or(r.until, w.due(r)) ||
+			got.deliveries == finishedDeliveries && !w.backedOff {
 			w.Fatalf("%d is %+v, want %+v", i, got, r)
 		}
 	}
@@ -258,6 +341,9 @@ func TestRangesBehaveLikeSingleRecords(t *testing.T) {
 			w := newWorld(t, seed)
 			often := []func(){w.fetch, w.fetch, w.acknowledge, w.acknowledge, w.wait, w.write, w.write, w.writeDeadLetters}
 			seldom := []func(){w.leave, w.crash, func() { w.logStart = min(w.logStart+model.Offset(w.IntN(12)), logEnd) }}
+			if seed%2 == 1 {
+				seldom = append(seldom, w.changeWaits)
+			}
 			for step := 0; w.storedStart < logEnd; step++ {
 				events := often
 				if step < 500 && w.IntN(12) == 0 {

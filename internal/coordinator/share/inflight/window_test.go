@@ -38,7 +38,8 @@ func TestAcquireModes(t *testing.T) {
 	f := func(c Claim, want ...Range) {
 		t.Helper()
 		c.Member = "a"
-		fetchFrom(newWindow(), noon(), &c, []Batch{{0, 9, false}, {10, 19, false}, {20, 29, false}, {30, 99_999, false}}, 100_000, 4)
+		log := []Batch{{First: 0, Last: 9}, {First: 10, Last: 19}, {First: 20, Last: 29}, {First: 30, Last: 99_999}}
+		fetchFrom(newWindow(), noon(), &c, log, 100_000, 4)
 		if !slices.Equal(c.Ranges, want) {
 			t.Errorf("got %v, want %v", c.Ranges, want)
 		}
@@ -56,9 +57,9 @@ func TestAPoisonRecordIsArchivedAlone(t *testing.T) {
 	w := newWindow()
 	for range 100 {
 		c := Claim{Member: "a", RecordsMax: 50}
-		fetchFrom(w, noon(), &c, []Batch{{0, 19, false}, {20, 39, false}}, 40, 2)
+		fetchFrom(w, noon(), &c, []Batch{{First: 0, Last: 19}, {First: 20, Last: 39}}, 40, 2)
 		if slices.ContainsFunc(c.Ranges, func(r Range) bool { return r.First <= poison && poison <= r.Last }) {
-			w.ReleaseAll("a")
+			w.ReleaseAll("a", noon())
 			continue
 		}
 		for _, r := range c.Ranges {
@@ -75,7 +76,7 @@ func TestBadAcknowledgementsChangeNothing(t *testing.T) {
 		t.Helper()
 		w := newWindow()
 		for _, member := range []string{"a", "b"} {
-			fetchFrom(w, noon(), &Claim{Member: member, RecordsMax: 10, Strict: true}, []Batch{{0, 29, false}}, 30, 1)
+			fetchFrom(w, noon(), &Claim{Member: member, RecordsMax: 10, Strict: true}, []Batch{{First: 0, Last: 29}}, 30, 1)
 		}
 		acks := []Ack{{0, 1, []int8{Accept}}, {first, last, types}}
 		err := Validate(acks, Renew)
