@@ -41,6 +41,7 @@ func TestEachCountOfShareGroupsHasItsSeries(t *testing.T) {
 		return share.Stats{Sessions: 1, Partitions: 2, Locked: 3, DeadLetters: 4, DeadLettersDropped: 5, Writes: 7, WriteFailures: 6,
 			Counts: inflight.Counts{
 				Delivered: 100, Redelivered: 8, Accepted: 9, Released: 10, Rejected: 11, Renewed: 12, Expired: 13, Exhausted: 14,
+				Deleted: 15,
 			}}
 	}
 	parse(t, metricstest.New(t, s)).has(t, map[string]series{
@@ -56,6 +57,7 @@ func TestEachCountOfShareGroupsHasItsSeries(t *testing.T) {
 			"ackType=Reject": 11, "ackType=Renew": 12},
 		"kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total": {"": 13},
 		"chronik_share_exhausted_records_total":                           {"": 14},
+		"chronik_share_deleted_retries_total":                             {"": 15},
 	})
 }
 

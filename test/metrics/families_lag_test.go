@@ -44,6 +44,7 @@ func TestTheCausesOfLagHaveSeries(t *testing.T) {
 		"chronik_group_lag_blocked_partitions":     {"group=a,type=classic": 1},
 		"chronik_group_lag_deleted_records":        {"group=a,type=classic": 5},
 		"chronik_group_lag_changelog_records":      {"group=a,type=classic": 30},
+		"chronik_group_lag_waiting_records":        {"group=a,type=classic": 3},
 		"kafka_consumergroup_current_offset":       {"consumergroup=a,partition=0,topic=t": 10},
 		"kafka_consumergroup_current_offset_sum":   {"consumergroup=a,topic=t": 10, "consumergroup=a,topic=t-changelog": 0},
 	})

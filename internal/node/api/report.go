@@ -48,6 +48,9 @@ func (c call) report(q nodeinfo.Request) *nodeinfo.Report {
 	r.NoMirrors = c.image.Mirrors.Len() == 0
 	if q.Machine {
 		r.Machine = c.reportMachine()
+		r.Discards = slices.DeleteFunc(c.h.Shares.Discards(), func(d nodeinfo.Discards) bool {
+			return !c.hasRight(acl.Describe, acl.Group, d.Group)
+		})
 	}
 	if q.Traffic {
 		r.Traffic = c.reportTraffic()

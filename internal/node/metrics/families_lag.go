@@ -59,6 +59,11 @@ func lagFamilies() []family {
 			collect: eachLagCause(func(c insight.LagCauses) int64 { return c.Deleted }),
 		},
 		{
+			name: "chronik_group_lag_waiting_records", kind: gauge, labels: []string{"group", "type"},
+			help:    "Records of a share group whose delivery has failed, and that are not finished yet. It is missing while 0.",
+			collect: eachLagCause(func(c insight.LagCauses) int64 { return c.Waiting }),
+		},
+		{
 			name: "chronik_group_lag_changelog_records", kind: gauge, labels: []string{"group", "type"},
 			help:    "Records that are left out of a group's lag, in changelog topics that it never commits. It is missing while 0.",
 			collect: eachLagCause(func(c insight.LagCauses) int64 { return c.Changelog }),

@@ -40,6 +40,9 @@ func shareFamilies() []family {
 		},
 		scalar("chronik_share_exhausted_records_total", counter, "Records that have reached share.delivery.count.limit.",
 			func(s *scrape) float64 { return float64(s.shares.Exhausted) }),
+		scalar("chronik_share_deleted_retries_total", counter,
+			"Records that retention, compaction or DeleteRecords removed while they waited for another delivery.",
+			func(s *scrape) float64 { return float64(s.shares.Deleted) }),
 		{
 			name: "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_count", kind: counter,
 			mbean:   "kafka.server:type=ShareGroupMetrics,name=DeadLetterQueueRecordCount",

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -139,9 +140,10 @@ func quotedNames(summaries []*groups.Summary) (names []string) {
 	return names
 }
 
-// checkGroups reports groups that have lost records to retention, and running groups that do not commit.
+// checkGroups reports groups that have lost records to retention or to the delivery limit, and running groups that do not commit.
 func checkGroups(f *Facts, out *findings) {
 	unknownWorkload(f, out, "groups", f.GroupsErr, "The user needs DESCRIBE on all groups.")
+	checkDiscards(f, out)
 	report := func(finding Finding, is func(*groups.Summary) bool) {
 		matching := slices.DeleteFunc(slices.Clone(f.Groups), func(g *groups.Summary) bool { return !is(g) })
 		if len(matching) == 0 {
@@ -175,4 +177,40 @@ func checkGroups(f *Facts, out *findings) {
 		Meaning: "A consumer is stuck at the first record, does not commit, or started at the end. A restart may skip records.",
 		Remedy:  "Look at the consumers of those partitions:",
 	}, func(g *groups.Summary) bool { return g.Uncommitted > 0 && hasMembers(g) })
+}
+
+// checkDiscards reports share groups whose records reach the delivery limit with neither back-off nor dead letters.
+func checkDiscards(f *Facts, out *findings) {
+	byGroup, records := make(map[string]bool), int64(0)
+	for _, n := range f.Nodes {
+		if n.Report == nil {
+			continue
+		}
+		for _, d := range n.Report.Discards {
+			byGroup[d.Group], records = true, records+d.Records
+		}
+	}
+	if records == 0 {
+		return
+	}
+	finding := Finding{
+		Status: Warning,
+		Meaning: "Without back-off, a consumer that fails for a second uses up all deliveries of its records. " +
+			"Without a dead-letter topic, nothing shows which they were.",
+		Remedy: "Set errors.deadletterqueue.topic.name, or a back-off:",
+	}
+	var names []string
+	for _, group := range slices.Sorted(maps.Keys(byGroup)) {
+		names = append(names, strconv.Quote(group))
+		command := "chronik group config set %s share.retry.backoff.ms=5s"
+		if strings.HasPrefix(group, "-") {
+			command = "chronik group config set -- %s share.retry.backoff.ms=5s"
+		}
+		if len(names) <= namedMax {
+			finding.Commands = append(finding.Commands, run(command, group)...)
+		}
+	}
+	finding.What = fmt.Sprintf("records have used up their deliveries and were dropped by %s (records: %d)",
+		some("share group", names), records)
+	out.add(finding)
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 func groupAt(state string, p insight.PartitionLag) []*groups.Summary {
@@ -25,6 +26,11 @@ func TestGroups(t *testing.T) {
 	f(Note, "stopped group", func(c testFacts) { c.Groups = groupAt("Empty", insight.PartitionLag{Deleted: 2}) })
 	f(OK, "", func(c testFacts) { c.Groups = groupAt("Stable", insight.PartitionLag{Deleted: 1}) })
 	f(Note, "no committed offset", func(c testFacts) { c.Groups = groupAt("Stable", insight.PartitionLag{Offset: -1}) })
+	f(Warning, `dropped by share group "g" (records: 6)`, func(c testFacts) {
+		for i := range 2 {
+			c.Nodes[i].Report = &nodeinfo.Report{Discards: []nodeinfo.Discards{{Group: "g", Records: 3}}}
+		}
+	})
 	f(Unchecked, "were not read", func(c testFacts) { c.GroupsErr = errors.New("no") })
 	facts := healthy()
 	facts.GroupsErr, facts.TransactionsErr = kerr.GroupAuthorizationFailed, kerr.TopicAuthorizationFailed

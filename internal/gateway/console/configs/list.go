@@ -36,8 +36,11 @@ type state struct {
 func list(ctx context.Context, c endpoint.Call) (listing, error) {
 	o := ownerOf(c)
 	all, silent, err := o.describe(ctx, c)
-	if err == nil && o.Kind == configs.Topic {
-		all = withOwnSettings(all)
+	switch o.Kind {
+	case configs.Topic:
+		all = withOwnSettings(all, settings.Topic())
+	case configs.Group:
+		all = withOwnSettings(all, settings.Group())
 	}
 	rows := []row{}
 	for i, s := range all {
@@ -51,9 +54,9 @@ func list(ctx context.Context, c endpoint.Call) (listing, error) {
 	return listing{rows, silent}, o.explainDenial(err, "DESCRIBE_CONFIGS")
 }
 
-// withOwnSettings adds the defaults of the topic settings that nodes describe only where they are set.
-func withOwnSettings(all []configs.Setting) []configs.Setting {
-	for _, d := range settings.Topic() {
+// withOwnSettings adds the defaults of those settings of a table that nodes describe only where they are set.
+func withOwnSettings(all []configs.Setting, table []settings.Definition) []configs.Setting {
+	for _, d := range table {
 		at, found := slices.BinarySearchFunc(all, d.Name, func(s configs.Setting, name string) int { return strings.Compare(s.Name, name) })
 		if d.Own && !found && len(all) > 0 {
 			unset := configs.Layer{Name: d.Name, Value: &d.Default, Origin: configs.Default}

@@ -220,10 +220,12 @@ func Lagging(topic string, p model.Partition, records int64, seconds float64) in
 	return insight.PartitionLag{Topic: topic, Partition: p, Offset: 10, LagAmount: insight.LagAmount{Records: &records, Seconds: &seconds}}
 }
 
-// LagWithCauses returns the lag of three partitions: one is blocked and has deleted records, one has no commit, and one is a changelog.
+// LagWithCauses returns the lag of three partitions: one is blocked and has deleted records, one has no commit and
+// waiting records, and one is a changelog.
 func LagWithCauses() insight.Lag {
 	lag := insight.Lag{Lagging("t", 0, 1, 7), Lagging("t", 1, 1000, 9), Lagging("t-changelog", 0, 0, 0)}
 	lag[0].Blocked, lag[0].Deleted, lag[1].Offset = true, 5, model.NoOffset
+	lag[1].Waiting = 3
 	lag[2].Changelog, lag[2].ChangelogRecords, lag[2].Offset = true, 30, model.NoOffset
 	return lag
 }
