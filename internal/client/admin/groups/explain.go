@@ -31,7 +31,7 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 	defer cancel()
 	c.addAssigned(ctx, g, members)
 	e := Explanation{Notes: []string{}, ChangelogNote: changelogNote(g), BlockedBy: []transactions.OpenTransaction{}}
-	var uncommitted, deleted, beyond, unidentified []model.TopicPartition
+	var uncommitted, deleted, beyond, waiting, unidentified []model.TopicPartition
 	var blocked []transactions.OpenTransaction
 	for _, p := range g.Lag {
 		at := model.TopicPartition{Topic: p.Topic, Partition: p.Partition}
@@ -44,6 +44,9 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 			deleted = append(deleted, at)
 		case p.Offset > *p.End:
 			beyond = append(beyond, at)
+		}
+		if p.Waiting > 0 {
+			waiting = append(waiting, at)
 		}
 		if p.Blocked {
 			place := transactions.Place{Topic: p.Topic, Partition: int32(p.Partition)}
@@ -60,6 +63,8 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 	note(deleted, "up to %d records were deleted before the group read them. They are not part of the lag. "+
 		"Consumers go on where auto.offset.reset says. Raise the topic's retention, or consume faster.", g.Deleted)
 	note(beyond, "the offset is beyond the end of the log, so the lag shows as 0. Consumers go on where auto.offset.reset says.")
+	note(waiting, "records wait for another delivery, because one has failed (records: %d). They are part of the lag, "+
+		"and the offset stays at the oldest of them.", g.Waiting)
 	holds, err := transactions.Identify(ctx, c.Cluster, blocked)
 	if err != nil {
 		note(unidentified, "an open transaction holds up consumers with isolation.level=read_committed. It is not known which: %v.", err)

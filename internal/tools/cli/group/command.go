@@ -14,9 +14,10 @@ import (
 // Command is `chronik group`.
 func Command(env *cli.Env) *cobra.Command {
 	cmd := &cobra.Command{
-		Use: "group", Aliases: []string{"groups"}, Short: "Show consumer groups and their lag; reset, delete and restore offsets",
+		Use: "group", Aliases: []string{"groups"}, Short: "Show groups and their lag; move and restore offsets; alter settings",
 	}
-	cmd.AddCommand(listCommand(env), describeCommand(env), seekCommand(env), undoCommand(env), historyCommand(env), deleteCommand(env))
+	cmd.AddCommand(listCommand(env), describeCommand(env), seekCommand(env), undoCommand(env), historyCommand(env), deleteCommand(env),
+		configCommand(env))
 	return cmd
 }
 

@@ -54,8 +54,15 @@ func (s session) describe(ctx context.Context, args []string) error {
 	for _, m := range membership.Members {
 		d.Members = append(d.Members, m.MemberSummary)
 	}
+	var found groups.Settings
+	if g.Type == groups.Share && s.env.Format() == cli.Table {
+		found, _ = s.groups.Settings(ctx, g.Group) // they take a right of their own
+	}
 	return s.env.Print(d, func(p *cli.Page) {
 		d.page(p)
+		for _, sentence := range waitsOf(found) {
+			p.Line("%s", sentence)
+		}
 		s.explain(p, explanation)
 	})
 }
@@ -69,6 +76,9 @@ func (d description) page(p *cli.Page) {
 	p.Field("members", len(d.Members))
 	p.Field("lag", records)
 	p.Field("age", age)
+	if d.Waiting > 0 {
+		p.Field("waiting", d.Waiting)
+	}
 	owners := make(map[model.TopicPartition][]string)
 	if len(d.Members) > 0 {
 		rows := p.Table("member", "instance", "client", "host", "assigned")

@@ -64,6 +64,9 @@ func notesOf(c insight.LagCauses) (words []string) {
 	if c.Deleted > 0 {
 		words = append(words, "deleted")
 	}
+	if c.Waiting > 0 {
+		words = append(words, "waiting")
+	}
 	if c.Changelog > 0 {
 		words = append(words, "changelog")
 	}

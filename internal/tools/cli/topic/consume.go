@@ -13,6 +13,7 @@ import (
 type consumeFlags struct {
 	readFlags
 	printFlags
+	shareFlags
 	exit  bool
 	group string
 }
@@ -24,6 +25,9 @@ func consumeCommand(env *cli.Env) *cobra.Command {
 		Long: `Print committed records, and wait for more unless -e, -n or -o FROM:TO sets an end. Records
 are in order within each partition. Only --group joins a consumer group and commits offsets.
 
+--share-group takes records from a queue, and acknowledges each once it is written out. %D in
+a layout is its delivery count. Records that were fetched and not printed go back to the group.
+
 --decode shows Avro, Protobuf and JSON Schema as JSON, each key and value by its own schema id.
 One that cannot be decoded is marked with not_decoded, and the read goes on.
 ` + offsetHelp + layoutHelp,
@@ -31,23 +35,34 @@ One that cannot be decoded is marked with not_decoded, and the read goes on.
   chronik topic consume orders -o -10 -e -f '%t %p %o %k %v\n'
   chronik topic consume orders -o @-1h:end --format json
   chronik topic consume orders -g billing -n 1
+  chronik topic consume orders --share-group workers -n 1
+  chronik topic consume orders --share-group workers -n 1 --ack release -f '%o %D\n'
   chronik topic consume payments -e --decode`,
 		Args: cobra.MinimumNArgs(1), ValidArgsFunction: env.CompleteTopics,
 		RunE: func(cmd *cobra.Command, args []string) error {
+			verdict, err := o.verdict(cmd)
+			if err != nil {
+				return err
+			}
 			p, err := o.printer(cmd, env)
 			if err != nil {
 				return err
 			}
 			defer p.decoder.noteFailures()
-			consume := o.consumeDirectly
-			if o.group != "" {
-				consume = o.consumeInGroup
-			}
-			return untilPipeCloses(cmd.Context(), env.Out, func(ctx context.Context) error { return consume(ctx, env, distinct(args), p) })
+			return untilPipeCloses(cmd.Context(), env.Out, func(ctx context.Context) error {
+				switch {
+				case o.shareGroup != "":
+					return o.consumeShared(ctx, env, distinct(args), p, verdict)
+				case o.group != "":
+					return o.consumeInGroup(ctx, env, distinct(args), p)
+				}
+				return o.consumeDirectly(ctx, env, distinct(args), p)
+			})
 		},
 	}
 	o.readFlags.addFlags(cmd, 0)
 	o.addOffsetFlag(cmd)
+	o.shareFlags.addFlags(cmd, env)
 	o.printFlags.addFlags(cmd, env, `%v\n`, false)
 	cmd.Flags().BoolVarP(&o.exit, "exit", "e", false, "exit at the current end of the partitions")
 	cmd.Flags().StringVarP(&o.group, "group", "g", "",

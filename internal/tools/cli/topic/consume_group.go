@@ -26,19 +26,7 @@ func (o *consumeFlags) consumeInGroup(ctx context.Context, env *cli.Env, topics 
 	defer member.CloseAllowingRebalance()
 	for err == nil && ctx.Err() == nil {
 		var printed []*kgo.Record
-		member.PollFetches(ctx).EachPartition(func(f kgo.FetchTopicPartition) {
-			for i := 0; i < len(f.Records) && err == nil; i++ {
-				err = p.write(&f.FetchPartition, f.Records[i])
-				printed = append(printed, f.Records[i])
-			}
-			switch {
-			case err != nil || f.Err == nil || ctx.Err() != nil:
-			case isRecoverable(f.Err):
-				env.Notef("Group %s: %v", o.group, f.Err)
-			default:
-				err = fmt.Errorf("group %s: %w", o.group, f.Err)
-			}
-		})
+		printed, err = printFetches(ctx, member.PollFetches(ctx), p, o.group)
 		if failure := p.finish(err); failure != nil {
 			return failure
 		}
@@ -54,6 +42,24 @@ func (o *consumeFlags) consumeInGroup(ctx context.Context, env *cli.Env, topics 
 		member.AllowRebalance()
 	}
 	return nil
+}
+
+// printFetches writes what a group's member has polled, up to the first error, and returns the records that it has written.
+func printFetches(ctx context.Context, fetches kgo.Fetches, p *printer, group string) (printed []*kgo.Record, err error) {
+	fetches.EachPartition(func(f kgo.FetchTopicPartition) {
+		for i := 0; i < len(f.Records) && err == nil; i++ {
+			err = p.write(&f.FetchPartition, f.Records[i])
+			printed = append(printed, f.Records[i])
+		}
+		switch {
+		case err != nil || f.Err == nil || ctx.Err() != nil:
+		case isRecoverable(f.Err):
+			p.env.Notef("Group %s: %v", group, f.Err)
+		default:
+			err = fmt.Errorf("group %s: %w", group, f.Err)
+		}
+	})
+	return printed, err
 }
 
 // isRecoverable reports whether the consumer recovers from an error by itself, by retrying or rejoining.
