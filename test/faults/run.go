@@ -154,6 +154,10 @@ func formCluster(ctx context.Context, c *cluster.Cluster, a *admin.Admin, tiered
 	if err := a.SetForGroup(ctx, string(history.Share), "share.auto.offset.reset", "earliest"); err != nil {
 		return err
 	}
+	// Released records then wait, so that leaders change and logs are cut under wide windows.
+	if err := a.SetForGroup(ctx, string(history.Share), "share.retry.backoff.ms", "100"); err != nil {
+		return err
+	}
 	create := func(name string, partitions int32, settings map[string]string) error {
 		if tiered {
 			addTieredSettings(name, settings)

@@ -165,7 +165,7 @@ func generateSteps(seed uint64) Scenario {
 	}
 	if Mirrored(seed) {
 		all = slices.DeleteFunc(append(all, mirrorOperations()...), func(o *operation) bool {
-			return o.name == "backup" || o.name == "consume-shared" || o.name == "standby-fail-store" && !Tiered(seed)
+			return o.name == "backup" || strings.HasSuffix(o.name, "-shared") || o.name == "standby-fail-store" && !Tiered(seed)
 		})
 		g.values = map[string][]int{
 			"cluster nodes": {3}, "min-isr": {0, 1}, "delete-retention-ms": {[]int{3_600_000, 3_600_000, 500, 3000}[g.rand.IntN(4)]},

@@ -35,7 +35,7 @@ const (
 	kindTime         Kind = "time"          // a search by timestamp finds the wrong record
 	kindOffsets      Kind = "offsets"       // a group's committed offset is wrong
 	kindMember       Kind = "member"        // a group has lost its member, or keeps one that has left
-	kindShare        Kind = "share"         // a share group misses a record, or gets one again that it has accepted
+	kindShare        Kind = "share"         // a share group misses a record, gets one too early, or gets one again that it has accepted
 	kindBackup       Kind = "backup"        // a backup fails, or has a gap, a part of a transaction, or what was not committed
 	kindTorn         Kind = "torn"          // a committed transaction has lost a part by the deletion of a topic
 	kindTopic        Kind = "topic"         // a topic is there that should not be, or the reverse

@@ -45,7 +45,7 @@ func Install(ctx context.Context, t *toolchain.Tools) error {
 //	topics=A,B    the subscription; a regular expression begins with ^
 //	copy=TOPIC    writes the offset of each record there, and commits in the same transaction
 //	stalled=true  a share consumer is stalled from its start
-//	renew=true    Java's share consumer renews what it holds, at most ten times a second
+//	meanwhile=X   while it is stalled, Java's share consumer will renew (at most ten times a second), release or hold its records
 //
 // A record's value tells a share consumer how to acknowledge each delivery, as in "release,accept".
 // The last word holds for all later deliveries.

@@ -154,7 +154,7 @@ func (t *Group) holds(name string, settings ...string) {
 
 func (t *Group) renews() {
 	t.configure(1, FromEarliest, shortLock)
-	t.holds(JavaClient, "renew=true", "fetch.max.wait.ms=50")
+	t.holds(JavaClient, "meanwhile=renew", "fetch.max.wait.ms=50")
 	t.JoinShare(RdkafkaClient)
 	t.awaitJournal(50, "java renew") // These take longer than the lock.
 	t.command("resume", JavaClient)
@@ -167,7 +167,7 @@ func (t *Group) outlastsLock(client string) {
 	t.configure(1, FromEarliest, shortLock)
 	t.holds(client)
 	// The next member holds it too, because Kafka ignores an acknowledgement below the start offset.
-	t.JoinShare("java-heir", "stalled=true", "renew=true")
+	t.JoinShare("java-heir", "stalled=true", "meanwhile=renew")
 	t.awaitJournal(1, `java-heir delivered \S+ 0 [2-5]`)
 	t.Leave(client)
 	t.expectJournal(1, client+` refused \S+ 0 (InvalidRecordStateException|INVALID_RECORD_STATE)`)

@@ -13,7 +13,8 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 final class ShareMember extends Member {
     private final String topics = take("topics");
     private final boolean explicit = "explicit".equals(settings.get("share.acknowledgement.mode"));
-    private final boolean renews = take("renew") != null;
+    /** What a stalled member does with its records: renew, release, or hold them until it closes. Null: it acknowledges late. */
+    private final String meanwhile = take("meanwhile");
 
     ShareMember(String[] words) throws IOException {
         super(words);
@@ -31,7 +32,11 @@ final class ShareMember extends Member {
                     int delivery = record.deliveryCount().orElseThrow();
                     note("delivered " + place(record) + " " + delivery);
                     String[] steps = record.value().split(",");
-                    verdicts.put(record, renews && stalled ? "renew" : steps[Math.min(delivery, steps.length) - 1]);
+                    verdicts.put(record, meanwhile != null && stalled ? meanwhile : steps[Math.min(delivery, steps.length) - 1]);
+                }
+                if (verdicts.containsValue("hold")) {
+                    awaitResume();
+                    return;
                 }
                 if (explicit && !verdicts.isEmpty()) {
                     acknowledge(consumer, verdicts);
@@ -43,10 +48,10 @@ final class ShareMember extends Member {
     }
 
     private void acknowledge(KafkaShareConsumer<String, String> consumer, Map<ConsumerRecord<String, String>, String> verdicts) throws InterruptedException {
-        if (renews) {
-            sleep(TURN.toMillis());
-        } else {
+        if (meanwhile == null) {
             awaitResume();
+        } else if (meanwhile.equals("renew")) {
+            sleep(TURN.toMillis());
         }
         verdicts.forEach((record, verdict) -> consumer.acknowledge(record, AcknowledgeType.valueOf(verdict.toUpperCase(Locale.ROOT))));
         consumer.commitSync().forEach((partition, error) -> verdicts.forEach((record, verdict) -> {

@@ -1,0 +1,203 @@
+package measure
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"flag"
+	"fmt"
+	"net"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
+)
+
+const (
+	// transactionRecords is how many records each transaction has, so how far apart the markers are.
+	transactionRecords = 100
+	// drainMax is how long a group may take for its records.
+	drainMax = 5 * time.Minute
+)
+
+// retries measures what failing records cost a share group with back-off. All groups consume the same partition.
+type retries struct {
+	runs, records   int
+	backoff, outage time.Duration
+
+	node   *harness.Single
+	groups int // so far
+}
+
+// failures says which deliveries a consumer releases. since is the time from its first record.
+type failures func(n int, deliveries int32, since time.Duration) bool
+
+func retriesFlags(set *flag.FlagSet) measurement {
+	r := &retries{}
+	set.IntVar(&r.runs, "runs", 5, "how often each figure is taken; the cases take turns")
+	set.IntVar(&r.records, "records", 500_000, "how many records the partition has")
+	set.DurationVar(&r.backoff, "backoff", 100*time.Millisecond, "share.retry.backoff.ms, while throughput is measured")
+	set.DurationVar(&r.outage, "outage", 30*time.Second, "how long a consumer releases all records (0: no outage)")
+	return r
+}
+
+func (r *retries) Check() error {
+	if r.runs < 1 || r.records < transactionRecords || r.backoff < time.Millisecond || r.outage < 0 {
+		return fmt.Errorf("-runs must be at least 1, -records %d, -backoff 1ms and -outage 0", transactionRecords)
+	}
+	return nil
+}
+
+func (r *retries) Run(ctx context.Context, env *harness.Env) error {
+	settings := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1", "group.share.assignment.interval.ms=0"}
+	return env.WithSingle(ctx, settings, func(node *harness.Single, _ net.Conn) error {
+		r.node = node
+		for _, topic := range []string{"plain", "transactional"} {
+			env.Logf("%s producer", topic)
+			if err := r.fill(ctx, topic); err != nil {
+				return err
+			}
+			if err := r.throughput(ctx, env, topic); err != nil {
+				return err
+			}
+		}
+		return r.survive(ctx, env, "plain")
+	})
+}
+
+// fill creates a topic, and writes the records. The value of each is 100 bytes, and its key is its number.
+func (r *retries) fill(ctx context.Context, topic string) error {
+	options, transactional := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0)}, topic == "transactional"
+	if transactional {
+		options = append(options, kgo.TransactionalID(topic))
+	}
+	producer, err := r.node.NewClient(options...)
+	if err != nil {
+		return err
+	}
+	defer producer.Close()
+	err = r.node.CreateTopic(ctx, harness.Topic{Name: topic, Partitions: 1})
+	for n := 0; n < r.records && err == nil; {
+		var records []*kgo.Record
+		for ; n < r.records && len(records) < transactionRecords; n++ {
+			records = append(records, &kgo.Record{Key: binary.BigEndian.AppendUint32(nil, uint32(n)), Value: make([]byte, 100)})
+		}
+		if transactional {
+			err = errors.Join(producer.BeginTransaction(), producer.ProduceSync(ctx, records...).FirstErr(),
+				producer.EndTransaction(ctx, kgo.TryCommit))
+		} else {
+			err = producer.ProduceSync(ctx, records...).FirstErr()
+		}
+	}
+	return err
+}
+
+func (r *retries) throughput(ctx context.Context, env *harness.Env, topic string) error {
+	none := func(int, int32, time.Duration) bool { return false }
+	cases := []struct {
+		name    string
+		backoff time.Duration
+		fails   failures
+	}{
+		{"no back-off, no failure", 0, none},
+		{"no failure", r.backoff, none},
+		{"the first record always fails", r.backoff, func(n int, _ int32, _ time.Duration) bool { return n == 0 }},
+		{"1 % fail once", r.backoff, func(n int, deliveries int32, _ time.Duration) bool { return n%100 == 0 && deliveries == 1 }},
+		{"1 % always fail", r.backoff, func(n int, _ int32, _ time.Duration) bool { return n%100 == 0 }},
+	}
+	results := table.New("One partition of a share group, " + topic + " producer")
+	defer results.Print(env.Out)
+	results.Notef("%d records of 100 bytes, one consumer, a back-off of %v. The time ends when each record was delivered once.",
+		r.records, r.backoff)
+	for range r.runs {
+		rates := make([]float64, len(cases))
+		for i, c := range cases {
+			done := func(seen, _ int) bool { return seen == r.records }
+			took, _, err := r.consume(ctx, topic, c.backoff, c.fails, done)
+			if err != nil {
+				return fmt.Errorf("%s: %w", c.name, err)
+			}
+			rates[i] = float64(r.records) / took.Seconds()
+			results.Row(c.name).Add("records per s", rates[i]).Add("% of the first row", 100*rates[i]/rates[0])
+		}
+	}
+	return nil
+}
+
+// survive has a consumer release all records for a while, with waits that add up to twice as long. All must come again.
+func (r *retries) survive(ctx context.Context, env *harness.Env, topic string) error {
+	if r.outage == 0 {
+		return nil
+	}
+	env.Logf("an outage of %v", r.outage)
+	const waits = 1 + 2 + 4 + 8
+	backoff := (2 * r.outage / waits).Truncate(time.Millisecond) + time.Millisecond
+	took, released, err := r.consume(ctx, topic, backoff, func(_ int, _ int32, since time.Duration) bool { return since < r.outage },
+		func(_, accepted int) bool { return accepted == r.records })
+	if err != nil {
+		return fmt.Errorf("after the outage: %w", err)
+	}
+	results := table.New("An outage of the consumer's database")
+	results.Row(fmt.Sprintf("%v, with a back-off of %v", r.outage, backoff)).Add("releases", float64(released)).
+		Add("accepted records", float64(r.records)).Add("until all are accepted, s", took.Seconds())
+	results.Print(env.Out)
+	return nil
+}
+
+// consume lets a new group work on a topic until done, which gets the numbers of records that it has seen and has accepted.
+// It returns the time from the first record, and the number of releases.
+func (r *retries) consume(
+	ctx context.Context, topic string, backoff time.Duration, fails failures, done func(seen, accepted int) bool,
+) (_ time.Duration, released int, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, drainMax+2*r.outage)
+	defer cancel()
+	r.groups++
+	group := fmt.Sprint("retries-", r.groups)
+	cluster, err := client.Open(ctx, r.node.Connection())
+	if err != nil {
+		return 0, 0, err
+	}
+	defer cluster.Close()
+	err = groups.Client{Cluster: cluster, Timeout: harness.StartTimeout}.AlterSettings(ctx, group, map[string]*string{
+		"share.auto.offset.reset": new("earliest"), "share.retry.backoff.ms": new(fmt.Sprint(backoff.Milliseconds())),
+	})
+	if err != nil {
+		return 0, 0, err
+	}
+	consumer, err := r.node.NewClient(kgo.ShareGroup(group), kgo.ConsumeTopics(topic), kgo.FetchMaxWait(10*time.Millisecond))
+	if err != nil {
+		return 0, 0, err
+	}
+	defer consumer.Close()
+	var (
+		began          time.Time
+		seen, accepted int
+	)
+	for !done(seen, accepted) {
+		fetches := consumer.PollFetches(ctx)
+		if err := fetches.Err(); err != nil {
+			return 0, 0, fmt.Errorf("%d records are delivered and %d accepted: %w", seen, accepted, err)
+		}
+		if began.IsZero() {
+			began = time.Now()
+		}
+		since := time.Since(began)
+		fetches.EachRecord(func(record *kgo.Record) {
+			if record.DeliveryCount() == 1 {
+				seen++
+			}
+			if fails(int(binary.BigEndian.Uint32(record.Key)), record.DeliveryCount(), since) {
+				released++
+				record.Ack(kgo.AckRelease)
+			} else {
+				accepted++
+				record.Ack(kgo.AckAccept)
+			}
+		})
+	}
+	return time.Since(began), released, nil
+}
