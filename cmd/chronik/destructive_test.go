@@ -39,6 +39,8 @@ var destructiveTable = []struct {
 	{"group seek billing --topic=orders --to=end", asks},
 	{"group undo billing", asks},
 	{"group delete billing --topic=orders", asks},
+	{"group config set billing share.retry.backoff.ms=1", proceeds},
+	{"group config unset billing share.retry.backoff.ms", proceeds},
 	{"txn abort --topic=orders --partition=0 --start-offset=0", refuses},
 	{"schema delete orders-value --permanent", asks},
 	{"schema compatibility --set=none", asks},
@@ -86,8 +88,8 @@ var destructiveTable = []struct {
 
 // harmlessCommands only read, or add something that did not exist.
 const harmlessCommands = `acl list, backup, cheat, client list, client metrics list, cluster config get, cluster config list,
-cluster health, cluster info, cluster quorum describe, doctor, group describe, group history, group list, log dump, log verify,
-mirror check, mirror create, mirror list, mirror status, mirror verify, node list,
+cluster health, cluster info, cluster quorum describe, doctor, group config list, group describe, group history, group list,
+log dump, log verify, mirror check, mirror create, mirror list, mirror status, mirror verify, node list,
 profile create, profile describe, profile list, profile use, quota list,
 schema check, schema diff, schema import, schema list, schema register, schema show, topic analyze, topic consume,
 topic create, topic describe, topic grep, topic list, topic produce, txn describe, txn find-hanging, txn list, user create,
@@ -164,7 +166,7 @@ func startTwoClusters(t *testing.T) twoClusters {
 			"topic create orders gone -p 2", "topic delete gone", "topic produce orders -p 0", "group seek billing -t orders --to +1",
 			"group seek billing --to +2", "schema register orders-value s.avsc", "user create alice --password-file password",
 			"acl create --principal alice --topic orders --consumer", "quota set --user alice producer_byte_rate=9",
-			"cluster config set log.retention.ms=9w", "client metrics set all interval.ms=9000",
+			"cluster config set log.retention.ms=9w", "client metrics set all interval.ms=9000", "group config set billing share.retry.backoff.ms=9s",
 		} {
 			w.must(line + " --yes -b " + b.Addr)
 		}
@@ -181,6 +183,7 @@ func (w twoClusters) state() string {
 		for _, line := range []string{
 			"topic list", "topic describe orders", "topic consume orders -e", "group history billing", "schema list", "schema mode",
 			"schema compatibility", "user list", "acl list", "quota list", "cluster config list", "client metrics list",
+			"group config list billing",
 		} {
 			state += w.must(line + " -b " + b.Addr)
 		}

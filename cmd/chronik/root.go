@@ -39,6 +39,7 @@ command's help says otherwise.`
 // destructiveCommands are those that can delete or overwrite something, or take it out of service.
 var destructiveCommands = []string{
 	"topic alter", "topic trim", "topic delete", "topic undelete", "group seek", "group undo", "group delete", "txn abort",
+	"group config set", "group config unset",
 	"schema delete", "schema compatibility", "schema mode", "restore", "log repair",
 	"mirror update", "mirror pause", "mirror resume", "mirror delete", "mirror promote", "mirror failover", "mirror reverse",
 	"mirror drill start", "mirror drill end", "mirror unfence",

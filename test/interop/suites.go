@@ -84,6 +84,8 @@ func suites() []suite {
 		{name: "streams-groups", install: streams.InstallGroups, run: streams.RunGroups, stage: ownNodes, nightly: true},
 		{name: "upgrade", install: upgrade.Install, run: upgrade.Run, stage: ownNodes},
 		{name: "consumers", install: groups.Install, run: groups.RunConsumers, stage: ownNodes},
+		{name: "retries", install: groups.Install, run: groups.RunRetries, stage: ownNodes},
+		{name: "retries-outage", install: groups.Install, run: groups.RunLongOutage, stage: ownNodes, nightly: true},
 		{name: "shares", install: groups.Install, run: groups.RunShares, stage: ownNodes, nightly: true},
 		{name: "security", install: security.Install, run: security.Run, stage: ownNodes},
 		{name: "kerberos", install: security.InstallKerberos, run: security.RunKerberos, stage: ownNodes},

@@ -90,6 +90,7 @@ func operations() []*operation {
 		row("leave", 20, 1, (*world).leave, group, partition),
 		row("consume-shared", 20, 3, (*world).consumeShared,
 			partition, oneOf("records", 500, 1, 3), oneOf("acknowledge", accept, accept, release)),
+		row("retry-shared", 15, 2, (*world).retryShared, partition, oneOf("backoff-ms", 0, 300, 3000, 3000), oneOf("delay-ms", 0, 0, 2000)),
 
 		row("delete-records", 55, 3, (*world).deleteRecords,
 			partition, oneOf("keep", 0, keepUncommitted, keepUncommitted, askTooMuch, 1, 2, 4), oneOf("uncommitted", 0, 1),

@@ -27,6 +27,8 @@ type PartitionLag struct {
 	LagAmount
 	// Deleted counts the offsets between Offset and the start of the log, which were deleted before the group committed them.
 	Deleted int64 `json:"deleted_records,omitempty"`
+	// Waiting counts a share group's records whose delivery has failed, and that are not finished yet. They are part of the lag.
+	Waiting int64 `json:"waiting_records,omitempty"`
 	// Blocked is set if the group has consumed all that comes before an open transaction. With read_committed it has to wait.
 	Blocked bool `json:"blocked,omitempty"`
 	// Changelog is set by LeaveOutChangelogs. The lag is then 0, and ChangelogRecords is what it would have been, if that is known.
@@ -56,6 +58,7 @@ type LagCauses struct {
 	Blocked     int   `json:"blocked_partitions"`
 	Deleted     int64 `json:"deleted_records"`
 	Changelog   int64 `json:"changelog_records"`
+	Waiting     int64 `json:"waiting_records,omitempty"`
 }
 
 // Causes sums up the partitions.
@@ -68,6 +71,7 @@ func (l Lag) Causes() (c LagCauses) {
 			c.Blocked++
 		}
 		c.Deleted += p.Deleted
+		c.Waiting += p.Waiting
 		c.Changelog += p.ChangelogRecords
 	}
 	return c

@@ -24,6 +24,16 @@ type Report struct {
 	Store   *Store   `json:"store,omitempty"`
 
 	Connections *Connections `json:"connections,omitempty"`
+	// Discards comes with Machine.
+	Discards []Discards `json:"discards,omitempty"`
+}
+
+// Discards counts the records that have reached the delivery limit on a node, in a share group that has neither back-off
+// nor dead letters.
+type Discards struct {
+	Group   string `json:"group"`
+	Records int64  `json:"records"`
+	Last    int64  `json:"last"` // when the latest did
 }
 
 // Stall is a replica that is up and out of sync, and has made no progress for replica.lag.time.max.ms. The partition's
