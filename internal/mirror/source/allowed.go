@@ -16,7 +16,7 @@ type Allowed struct {
 	// TokenURLs is org.apache.kafka.sasl.oauthbearer.allowed.urls. As in Kafka, an entry must match exactly, and an empty
 	// list allows nothing.
 	TokenURLs []string
-	// RegistryURLs is mirror.schema.registry.allowed.urls. An empty list allows all.
+	// RegistryURLs is mirror.schema.registry.allowed.urls. It allows all if it is nil, and nothing if it is empty.
 	RegistryURLs []string
 }
 
@@ -33,7 +33,7 @@ func (a Allowed) CheckLogin(login mirrorjob.Login) error {
 func (a Allowed) CheckRegistry(addresses string) error {
 	for address := range strings.SplitSeq(addresses, ",") {
 		address = strings.TrimSuffix(strings.TrimSpace(address), "/")
-		if len(a.RegistryURLs) > 0 && !slices.Contains(a.RegistryURLs, address) && !slices.Contains(a.RegistryURLs, address+"/") {
+		if a.RegistryURLs != nil && !slices.Contains(a.RegistryURLs, address) && !slices.Contains(a.RegistryURLs, address+"/") {
 			return fmt.Errorf("%.200q is not allowed: add it to mirror.schema.registry.allowed.urls on all nodes", address)
 		}
 	}

@@ -27,3 +27,9 @@ func TestOnlyARegistrysRefusalIsQuoted(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyListAllowsNoRegistry(t *testing.T) {
+	if (Allowed{}).CheckRegistry("http://a") != nil || (Allowed{RegistryURLs: []string{}}).CheckRegistry("http://a") == nil {
+		t.Error("an unset list must allow all, and an empty one none")
+	}
+}

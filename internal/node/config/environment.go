@@ -53,13 +53,14 @@ type variables struct {
 }
 
 // readEnvironment reads the variables that begin with CHRONIK_ or KAFKA_. An empty one counts as unset, since that is
-// how a compose file omits one.
+// how a compose file omits one, unless it is an allowlist.
 func readEnvironment(s Surroundings) (variables, error) {
 	v := variables{own: make(layer), kafka: make(layer)}
 	for _, entry := range slices.Sorted(slices.Values(s.Environ)) {
 		variable, text, _ := strings.Cut(entry, "=")
 		switch {
-		case variable == configVariable || variable == imageVariable || strings.TrimSpace(text) == "":
+		case variable == configVariable || variable == imageVariable:
+		case strings.TrimSpace(text) == "" && !allowlistVariables.MatchString(variable):
 		case cliVariables.MatchString(variable):
 		case variable == logLevelVariable && s.inImage(): // imageDefaults reads it
 		case variable == clusterIDVariable && isClusterID(text):

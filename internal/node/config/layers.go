@@ -96,7 +96,7 @@ func (g given) hasAny(names ...string) bool {
 // allowsEmpty reports whether a name is given for which an empty value differs from the default.
 func (g given) allowsEmpty(name string) bool {
 	_, ok := g.values[name]
-	return ok && name == "errors.deadletterqueue.topic.name.prefix"
+	return ok && (name == "errors.deadletterqueue.topic.name.prefix" || name == registryURLsSetting)
 }
 
 // text returns a setting's effective value: the given one, or the default.

@@ -1,7 +1,6 @@
 package properties
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -93,7 +92,11 @@ func (p Providers) Fill(text string) (string, error) {
 
 func (p Providers) provide(name, path, key string) (string, error) {
 	own, prefix := p.declared[name], providersSetting+"."+name+"."
-	allowed := allowlist{prefix + "param.allowed.paths", own["param.allowed.paths"]}
+	allowlistIn := func(param string) allowlist {
+		value, given := own[param]
+		return allowlist{prefix + param, value, given}
+	}
+	allowed := allowlistIn("param.allowed.paths")
 	switch class := own["class"]; class {
 	case providerPackage + "FileConfigProvider":
 		return allowed.property(path, key)
@@ -107,7 +110,7 @@ func (p Providers) provide(name, path, key string) (string, error) {
 		if path != "" {
 			return "", errors.New("a variable has no path; write it as ${provider:VARIABLE}")
 		}
-		return allowlist{prefix + "param.allowlist.pattern", own["param.allowlist.pattern"]}.variable(p.environ, key)
+		return allowlistIn("param.allowlist.pattern").variable(p.environ, key)
 	case "":
 		return "", fmt.Errorf("%sclass is not set", prefix)
 	default:
@@ -116,16 +119,26 @@ func (p Providers) provide(name, path, key string) (string, error) {
 	}
 }
 
-// allowlist is the setting that limits a provider. An empty value allows everything.
-type allowlist struct{ setting, value string }
+// allowlist is the setting that limits a provider. It allows everything if it is not given, and nothing if it is empty.
+type allowlist struct {
+	setting, value string
+	given          bool
+}
+
+func (a allowlist) refusal(what string) error {
+	if a.value == "" {
+		return fmt.Errorf("%s is empty, and so allows no %s; fill it in, or remove it to allow all", a.setting, what)
+	}
+	return fmt.Errorf("%s does not allow that %s", a.setting, what)
+}
 
 func (a allowlist) variable(environ []string, name string) (string, error) {
-	pattern, err := regexp.Compile("^(?:" + cmp.Or(a.value, ".*") + ")$")
+	pattern, err := regexp.Compile("^(?:" + a.value + ")$")
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", a.setting, err)
 	}
-	if !pattern.MatchString(name) {
-		return "", fmt.Errorf("%s does not allow that variable", a.setting)
+	if a.given && !pattern.MatchString(name) {
+		return "", a.refusal("variable")
 	}
 	for _, entry := range environ {
 		if variable, value, _ := strings.Cut(entry, "="); variable == name {
@@ -162,7 +175,7 @@ func (a allowlist) property(path, key string) (string, error) {
 func (a allowlist) read(path, name string) ([]byte, error) {
 	file := filepath.Join(path, name)
 	if !a.covers(file) {
-		return nil, fmt.Errorf("%s does not allow that path", a.setting)
+		return nil, a.refusal("path")
 	}
 	info, err := os.Stat(file)
 	if err == nil && !info.Mode().IsRegular() {
@@ -180,7 +193,7 @@ func (a allowlist) read(path, name string) ([]byte, error) {
 
 // covers reports whether a file is below one of the allowed paths, after symbolic links are followed in both.
 func (a allowlist) covers(file string) bool {
-	return a.value == "" || slices.ContainsFunc(strings.Split(a.value, ","), func(allowed string) bool {
+	return !a.given || slices.ContainsFunc(strings.Split(a.value, ","), func(allowed string) bool {
 		allowed = strings.TrimSpace(allowed)
 		target, err := filepath.EvalSymlinks(file)
 		if err != nil { // reading it will fail too, and say why

@@ -54,3 +54,29 @@ func TestProvidersFillInWhatTheirAllowlistsAllow(t *testing.T) {
 		}
 	}
 }
+
+func TestAnEmptyAllowlistAllowsNothing(t *testing.T) {
+	dir := t.TempDir()
+	if err := os.WriteFile(filepath.Join(dir, "f"), []byte("key=1"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct{ class, param, text string }{
+		{"EnvVarConfigProvider", "allowlist.pattern", "${p:A}"},
+		{"FileConfigProvider", "allowed.paths", "${p:" + filepath.Join(dir, "f") + ":key}"},
+		{"DirectoryConfigProvider", "allowed.paths", "${p:" + dir + ":f}"},
+	} {
+		if strings.Count(c.text, ":") > 2 {
+			continue // a path with a drive letter
+		}
+		settings := map[string]string{"config.providers": "p", "config.providers.p.class": providerPackage + c.class}
+		if _, err := NewProviders(settings, []string{"A=1"}).Fill(c.text); err != nil {
+			t.Errorf("%s without an allowlist: %v", c.class, err)
+		}
+		for _, empty := range []string{"", " ", ","} {
+			settings["config.providers.p.param."+c.param] = empty
+			if _, err := NewProviders(settings, []string{"A=1"}).Fill(c.text); err == nil || !strings.Contains(err.Error(), c.param) {
+				t.Errorf("%s with %q: %v", c.class, empty, err)
+			}
+		}
+	}
+}
