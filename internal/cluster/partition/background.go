@@ -5,6 +5,8 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/log/storage"
 )
 
 // Maintenance configures the background work on logs: retention, producer expiration and compaction.
@@ -15,6 +17,8 @@ type Maintenance struct {
 	// ProducerExpirationInterval is the time between two searches for producers that have expired
 	// (producer.id.expiration.check.interval.ms). 0 stands for RetentionInterval.
 	ProducerExpirationInterval time.Duration
+	// Producers is the budget of the logs' producer states, or nil.
+	Producers *storage.ProducerBudget
 	// Compaction is false if log.cleaner.enable is.
 	Compaction bool
 	// CompactionBackoff is the pause after a search that found nothing to compact

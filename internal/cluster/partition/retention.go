@@ -23,6 +23,7 @@ func (s *Set) retentionLoop(ctx context.Context) {
 	defer retention.Stop()
 	expiration := time.NewTicker(cmp.Or(upkeep.ProducerExpirationInterval, upkeep.RetentionInterval))
 	defer expiration.Stop()
+	var earliest time.Time // of the next expiration out of turn
 	for {
 		select {
 		case <-ctx.Done():
@@ -33,11 +34,27 @@ func (s *Set) retentionLoop(ctx context.Context) {
 			s.removeExpiredAsides(time.Now())
 			signal(s.checkpoint.wake)
 		case <-expiration.C:
-			for p := range s.All() {
-				p.log().ExpireProducers(model.TimestampOf(time.Now()))
+			s.expireProducers()
+		case <-upkeep.Producers.Crowded():
+			if began := time.Now(); began.After(earliest) {
+				s.expireProducers()
+				earliest = began.Add(max(time.Second, 100*time.Since(began))) // at most a hundredth of a core
 			}
 		}
 	}
+}
+
+// expireProducers forgets the producers that have been silent for producer.id.expiration.ms.
+func (s *Set) expireProducers() {
+	now := model.TimestampOf(time.Now())
+	var after time.Duration // the same in all topics
+	for p := range s.All() {
+		p.log().ExpireProducers(now)
+		if values := p.Values(); values != nil {
+			after = values.ProducerIDExpiration
+		}
+	}
+	s.options.Maintenance.Producers.ExpireReservations(now, after)
 }
 
 // RemoteObjects yields the objects of a remote log; see policy.RetentionStart. It may be called concurrently.

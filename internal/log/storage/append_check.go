@@ -161,6 +161,8 @@ func (t *producerTable) check(p *producer, b record.Batch, a *Append, end model.
 		if before, err := t.checkKnown(p, b, a, end); before != nil || err != nil {
 			return before, err
 		}
+	} else if err := t.reserve(a.User, b.ProducerID(), a.Now); err != nil {
+		return nil, err
 	} else if err := t.checkUnknownProducer(b, a); err != nil {
 		return nil, err
 	}

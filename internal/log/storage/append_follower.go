@@ -104,6 +104,7 @@ func (l *Log) appendChecked(batches []byte, follower bool) (model.Offset, error)
 		// not bring them back with a sequence number that is out of date.
 		l.write.producers.expire(now, l.config().ProducerIDExpiration)
 	}
+	l.write.producers.expireIfDoubled(now, l.config().ProducerIDExpiration)
 	return l.end, nil
 }
 

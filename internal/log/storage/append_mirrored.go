@@ -29,6 +29,9 @@ func (l *Log) AppendMirrored(batches []byte, epoch model.LeaderEpoch) (Appended,
 		b.SetLeaderEpoch(epoch)
 		rest = after
 	}
+	if err := l.reserveMirrored(batches); err != nil {
+		return Appended{}, fmt.Errorf("append to %s: %w", l.tp, err)
+	}
 	base := record.Batch(batches).BaseOffset()
 	before := l.EndOffset()
 	if base > before {
@@ -93,7 +96,6 @@ func (t *producerTable) forgetShared(b record.Batch, shared SharedIDs) {
 	}
 	p.coordinatorEpoch = -1
 	if p.windowLen == 0 && p.txnFirst == model.NoOffset {
-		t.expiredMarker = max(t.expiredMarker, p.sameEpochMarker)
-		delete(t.byID, p.id)
+		t.remove(p)
 	}
 }

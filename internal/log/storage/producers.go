@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"maps"
 	"math"
 	"sort"
 	"time"
@@ -48,6 +49,7 @@ type producer struct {
 	// contiguous is how many records, counted back from the last one, are known to be in the log with consecutive
 	// sequence numbers; at most contiguousMax.
 	contiguous int64
+	owner      *userAccount // who it counts for in the budget; nil: unknown
 }
 
 // contiguousMax is half of all sequence numbers, so that old ones differ from future ones.
@@ -189,6 +191,13 @@ type producerTable struct {
 	expiredMarker model.Offset
 	// awaitedRetries has, for each unknown producer, the oldest batch that checkUnknownProducer has refused.
 	awaitedRetries map[model.ProducerID]record.Producer
+	awaitedLast    model.Timestamp // when one was last added
+
+	// budget counts the states as those of partition tp. It is nil except in the table of an open log.
+	budget *ProducerBudget
+	tp     model.TopicPartition
+	// peak is the most states that byID has had, and afterExpiry how many were left by the last expiry.
+	peak, afterExpiry int
 }
 
 func newProducerTable() *producerTable {
@@ -206,6 +215,15 @@ func (t *producerTable) put(p *producer) {
 		t.byID = make(map[model.ProducerID]*producer)
 	}
 	t.byID[p.id] = p
+	t.peak = max(t.peak, len(t.byID))
+	t.budget.count(t.tp, p)
+}
+
+// remove forgets a producer that has no open transaction.
+func (t *producerTable) remove(p *producer) {
+	t.expiredMarker = max(t.expiredMarker, p.sameEpochMarker)
+	delete(t.byID, p.id)
+	t.budget.release(t.tp, p)
 }
 
 // getOrCreate returns a producer's state, and creates it if there is none.
@@ -240,11 +258,27 @@ func (t *producerTable) addData(b record.Batch, now model.Timestamp) {
 
 // expire removes producers that have been silent for too long.
 func (t *producerTable) expire(now model.Timestamp, after time.Duration) {
-	for id, p := range t.byID {
+	for _, p := range t.byID {
 		if p.expired(now, after) {
-			t.expiredMarker = max(t.expiredMarker, p.sameEpochMarker)
-			delete(t.byID, id)
+			t.remove(p)
 		}
+	}
+	t.afterExpiry = len(t.byID)
+	if len(t.byID) < t.peak/2 { // a map does not shrink
+		t.byID, t.peak = maps.Collect(maps.All(t.byID)), len(t.byID)
+	}
+	if now.Time().Sub(t.awaitedLast.Time()) >= after {
+		t.awaitedRetries = nil
+	}
+}
+
+// replayedProducersMin is how many states a table may have before a replay looks for expired ones.
+const replayedProducersMin = 1 << 14
+
+// expireIfDoubled is expire for a replay of old batches, which may have far more producers than were ever known at once.
+func (t *producerTable) expireIfDoubled(now model.Timestamp, after time.Duration) {
+	if len(t.byID) >= max(2*t.afterExpiry, replayedProducersMin) {
+		t.expire(now, after)
 	}
 }
 

@@ -47,6 +47,7 @@ func (t *producerTable) checkUnknownProducer(b record.Batch, a *Append) error {
 			t.awaitedRetries = make(map[model.ProducerID]record.Producer)
 		}
 		t.awaitedRetries[id] = record.Producer{ID: id, Epoch: b.ProducerEpoch(), BaseSequence: first}
+		t.awaitedLast = a.Now
 	}
 	return fmt.Errorf("producer %d is not known here, and begins at sequence %d: %w", id, first, ErrEarlierBatchMissing)
 }

@@ -139,7 +139,9 @@ func (l *Log) LastStableOffset(highWatermark model.Offset) model.Offset {
 func (l *Log) takeProducers(from *Log) {
 	l.write.Lock()
 	defer l.write.Unlock()
-	l.write.producers = from.write.producers
+	l.write.producers.releaseAll()
+	taken := *from.write.producers
+	l.write.producers, from.write.producers.budget = &taken, nil
 	l.committedTo.Store(from.committedTo.Load())
 	l.noteTransactions()
 }

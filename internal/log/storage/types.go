@@ -69,6 +69,8 @@ type Append struct {
 	LeaderEpoch model.LeaderEpoch // stamped into every batch
 	Origin      Origin
 	Now         model.Timestamp // the broker's clock; 0: time.Now
+	// User is who a new producer counts for in the ProducerBudget. Without one it is never refused.
+	User *model.Principal
 	// Verified lets a client's batch begin a transaction; see UnverifiedError.
 	Verified Verified
 	// SkipVerification lets a batch begin a transaction without verification

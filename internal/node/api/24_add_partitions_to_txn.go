@@ -86,7 +86,7 @@ func (h *Handler) addTransaction(
 	}
 	err := h.checkTransactional(t.TransactionalID)
 	if err == nil && !refused && !t.VerifyOnly && len(add.Partitions) > 0 {
-		_, err = h.Transactions.Add(ctx, add)
+		err = c.addToTransaction(ctx, add)
 	}
 	if errors.Is(err, transaction.ErrStaleConnection) {
 		return out, err

@@ -21,7 +21,7 @@ func (h *Handler) addOffsetsToTxn(ctx context.Context, c call, r *kmsg.AddOffset
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
 	err := h.checkTransactional(r.TransactionalID)
 	if err == nil {
-		_, err = h.Transactions.Add(ctx, transaction.Add{
+		err = c.addToTransaction(ctx, transaction.Add{
 			ID: r.TransactionalID, Producer: producerOf(r.ProducerID, r.ProducerEpoch),
 			Partitions: []model.TopicPartition{h.offsetsPartition(r.Group)}, Connection: c.Conn.Number,
 		})

@@ -78,6 +78,9 @@ func (c call) commitInTransaction(ctx context.Context, r *kmsg.TxnOffsetCommitRe
 	committed := c.h.Groups.TxnOffsetCommit(ctx, r, func(ctx context.Context) (storage.TxnID, error) {
 		ctx, cancel := context.WithTimeout(ctx, verificationTimeout)
 		defer cancel()
+		if c.reserveProducer(add) != nil {
+			return storage.TxnID{}, kerr.PolicyViolation
+		}
 		txn, err := c.h.Transactions.AddAtCoordinator(ctx, add)
 		if err != nil {
 			return txn, kerr.ErrorForCode(txnOffsetCode(err, r.Version))

@@ -40,6 +40,8 @@ func sentinelCodes() []sentinelCode {
 		{storage.ErrOffsetOutOfRange, kerr.OffsetOutOfRange},
 		// Clients retry this one. librdkafka gives up on a sequence that is out of order.
 		{storage.ErrEarlierBatchMissing, kerr.NotEnoughReplicas},
+		// Room is hours away, so a retry would only hide the cause behind a timeout.
+		{storage.ErrProducersFull, kerr.PolicyViolation},
 		{storage.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber},
 		{storage.ErrProducerFenced, kerr.InvalidProducerEpoch},
 		{storage.ErrCoordinatorFenced, kerr.TransactionCoordinatorFenced},

@@ -12,18 +12,21 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/security/quota"
 )
 
 const (
-	// refusedMax bounds the batches that refusedBatches remembers. Further ones can be overtaken by later batches.
+	// refusedMax bounds the batches that refusedBatches remembers, for one user of a quota.Pool. Further ones can be overtaken
+	// by later batches.
 	refusedMax = 1 << 16
 	// topicNameMax is the length of the longest name that a topic can have.
 	topicNameMax = 249
 )
 
 // destination is a partition as a produce request names it: by the topic's name, or by its id. The
-// topic need not exist.
+// topic need not exist. It includes the user, since any client can claim any producer id.
 type destination struct {
+	user      string
 	topic     string
 	topicID   [16]byte
 	partition int32
@@ -56,7 +59,8 @@ type refusedBatches struct {
 	mu    struct {
 		sync.Mutex
 		oldest map[refusedKey]refusedBatch
-		swept  model.Timestamp // when expired entries were last removed
+		shares *quota.Pool[string] // counts oldest by user
+		swept  model.Timestamp     // when expired entries were last removed
 	}
 }
 
@@ -96,7 +100,10 @@ func (r *refusedBatches) note(to destination, records []byte, err error, now mod
 	switch {
 	case err != nil && r.mu.oldest[key].precedes(b, now):
 	case err == nil || !code.Retriable:
-		delete(r.mu.oldest, key)
+		if _, known := r.mu.oldest[key]; known {
+			delete(r.mu.oldest, key)
+			r.mu.shares.Add(key.user, -1)
+		}
 	default:
 		r.addLocked(key, b, now)
 	}
@@ -105,15 +112,20 @@ func (r *refusedBatches) note(to destination, records []byte, err error, now mod
 func (r *refusedBatches) addLocked(key refusedKey, b record.Batch, now model.Timestamp) {
 	if now.Time().Sub(r.mu.swept.Time()) >= partition.ResendWithin {
 		current := make(map[refusedKey]refusedBatch) // a map does not shrink
+		r.mu.shares = quota.NewPool[string](refusedMax)
 		for k, v := range r.mu.oldest {
 			if now < v.until {
 				current[k] = v
+				r.mu.shares.Add(k.user, 1)
 			}
 		}
 		r.mu.oldest, r.mu.swept = current, now
 	}
-	if _, known := r.mu.oldest[key]; !known && len(r.mu.oldest) >= refusedMax {
-		return
+	if _, known := r.mu.oldest[key]; !known {
+		if !r.mu.shares.Admits(key.user, 1) {
+			return
+		}
+		r.mu.shares.Add(key.user, 1)
 	}
 	until := now + model.Timestamp(partition.ResendWithin/time.Millisecond)
 	key.topic = strings.Clone(key.topic) // it may be a part of the request's buffer

@@ -52,3 +52,21 @@ func TestLaterBatchesWaitForARefusedOne(t *testing.T) {
 		t.Errorf("remembered are %v", r.mu.oldest)
 	}
 }
+
+func TestOneUsersRefusedBatchesLeaveRoomForOthers(t *testing.T) {
+	batch := func(sequence model.Sequence) []byte {
+		b := record.NewBuilder(record.BuildOptions{Producer: &record.Producer{ID: 1, BaseSequence: sequence}})
+		b.Append(0, nil, nil)
+		return b.Build()
+	}
+	const now = model.Timestamp(1_700_000_000_000)
+	var r refusedBatches
+	first, bobs := batch(0), destination{user: "bob"}
+	for p := range int32(refusedMax + 10) {
+		r.note(destination{user: "ann", partition: p}, first, partition.ErrNotLeader, now)
+	}
+	r.note(bobs, first, partition.ErrNotLeader, now)
+	if len(r.mu.oldest) != refusedMax+1 || !r.hasEarlier(bobs, batch(1), now) {
+		t.Errorf("%d batches are remembered", len(r.mu.oldest))
+	}
+}

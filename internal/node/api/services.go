@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/share"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
@@ -51,6 +52,7 @@ type Services struct {
 	Partitions   Partitions
 	Groups       Groups
 	Transactions Transactions
+	Producers    *storage.ProducerBudget
 	ShareStates  ShareStates
 	Shares       *share.Manager
 	Validator    *validate.Validator

@@ -23,6 +23,13 @@ func replicaFamilies() []family {
 		scalar("chronik_replication_stalled_replicas", gauge,
 			"Followers of this node that are up and out of sync, and have made no progress for replica.lag.time.max.ms.",
 			func(s *scrape) float64 { return float64(s.replicas.stalled) }),
+		scalar("chronik_producer_memory_bytes", gauge, "Estimated memory of the states of all idempotent and transactional producers.",
+			func(s *scrape) float64 { return float64(s.producers.Bytes) }),
+		scalar("chronik_producer_memory_user_limit_bytes", gauge,
+			"The setting producer.state.max.bytes.per.user. Nobody is refused while all users together hold less.",
+			func(s *scrape) float64 { return float64(s.producers.UserBytesMax) }),
+		scalar("chronik_producer_memory_refusals_total", counter, "How often a new producer was refused in a partition for lack of memory.",
+			func(s *scrape) float64 { return float64(s.producers.Refusals) }),
 		{
 			name: "chronik_storage_alarms", kind: gauge, labels: []string{"kind"}, collect: collectAlarms,
 			help: "Alarms of this node's storage. \"chronik cluster health\" shows each with its remedy.",

@@ -111,6 +111,11 @@ func (w *world) remembered(b *batch) bool {
 	return !b.forgotten && time.Since(b.sent)+timestampJitter+clientTimeout < w.cluster.duration("producer-expiration-ms")
 }
 
+// noRoomForProducer reports whether err may come from the scenario's limit on the states of producers.
+func (w *world) noRoomForProducer(err error) bool {
+	return w.cluster["producer-states"] > 0 && errors.Is(err, kerr.PolicyViolation)
+}
+
 // lastAcknowledged returns a producer's last acknowledged batch in the partition, or nil, and whether the log may have
 // later ones.
 func (p *partition) lastAcknowledged(id model.ProducerID) (last *batch, more bool) {

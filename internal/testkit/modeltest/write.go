@@ -91,7 +91,7 @@ func (w *world) produce(l leader, b *batch, acks int16) error {
 	w.tracef("    %s at node %d: %d records from %s, producer %v: offset %d, %v",
 		p, l.id, len(b.entries), b.entries[0].id, b.producer, base, err)
 	w.checkVerdict(l, b, err)
-	if !isAny(err, errNotSent, kerr.NotEnoughReplicas, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch) {
+	if !isAny(err, errNotSent, kerr.NotEnoughReplicas, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch) && !w.noRoomForProducer(err) {
 		b.attempts++
 	}
 	if err == nil && acks == -1 {

@@ -1,0 +1,243 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"maps"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// ErrProducersFull means that the node has no room for the state of another producer (POLICY_VIOLATION).
+var ErrProducersFull = errors.New("too many producers")
+
+// ProducerStateBytes is the memory that one producer's state in one log counts as.
+const ProducerStateBytes = 256
+
+// ProducerBudget bounds the producer states of all logs of a node, and divides them among users. It only refuses new
+// ones: dropping a state before it has expired could make a retry a duplicate.
+//
+// A user reserves a state before its first batch or transaction in a partition, and the log takes the reservation over
+// when it creates the state. Followers and recovery create states without one. Those cannot be refused, and count for
+// every user who has a state in the same topic, so that neither a restart nor a new leader gives a user a new share.
+//
+// A nil ProducerBudget has no limit. It may be used concurrently, and takes no other lock under its own.
+type ProducerBudget struct {
+	limit   int64 // states of one user
+	logger  *slog.Logger
+	crowded chan struct{}
+
+	mu           sync.Mutex
+	total, owned int64                                       // all states and reservations, and those that have a user
+	users        map[model.Principal]map[string]*userAccount // by user and topic
+	unowned      map[string]int64                            // by topic
+	reserved     map[reservationKey]reservation
+	refusals     int64
+	logged       model.Timestamp
+}
+
+// userAccount counts a user's states and reservations in a topic. It exists while there are any.
+type userAccount struct {
+	user   model.Principal
+	topic  string
+	states int64
+}
+
+type reservationKey struct {
+	model.TopicPartition
+	producer model.ProducerID
+}
+
+type reservation struct {
+	owner *userAccount
+	used  model.Timestamp
+}
+
+// NewProducerBudget returns a budget in which one user can hold userBytesMax, and all together twice as much.
+func NewProducerBudget(userBytesMax int64, logger *slog.Logger) *ProducerBudget {
+	return &ProducerBudget{
+		limit: userBytesMax / ProducerStateBytes, logger: logger, crowded: make(chan struct{}, 1),
+		users: make(map[model.Principal]map[string]*userAccount), unowned: make(map[string]int64),
+		reserved: make(map[reservationKey]reservation),
+	}
+}
+
+// Reserve makes room for a producer's state in a partition, or returns an ErrProducersFull. The partition may be on other
+// nodes only: a transaction's marker creates a state there, and only its coordinator can refuse that.
+func (b *ProducerBudget) Reserve(user model.Principal, tp model.TopicPartition, now model.Timestamp, ids ...model.ProducerID) error {
+	if b == nil {
+		return nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	admitted := false // all or none
+	for _, id := range ids {
+		key := reservationKey{tp, id}
+		r, ok := b.reserved[key]
+		if !ok {
+			if !admitted && !b.admits(user, tp.Topic) {
+				return b.refuse(user, tp.Topic, now)
+			}
+			admitted, r.owner = true, b.accountOf(user, tp.Topic)
+			b.add(r.owner, tp.Topic, 1)
+		}
+		key.Topic = r.owner.topic // the caller's may be a part of a request's buffer
+		b.reserved[key] = reservation{r.owner, now}
+	}
+	return nil
+}
+
+// admits reports whether a user may have another state in a topic. As in quota.Pool, it may hold as much as is still free.
+// There are two exceptions, each up to a sixteenth of the limit.
+func (b *ProducerBudget) admits(user model.Principal, topic string) bool {
+	if b.total < b.limit {
+		return true
+	}
+	var own, ownHere int64
+	unowned := b.unowned[topic]
+	for _, t := range b.users[user] {
+		own += t.states
+		if t.topic == topic {
+			ownHere = t.states
+		} else {
+			unowned += b.unowned[t.topic]
+		}
+	}
+	held, free, few := own+unowned, 2*b.limit-b.total, b.limit/16
+	return held < free ||
+		// One application does not stop the others of its user. Without authentication, all have the same user.
+		ownHere+b.unowned[topic] < few && held < 3*free ||
+		// States without an owner stop nobody who has hardly any.
+		own < min(few, 2*b.limit-b.owned)
+}
+
+func (b *ProducerBudget) refuse(user model.Principal, topic string, now model.Timestamp) error {
+	const remedy = "reuse producers instead of creating new ones, shorten producer.id.expiration.ms, " +
+		"or raise producer.state.max.bytes.per.user"
+	b.refusals++
+	if now.Time().Sub(b.logged.Time()) >= time.Minute {
+		b.logged = now
+		b.logger.Warn("Refused a new producer: "+remedy,
+			"principal", user.String(), "topic", topic, "all_users_bytes", b.total*ProducerStateBytes)
+	}
+	b.signalCrowded()
+	return fmt.Errorf("%w: the node remembers each producer in each of its partitions, and has no more memory for those of %s: %s",
+		ErrProducersFull, user, remedy)
+}
+
+func (b *ProducerBudget) accountOf(user model.Principal, topic string) *userAccount {
+	if b.users[user] == nil {
+		b.users[user] = make(map[string]*userAccount)
+	}
+	t := b.users[user][topic]
+	if t == nil {
+		t = &userAccount{user: user, topic: strings.Clone(topic)}
+		b.users[user][t.topic] = t
+	}
+	return t
+}
+
+// add counts n more states of a topic, or fewer. owner is nil if it is unknown. The caller holds mu.
+func (b *ProducerBudget) add(owner *userAccount, topic string, n int64) {
+	b.total += n
+	if n > 0 && b.total > b.limit {
+		b.signalCrowded()
+	}
+	if owner == nil {
+		b.unowned[topic] += n
+		if b.unowned[topic] == 0 {
+			delete(b.unowned, topic)
+		}
+		return
+	}
+	b.owned += n
+	owner.states += n
+	if owner.states == 0 {
+		delete(b.users[owner.user], topic)
+	}
+	if len(b.users[owner.user]) == 0 {
+		delete(b.users, owner.user)
+	}
+}
+
+// count counts a state that a log has created, for the user who has reserved it.
+func (b *ProducerBudget) count(tp model.TopicPartition, p *producer) {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	key := reservationKey{tp, p.id}
+	if r, ok := b.reserved[key]; ok {
+		delete(b.reserved, key)
+		p.owner = r.owner
+	} else {
+		b.add(nil, tp.Topic, 1)
+	}
+}
+
+// release undoes count.
+func (b *ProducerBudget) release(tp model.TopicPartition, p *producer) {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.add(p.owner, tp.Topic, -1)
+	p.owner = nil
+}
+
+// ExpireReservations gives up the reservations that were not used for as long as a producer's state lasts.
+func (b *ProducerBudget) ExpireReservations(now model.Timestamp, after time.Duration) {
+	if b == nil {
+		return
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	before := len(b.reserved)
+	for key, r := range b.reserved {
+		if now.Time().Sub(r.used.Time()) >= after {
+			delete(b.reserved, key)
+			b.add(r.owner, key.Topic, -1)
+		}
+	}
+	if len(b.reserved) < before/2 {
+		b.reserved = maps.Collect(maps.All(b.reserved)) // a map does not shrink
+	}
+}
+
+// Crowded receives when expired states should be removed before their regular time, because the room is needed.
+func (b *ProducerBudget) Crowded() <-chan struct{} {
+	if b == nil {
+		return nil
+	}
+	return b.crowded
+}
+
+func (b *ProducerBudget) signalCrowded() {
+	select {
+	case b.crowded <- struct{}{}:
+	default:
+	}
+}
+
+// ProducerBudgetStats are the figures of a ProducerBudget. Nobody is refused while Bytes stays below UserBytesMax.
+type ProducerBudgetStats struct {
+	Bytes        int64 // of all users
+	UserBytesMax int64
+	Refusals     int64
+}
+
+// Stats returns the current figures, or zeros for a nil ProducerBudget.
+func (b *ProducerBudget) Stats() ProducerBudgetStats {
+	if b == nil {
+		return ProducerBudgetStats{}
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return ProducerBudgetStats{Bytes: b.total * ProducerStateBytes, UserBytesMax: b.limit * ProducerStateBytes, Refusals: b.refusals}
+}

@@ -1,0 +1,74 @@
+package brokertest
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+func TestOneUsersProducersLeaveRoomForOthers(t *testing.T) {
+	t.Parallel()
+	address := "127.0.0.1:" + FreePort(t)
+	b := Start(t, t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://"+address, "sasl.enabled.mechanisms=PLAIN",
+		plainUsers+` user_ann="secret" user_bob="secret";`, "producer.state.max.bytes.per.user=1024")
+	admin := b.CreateTopic(t, "t", 1)
+	producer := func(user string) *kgo.Client {
+		return Client(t, address, kgo.SASL(plain.Auth{User: user, Pass: "secret"}.AsMechanism()), kgo.DefaultProduceTopic("t"))
+	}
+	send := func(c *kgo.Client) error { return c.ProduceSync(Context(t), kgo.StringRecord("v")).FirstErr() }
+	running := producer("ann")
+	must(t, errors.Join(send(running), send(producer("ann")), send(producer("ann")), send(producer("ann"))))
+	refused := producer("ann")
+	if err := send(refused); !errors.Is(err, kerr.PolicyViolation) {
+		t.Fatalf("the fifth producer: %v", err)
+	}
+	must(t, errors.Join(send(running), send(producer("bob"))))
+
+	described := b.Raw(t).Ask(&kmsg.DescribeProducersRequest{
+		Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0, 0, 0}}},
+	}).(*kmsg.DescribeProducersResponse).Topics[0].Partitions
+	if len(described) != 1 || len(described[0].ActiveProducers) != 5 {
+		t.Errorf("%+v", described)
+	}
+
+	// The remedy takes effect long before producer.id.expiration.check.interval.ms.
+	_, err := admin.AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: "producer.id.expiration.ms", Value: new("1")}})
+	must(t, err)
+	require.Eventually(t, func() error { return send(refused) })
+}
+
+// A marker creates a producer's state even in a partition to which its transaction has written nothing.
+func TestPartitionsOfEmptyTransactionsCountAsProducers(t *testing.T) {
+	t.Parallel()
+	b := Start(t, t.TempDir(), "producer.state.max.bytes.per.user=1024", "transaction.state.log.num.partitions=1")
+	b.CreateTopic(t, "t", 2)
+	client := b.Client()
+	for i, want := range []error{nil, nil, kerr.PolicyViolation} {
+		id := fmt.Sprint("id", i)
+		var producer *kmsg.InitProducerIDResponse
+		require.Eventually(t, func() (err error) {
+			producer, err = (&kmsg.InitProducerIDRequest{
+				TransactionalID: &id, TransactionTimeoutMillis: 60_000, ProducerID: -1, ProducerEpoch: -1,
+			}).RequestWith(Context(t), client)
+			if err != nil {
+				return err
+			}
+			return kerr.ErrorForCode(producer.ErrorCode)
+		})
+		added := b.Raw(t).Ask(&kmsg.AddPartitionsToTxnRequest{
+			Version: 3, TransactionalID: id, ProducerID: producer.ProducerID, ProducerEpoch: producer.ProducerEpoch,
+			Topics: []kmsg.AddPartitionsToTxnRequestTopic{{Topic: "t", Partitions: []int32{0, 1}}},
+		}).(*kmsg.AddPartitionsToTxnResponse)
+		if err := kerr.ErrorForCode(added.Topics[0].Partitions[0].ErrorCode); !errors.Is(err, want) {
+			t.Errorf("transaction %d: %v", i, err)
+		}
+	}
+}
