@@ -48,6 +48,8 @@ type State struct {
 	IDRange int
 	// Notes says what could not be read.
 	Notes []string
+	// Partial is set if the export has left subjects out. So what the State lacks may still exist.
+	Partial bool
 
 	revision string
 }
@@ -67,8 +69,10 @@ type From struct {
 	Registry rest.Transport
 	// OnlyExport is for a chronik registry of which a part will not do: its other routes hide what the login may not read.
 	OnlyExport bool
-	Cluster    *client.Cluster
-	Topic      string
+	// Partial accepts an export without the subjects that the login may not describe.
+	Partial bool
+	Cluster *client.Cluster
+	Topic   string
 	// Progress, if set, is told how far a step is, also from other goroutines. A total of 0 is unknown.
 	Progress func(step string, done, total int64)
 }
@@ -121,6 +125,9 @@ func (r *Reader) readExport(ctx context.Context, from From) (*State, error) {
 		query.Set("revision", r.last.revision)
 	}
 	for first := true; ; first = false {
+		if from.Partial {
+			query.Set("partial", "true")
+		}
 		page, err := get[stored.Page](ctx, from.Registry, "/chronik/export?"+query.Encode())
 		switch {
 		case err != nil:
@@ -131,6 +138,10 @@ func (r *Reader) readExport(ctx context.Context, from From) (*State, error) {
 			return r.last, nil
 		case first: // if a later page has another revision, the next Read starts over
 			state.revision, state.Followed, state.IDRange = page.Revision, FollowedIn(page), page.IDRange
+		}
+		if page.Withheld > 0 {
+			state.Partial = true
+			state.Notes = []string{fmt.Sprintf("the login may not describe %d subjects, so they are missing", page.Withheld)}
 		}
 		for _, e := range page.Entries {
 			size += sizeOf(e)

@@ -8,6 +8,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"hash/maphash"
 	"maps"
 	"slices"
 
@@ -25,8 +26,8 @@ func (s *state) order() *stored.Order {
 }
 
 // Export returns the page of entries after a cursor, which is empty for the first. If the state has the given revision,
-// the first page says only that.
-func (r *Registry) Export(ctx context.Context, after, revision string) (stored.Page, error) {
+// the first page says only that. Of subjects that are not allowed, it has only the versions that allowed ones need.
+func (r *Registry) Export(ctx context.Context, after, revision string, allowed Allowed) (stored.Page, error) {
 	from := stored.Position{Rank: -1}
 	if after != "" {
 		if data, err := base64.RawURLEncoding.DecodeString(after); err != nil || json.Unmarshal(data, &from) != nil {
@@ -36,6 +37,12 @@ func (r *Registry) Export(ctx context.Context, after, revision string) (stored.P
 	return read(ctx, r, func(s *state) (stored.Page, error) {
 		page := stored.Page{IDRange: stored.IDRangeOf(r.history().seed)}
 		page.Revision = fmt.Sprintf("%s-%d-%d", s.life, page.IDRange, s.revision)
+		withheld, sum := s.withheld(allowed)
+		page.Withheld = len(withheld)
+		if page.Withheld > 0 { // a change of rights changes the export
+			page.Revision += fmt.Sprintf("-%x", sum)
+		}
+		shown := func(subject string) bool { return !withheld[subject] }
 		if after == "" && revision == page.Revision {
 			page.Unchanged = true
 			return page, nil
@@ -49,7 +56,7 @@ func (r *Registry) Export(ctx context.Context, after, revision string) (stored.P
 		}
 		var size int64
 		for i, p := range s.exporting[first:] {
-			if i == stored.PageEntriesMax || size > stored.PageBytes {
+			if len(page.Entries) == stored.PageEntriesMax || size > stored.PageBytes { // so the cursor names an entry of the page
 				cursor, err := json.Marshal(s.exporting[first+i-1].Position)
 				if err != nil {
 					return page, err
@@ -62,7 +69,7 @@ func (r *Registry) Export(ctx context.Context, after, revision string) (stored.P
 			if context, _ := stored.Split(p.Subject); p.kind == stored.KindHighestID {
 				e = stored.Entry{Key: key, HighestID: s.highest[context]}
 			}
-			if !e.Removed {
+			if !e.Removed && (shown(p.Subject) || p.kind == stored.KindSchema && s.needed(s.version(key), shown, map[*content]bool{})) {
 				page.Entries, size = append(page.Entries, e), size+sizeOf(e)
 			}
 		}
@@ -70,7 +77,7 @@ func (r *Registry) Export(ctx context.Context, after, revision string) (stored.P
 			s.exporting = nil
 		}
 		for k, e := range s.settings {
-			if k.Kind == stored.KindFollowed && after == "" {
+			if k.Kind == stored.KindFollowed && after == "" && shown(k.Subject) {
 				page.Followed = append(page.Followed, e)
 			}
 		}
@@ -78,6 +85,30 @@ func (r *Registry) Export(ctx context.Context, after, revision string) (stored.P
 		return page, nil
 	})
 }
+
+// withheld returns the subjects with versions or settings that are not allowed, and a checksum of their names.
+func (s *state) withheld(allowed Allowed) (subjects map[string]bool, sum uint64) {
+	if allowed == nil {
+		return nil, 0
+	}
+	subjects = make(map[string]bool)
+	check := func(subject string) {
+		if _, name := stored.Split(subject); name != "" && !subjects[subject] && !allowed(subject) {
+			subjects[subject] = true
+			sum += maphash.String(withheldSeed, subject)
+		}
+	}
+	for subject := range s.subjects {
+		check(subject)
+	}
+	for k := range s.settings {
+		check(k.Subject)
+	}
+	return subjects, sum
+}
+
+// withheldSeed keeps a client from testing names against the checksum.
+var withheldSeed = maphash.MakeSeed()
 
 type place struct {
 	stored.Position

@@ -56,7 +56,7 @@ func TestAFollowedContextTakesOnlyTheSourcesChanges(t *testing.T) {
 	followed := stored.Entry{Key: stored.Key{Kind: stored.KindFollowed, Subject: ":.c:"}, Followed: "promote the mirror m first."}
 	h.refused(errorOf(h.load(true, at(avro("R"), ":.c:a", 1, 1))), rest.NotPermitted)
 	ok(h.load(true, followed, at(avro("R"), ":.c:a", 1, 1), at(avro("S"), ":.c:b", 1, 2)))
-	h.same(ok(h.Export(h.ctx, "", "")).Followed, []stored.Entry{followed})
+	h.same(ok(h.Export(h.ctx, "", "", nil)).Followed, []stored.Entry{followed})
 	h.wantRegistered(":.c:a", avro("R"), 1, 1)
 	h.register("a", avro("R"))
 	for _, err := range []error{
@@ -93,17 +93,17 @@ func TestAnExportHasPagesAndARevision(t *testing.T) {
 	h.same(got, append(want, versionKey("a", 1), configKey("a")))
 
 	// What is removed between two pages is left out, and what stays is not.
-	first := ok(h.Export(h.ctx, "", ""))
+	first := ok(h.Export(h.ctx, "", "", nil))
 	next := want[len(first.Entries):]
 	h.purge(next[0].Subject)
 	for range 2 {
-		h.same(ok(h.Export(h.ctx, first.Next, "")).Entries[0].Key, next[1])
+		h.same(ok(h.Export(h.ctx, first.Next, "", nil)).Entries[0].Key, next[1])
 		h.reload()
 	}
 
-	revision := ok(h.Export(h.ctx, "", "")).Revision
-	h.same(ok(h.Export(h.ctx, "", revision)), stored.Page{Revision: revision, Unchanged: true})
+	revision := ok(h.Export(h.ctx, "", "", nil)).Revision
+	h.same(ok(h.Export(h.ctx, "", revision, nil)), stored.Page{Revision: revision, Unchanged: true})
 	ok(h.DeleteVersion(h.ctx, "a", 1, false))
-	h.same(ok(h.Export(h.ctx, "", revision)).Unchanged, false)
-	h.refused(errorOf(h.Export(h.ctx, "?", "")), rest.InvalidVersion)
+	h.same(ok(h.Export(h.ctx, "", revision, nil)).Unchanged, false)
+	h.refused(errorOf(h.Export(h.ctx, "?", "", nil)), rest.InvalidVersion)
 }

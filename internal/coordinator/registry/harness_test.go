@@ -146,7 +146,7 @@ func (h *harness) load(follow bool, entries ...stored.Entry) (stored.Imported, e
 // export returns the entries of all pages.
 func (h *harness) export() (entries []stored.Entry) {
 	for after := ""; ; {
-		page := ok(h.Export(h.ctx, after, ""))
+		page := ok(h.Export(h.ctx, after, "", nil))
 		entries, after = append(entries, page.Entries...), page.Next
 		if after == "" {
 			return entries

@@ -287,6 +287,7 @@ func (f *Follower) write(ctx context.Context, m *site.Mirror, atSource, local *s
 		return found, err
 	}
 	switch {
+	case atSource.Partial: // what it lacks need not have been deleted
 	case own == no && m.Meta().Notes[againNote] != "":
 		plan = schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Rejoin)
 	case own == no:
@@ -295,8 +296,10 @@ func (f *Follower) write(ctx context.Context, m *site.Mirror, atSource, local *s
 	if err := plan.Write(ctx, schemacopy.Writing{Target: m.Registry}); err != nil {
 		return found, err
 	}
-	if err := f.note(ctx, m, againNote, ""); err != nil {
-		return found, err
+	if !atSource.Partial {
+		if err := f.note(ctx, m, againNote, ""); err != nil {
+			return found, err
+		}
 	}
 	versions := atSource.Versions()
 	for _, p := range plan.Problems {

@@ -12,11 +12,11 @@ import (
 func (m *Mirror) SourceRegistry() schemacopy.From {
 	switch spec := m.opened.Spec; {
 	case spec.SchemaRegistry != "":
-		return schemacopy.From{Registry: m.External}
+		return schemacopy.From{Registry: m.External, Partial: true}
 	case spec.SchemaTopic != "":
 		return schemacopy.From{Cluster: m.Client, Topic: spec.SchemaTopic}
 	}
-	return schemacopy.From{Registry: schemacopy.OfCluster(m.Source), OnlyExport: true}
+	return schemacopy.From{Registry: schemacopy.OfCluster(m.Source), OnlyExport: true, Partial: true}
 }
 
 // failingTransport returns a transport whose requests all fail.

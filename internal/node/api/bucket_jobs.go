@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/node/change"
+	"github.com/chronik/chronik/internal/security/acl"
 )
 
 // jobsNote is the note on the access rule of UpdateFeatures, whose tagged fields carry chronik's jobs.
@@ -29,7 +30,10 @@ type BucketJobs interface {
 func (c call) bucketJob(ctx context.Context, q bucketjob.Request) kmsg.Response {
 	job := q.Job
 	var err error
-	if job == "" {
+	if job == "" && !q.Cancel {
+		err = c.refuseIfDenied(acl.Describe, c.image.Topics.Sorted())
+	}
+	if job == "" && err == nil {
 		if job, err = c.h.BucketJobs.Start(q); err == nil {
 			c.recordBucketJob(ctx, q)
 		}
@@ -58,7 +62,7 @@ func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 	case !ok:
 	case q.Verify != nil:
 		for _, l := range q.Verify.AcceptLoss {
-			tracker.record("Giving up lost records requested", changed, cluster, change.Text("records", l.Offsets()))
+			tracker.record("Giving up lost records requested", changed, cluster, change.Names("records", l.Offsets()))
 		}
 	case q.Cancel:
 		tracker.record("Cancellation of a restore requested", changed, cluster)
@@ -74,6 +78,6 @@ func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 		tracker.record("Restore requested", changed, cluster, change.Text("from", r.From), change.Text("folder", r.Folder),
 			change.Text("at", at), change.Text("take_over", strconv.FormatBool(r.TakeOver)),
 			change.Text("take_from", r.TakeFrom), change.Text("allow_loss", strconv.FormatBool(r.AllowLoss)),
-			change.Text("skip_damaged", strconv.FormatBool(r.SkipDamaged)), change.Text("without_topics", strings.Join(r.WithoutTopics, ",")))
+			change.Text("skip_damaged", strconv.FormatBool(r.SkipDamaged)), change.Names("without_topics", strings.Join(r.WithoutTopics, ",")))
 	}
 }

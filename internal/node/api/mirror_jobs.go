@@ -36,6 +36,9 @@ func (c call) mirrorJob(ctx context.Context, q mirrorjob.Request) kmsg.Response 
 		defer cancel()
 		answer, err = c.h.MirrorJobs.Poll(ctx, job)
 	}
+	if answer.Status != nil {
+		c.withImage(c.h.Image()).filterMirrorStatus(answer.Status)
+	}
 	resp := kmsg.NewPtrUpdateFeaturesResponse()
 	resp.ErrorCode = wireCode(err)
 	resp.ErrorMessage = errorMessage(err)
@@ -55,6 +58,9 @@ func (c call) startMirrorJob(ctx context.Context, q mirrorjob.Request) (string, 
 			"the request is larger than %d bytes, or this node's version does not support it",
 			mirrorjob.RequestBytesMax)
 	}
+	if err := c.checkMirrorJob(&q); err != nil {
+		return "", err
+	}
 	job, err := c.h.MirrorJobs.Start(q)
 	tracker, ok := ctx.Value(trackerKey{}).(*changeTracker)
 	if err != nil || !ok || verb == "status" || verb == "verify" || string(arguments["dry_run"]) == "true" {
@@ -62,7 +68,7 @@ func (c call) startMirrorJob(ctx context.Context, q mirrorjob.Request) (string, 
 	}
 	details := []change.Detail{change.Text("command", verb)}
 	for _, name := range slices.Sorted(maps.Keys(arguments)) {
-		details = append(details, change.Text(name, string(arguments[name])))
+		details = append(details, change.Names(name, string(arguments[name])))
 	}
 	if endpoint := q.Login.TokenURLToShow(); endpoint != "" {
 		details = append(details, change.Text("token_url", endpoint))

@@ -3,18 +3,39 @@ package registry
 import (
 	"context"
 
+	store "github.com/chronik/chronik/internal/coordinator/registry"
 	"github.com/chronik/chronik/internal/node/change"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
-// exportPage shows all subjects, so it needs more than the DESCRIBE that a monitor has.
+// exportPage refuses a caller who may not know all subjects, unless it asks for a part: it could take that for the whole, and
+// delete the rest from a copy.
 func (c *call) exportPage() (any, error) {
 	if err := c.require(onCluster(acl.DescribeConfigs)); err != nil {
 		return nil, err
 	}
-	return c.store.Export(c.ctx, c.query.Get("after"), c.query.Get("revision"))
+	var revealed store.Allowed
+	if !c.caller.isNode() {
+		who := acl.Subject{Principal: c.caller.Principal, Host: c.caller.Address.Addr().Unmap(), Claim: c.caller.Claim}
+		revealed = func(subject string) bool {
+			return c.s.Access().Reveals(c.image, who, c.onSubject(acl.Describe, subject).name)
+		}
+	}
+	after := c.query.Get("after")
+	page, err := c.store.Export(c.ctx, after, c.query.Get("revision"), revealed)
+	if page.Withheld > 0 && !c.flag("partial") {
+		c.denial = &right{acl.Describe, acl.Topic, "(all that have subjects)"}
+		return nil, rest.Errorf(rest.Forbidden, "%s may not describe %d of the subjects. A whole export needs %s on all, "+
+			"and partial=true returns the others.", c.caller.Principal, page.Withheld, acl.Describe)
+	}
+	if err == nil && after == "" && len(page.Entries) > 0 {
+		c.change = &change.Event{
+			Action: "Schemas exported", Resource: c.resource(""), Details: []change.Detail{change.Number("withheld_subjects", page.Withheld)},
+		}
+	}
+	return page, err
 }
 
 func (c *call) importPage() (any, error) {

@@ -50,6 +50,7 @@ func (c Caller) isNode() bool { return c.Principal == model.Principal{} }
 // implements it. No method blocks.
 type Access interface {
 	Allows(image *meta.Image, who acl.Subject, op acl.Operation, on acl.ResourceType, name string) bool
+	Reveals(image *meta.Image, who acl.Subject, topic string) bool
 	RecordDenial(origin func() audit.Event, op acl.Operation, on acl.ResourceType, name string)
 	RecordChange(origin audit.Event, e change.Event)
 	ChargeRequest(user model.Principal, clientID string, work time.Duration) (wait time.Duration)

@@ -6,7 +6,7 @@ const (
 	PageBytes      = 1 << 20
 )
 
-// Page is the response to GET /chronik/export?after=CURSOR&revision=REVISION.
+// Page is the response to GET /chronik/export?after=CURSOR&revision=REVISION&partial=BOOLEAN.
 //
 // The entries of all pages come in an order in which they can be imported: versions after those that they refer to.
 // Whatever exists from the first page to the last is in one of them, in a state that it had meanwhile. If the first and
@@ -19,6 +19,9 @@ type Page struct {
 	// Unchanged says that Revision is the one that the request named. The page then has no entries.
 	Unchanged bool    `json:"unchanged,omitempty"`
 	Entries   []Entry `json:"entries,omitempty"`
+	// Withheld counts the subjects that the caller may not describe. The export has only those of their versions that its other
+	// subjects refer to. Unless the request allows a partial export, it is refused instead.
+	Withheld int `json:"withheld,omitempty"`
 	// Next is the cursor of the next page, or empty after the last.
 	Next string `json:"next,omitempty"`
 	// Followed has the entries of KindFollowed, on the first page. They are no part of what is copied.
