@@ -308,6 +308,14 @@ groups:
           summary: 'Groups, offsets and transactional ids are near their memory limit on {{ $labels.instance }}.'
           description: 'Delete unused groups, shorten their retention, or raise coordinator.max.bytes.per.user.'
 
+      - alert: ChronikProducerMemoryLow
+        expr: chronik_producer_memory_bytes > 0.8 * chronik_producer_memory_user_limit_bytes
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The state of producers is near its memory limit on {{ $labels.instance }}.'
+          description: 'Reuse producers, shorten producer.id.expiration.ms, or raise producer.state.max.bytes.per.user.'
+
       - alert: ChronikStoreFails
         expr: chronik_remote_failing_seconds > 300
         labels: {severity: critical}

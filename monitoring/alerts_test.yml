@@ -404,6 +404,20 @@ tests:
 
   - interval: 1m
     input_series:
+      - {series: 'chronik_producer_memory_bytes{job="j", instance="a"}', values: 79x9 81x50}
+      - {series: 'chronik_producer_memory_user_limit_bytes{job="j", instance="a"}', values: 100x60}
+    alert_rule_test:
+      - {alertname: ChronikProducerMemoryLow, eval_time: 14m}
+      - alertname: ChronikProducerMemoryLow
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a}
+            exp_annotations:
+              summary: 'The state of producers is near its memory limit on a.'
+              description: 'Reuse producers, shorten producer.id.expiration.ms, or raise producer.state.max.bytes.per.user.'
+
+  - interval: 1m
+    input_series:
       - {series: 'chronik_remote_failing_seconds{job="j", instance="a"}', values: 0x9 0+60x50}
     alert_rule_test:
       - {alertname: ChronikStoreFails, eval_time: 15m}

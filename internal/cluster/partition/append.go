@@ -29,6 +29,8 @@ type Append struct {
 	// Epoch is the leader epoch the caller acts in, or NoLeaderEpoch.
 	Epoch model.LeaderEpoch
 	Now   model.Timestamp
+	// User is who a new producer counts for; see storage.ProducerBudget.
+	User *model.Principal
 	// Verified lets a batch begin a transaction, and SkipVerification lets it do so unverified; see
 	// storage.UnverifiedError.
 	Verified         storage.Verified
@@ -81,6 +83,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		LeaderEpoch:        state.LeaderEpoch,
 		Origin:             a.Origin,
 		Now:                a.Now,
+		User:               a.User,
 		Verified:           a.Verified,
 		SkipVerification:   a.SkipVerification,
 		RecentLeaderChange: int64(a.Now) < p.recentLeaderUntil.Load(),

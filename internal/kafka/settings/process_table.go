@@ -139,8 +139,8 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "The format of the node's log; auto is text on a terminal and JSON elsewhere."},
 	{Name: "log.level", Type: String, Default: "info", rule: oneOf("debug", "info", "warn", "error"),
 		Doc: "The minimum level of the node's log."},
-	{Name: "mirror.schema.registry.allowed.urls", Type: List, Default: "",
-		Doc: "The only URLs of schema registries that mirrors may read. If it is empty, a mirror may name any."},
+	{Name: "mirror.schema.registry.allowed.urls", Type: List, Null: true,
+		Doc: "The only URLs of schema registries that mirrors may read. If it is unset, a mirror may name any, and if it is empty, none."},
 	{Name: "mirror.secret.key", Type: Password, Null: true, Sensitive: true,
 		Doc: "A secret that encrypts the logins of mirrors in the metadata. Without it, a mirror's source can have no password, token or " +
 			"client key. Use the same value on all nodes."},

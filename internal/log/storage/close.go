@@ -97,6 +97,7 @@ func (l *Log) markClosed(deleted bool) {
 			l.disk.handles.forget(name)
 		}
 	}
+	l.write.producers.releaseAll()
 	l.disk.unregister(l, deleted)
 }
 

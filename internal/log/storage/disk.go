@@ -52,6 +52,8 @@ type DiskOptions struct {
 	// CountWith, if not nil, is the Disk of another directory, whose CommitStats include this
 	// one's.
 	CountWith *Disk
+	// Producers bounds the producer states of all the node's logs. It may be nil.
+	Producers *ProducerBudget
 }
 
 // syncsAtOnce is how many logs are synced concurrently. A disk handles several syncs at once, and a log's appends
@@ -94,6 +96,8 @@ type Disk struct {
 	space              freeSpace
 	zeros              []byte // what logs write ahead of their end; never changed
 
+	producers *ProducerBudget
+
 	reserving sync.Mutex // held by ReserveDir
 
 	journal     diskJournal
@@ -132,6 +136,7 @@ func NewDisk(o DiskOptions) *Disk {
 	if o.CountWith != nil {
 		d.commits = o.CountWith.commits
 	}
+	d.producers = o.Producers
 	d.journal.init(d)
 	d.handles.fs, d.handles.max = o.FS, cmp.Or(o.ReadFilesMax, readFilesMax)
 	d.space.setting, d.space.filled = o.Reserve, make(chan struct{}, 1)

@@ -64,6 +64,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 			return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
 		}
 	}
+	l.countProducers()
 	if l.manifest.incomplete {
 		l.queueCheckpoint()
 	}

@@ -207,7 +207,9 @@ func (r *recovery) replayBatch(s *logSegment, b record.Batch, at int64, trusted 
 	if b.BaseOffset() < r.from {
 		return nil
 	}
-	aborted, ok := replay(l.write.producers, b, model.TimestampOf(r.started))
+	now := model.TimestampOf(r.started)
+	l.write.producers.expireIfDoubled(now, l.config().ProducerIDExpiration)
+	aborted, ok := replay(l.write.producers, b, now)
 	if !ok || trusted {
 		return nil
 	}

@@ -108,6 +108,9 @@ func (l *Log) RetentionStart(now model.Timestamp, highWatermark model.Offset) (m
 func (l *Log) ExpireProducers(now model.Timestamp) {
 	l.write.Lock()
 	defer l.write.Unlock()
+	if l.closed { // a move has given its states to another log
+		return
+	}
 	l.write.producers.expire(now, l.config().ProducerIDExpiration)
 	l.noteTransactions()
 }

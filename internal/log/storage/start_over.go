@@ -103,7 +103,8 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 		h.release()
 	}
 	oldFile.release()
-	l.write.producers, l.write.ahead.filledTo, l.write.reservedTo = producers, 0, 0
+	l.replaceProducers(producers)
+	l.write.ahead.filledTo, l.write.reservedTo = 0, 0
 	l.committedTo.Store(0)
 	l.noteTransactions()
 	l.logger.Info("log started over", "tp", l.tp.String(), "start", start)

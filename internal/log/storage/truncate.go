@@ -246,7 +246,7 @@ func (l *Log) reloadProducers() error {
 	if err := l.replayRange(table, from, l.end); err != nil {
 		return err
 	}
-	l.write.producers = table
+	l.replaceProducers(table)
 	l.committedTo.Store(0)
 	table.dropEndedBelow(l.start)
 	l.noteTransactions()
@@ -288,6 +288,7 @@ func (l *Log) replaySegment(v *view, i int, from, to model.Offset, table *produc
 			return nil
 		}
 		replay(table, b, now)
+		table.expireIfDoubled(now, l.config().ProducerIDExpiration)
 	}
 }
 

@@ -105,7 +105,7 @@ func (h *Handler) appendBatches(ctx context.Context, c call, r *kmsg.ProduceRequ
 			out := &to.resp.Topics[i].Partitions[j]
 			out.Partition, out.BaseOffset, out.LogAppendTime, out.LogStartOffset = p.Partition, -1, -1, -1
 			a := produceAppend{resp: out, counts: counts, err: err}
-			where := destination{t.Topic, t.TopicID, p.Partition}
+			where := destination{c.Conn.Principal.Name, t.Topic, t.TopicID, p.Partition}
 			if err == nil {
 				how := partition.Append{Now: now, EarlierRefused: h.refused.hasEarlier(where, p.Records, now), Push: &to.push}
 				a.name = topicPartition(topic.Name, p.Partition)
@@ -172,6 +172,7 @@ func (c call) appendPartition(
 		}
 	}
 	a.Origin, a.Acks, a.Epoch = storage.FromClient, acks, model.NoLeaderEpoch
+	a.User = &c.Conn.Principal
 	return p.Append(records, a)
 }
 

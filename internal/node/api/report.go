@@ -5,6 +5,7 @@ import (
 	"net"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -274,11 +275,11 @@ const reportedBytesMax = 512 << 10
 
 // reportChanges returns the newest changes that the client may see. The caller has checked DESCRIBE on the cluster.
 func (c call) reportChanges(limit int) (shown []nodeinfo.Change) {
-	room := reportedBytesMax
+	room, names := reportedBytesMax, sync.OnceValue(c.newNameFilter)
 	for _, e := range c.h.Changes() {
 		facts, visible := e.Facts(), true
 		if c.aclsEnforced {
-			facts, visible = e.VisibleFacts(c.hasRight)
+			facts, visible = e.FilterNames(func(text string) string { return names().text(text) }).VisibleFacts(c.hasRight)
 		}
 		if !visible {
 			continue

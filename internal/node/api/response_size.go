@@ -167,6 +167,8 @@ func (c call) estimateResponseBytes(kreq kmsg.Request) int64 {
 		} else if rest.IsCarrier(r) {
 			return 0 // its size says nothing of the response's, and it may wait for a leader
 		}
+	case *kmsg.DescribeProducersRequest:
+		n += c.producersBytes(r)
 	case *kmsg.CreateTopicsRequest:
 		n += int64(len(r.Topics)) * topicConfigsBytes
 	}

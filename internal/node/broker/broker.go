@@ -79,6 +79,7 @@ type Broker struct {
 	relay          *relay.Relay
 	restores       *restore.Service
 	budget         *coordinator.Budget
+	producers      *storage.ProducerBudget
 	shares         shares
 	groups         *groupservice.Coordinator
 	transactions   *txnservice.Coordinator

@@ -26,6 +26,8 @@ func (b *Broker) hostPage() host.Page {
 	p.Files.LogFilesMax, p.Files.Reopened = int64(b.logFilesMax()), b.disk.WriteFiles().Reopened()
 	p.Unapplied, p.WiderTrust = b.dynamic.unapplied(), b.certificates.widerTrust()
 	p.Memory.LimitBytes = b.config.Memory.AvailableBytes
+	producers := b.producers.Stats()
+	p.Memory.ProducerBytes, p.Memory.ProducerUserLimitBytes = producers.Bytes, producers.UserBytesMax
 	for _, l := range b.config.Listeners {
 		if a := b.authenticators[l.Name]; a != nil {
 			if err := a.CheckKeytab(); err != nil {

@@ -22,6 +22,7 @@ import (
 // the data directory. If any of them fails, the node stops (ADR 6).
 func (b *Broker) newDisks() {
 	all, writeFiles := b.dirs.All(), storage.NewWriteFiles(b.logFilesMax)
+	b.producers = storage.NewProducerBudget(b.producerUserBytesMax(), b.logger)
 	for _, dir := range all {
 		o := storage.DiskOptions{
 			FS: b.fs, Dir: dir.Path, Logger: b.logger, CheckpointInterval: b.config.Storage.CheckpointInterval,
@@ -29,7 +30,7 @@ func (b *Broker) newDisks() {
 			ReadFilesMax: max(b.files.reading()/len(all), 1), SendFilesMax: max(b.files.sending()/len(all), 1), WriteFiles: writeFiles,
 			SmallSegmentsMax:   b.smallSegmentsMax(dir.Path),
 			FollowerCacheBytes: b.config.Memory.AvailableBytes / followedShare / int64(len(all)), Failed: b.fail,
-			CleanShutdown: dir.Clean, Rebooted: b.dir.Rebooted,
+			CleanShutdown: dir.Clean, Rebooted: b.dir.Rebooted, Producers: b.producers,
 		}
 		if len(b.disks) > 0 {
 			o.CountWith = b.disks[0]

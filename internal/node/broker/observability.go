@@ -62,6 +62,7 @@ func (b *Broker) buildAdmin() error {
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Server: b.server.Stats, Requests: b.handler.Stats,
 		Commits: b.disk.CommitStats, Partitions: b.describePartitions, Groups: b.groups.Stats, Shares: b.shares.queues.Stats,
 		Audit: b.audit, Budget: b.budget, Certificates: b.certificates.inUse, CommitStall: b.commitStall, Store: b.storeMetrics(),
+		Producers:         b.producers,
 		UnappliedSettings: b.dynamic.unapplied,
 		Mirrors:           b.mirrorMetrics, Registry: b.registryMetrics, HTTP: b.http, Clients: b.handler.Telemetry.Stats,
 		Disk:    metrics.Disk{Usage: func() (vfs.Usage, error) { return b.fs.Usage(b.dir.Path) }, Err: b.diskErr},

@@ -113,6 +113,7 @@ type Detail struct {
 	text     string
 	offsets  *offsetList // if not nil, the value in place of text
 	isConfig bool        // seeing the detail takes DESCRIBE_CONFIGS
+	hasNames bool        // see Names
 }
 
 // Text returns a detail that is shown to everybody who may see the event.

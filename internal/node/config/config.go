@@ -61,7 +61,7 @@ type Config struct {
 	TelemetryBytesMax int
 	// MirrorSecretKey encrypts the logins of mirrors; "" if there is none.
 	MirrorSecretKey Secret
-	// MirrorTokenURLs are the token endpoints that mirrors may call, and MirrorRegistryURLs, if any, the schema registries.
+	// MirrorTokenURLs are the token endpoints that mirrors may call, and MirrorRegistryURLs, unless nil, the schema registries.
 	MirrorTokenURLs, MirrorRegistryURLs []string
 	// Limits bounds what clients can make the server hold.
 	Limits  server.Limits
@@ -191,6 +191,7 @@ type Replication struct {
 type Storage struct {
 	RetentionCheckInterval time.Duration
 	ProducerCheckInterval  time.Duration // between two searches for expired producers
+	ProducerUserBytesMax   int64         // producer.state.max.bytes.per.user; -1: by the memory
 	CheckpointInterval     time.Duration
 	CompactionEnabled      bool
 	CompactionBackoff      time.Duration

@@ -81,7 +81,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	c.ClusterID, c.InImage, c.NotifySocket = from.clusterID, s.inImage(), s.NotifySocket()
 	c.MirrorSecretKey = Secret(g.text("mirror.secret.key"))
 	c.MirrorTokenURLs = settings.SplitList(g.text(tokenURLsSetting))
-	c.MirrorRegistryURLs = settings.SplitList(g.text("mirror.schema.registry.allowed.urls"))
+	c.MirrorRegistryURLs = g.allowlist(registryURLsSetting)
 	c.KafkaMetadataDir = strings.TrimSpace(g.values["metadata.log.dir"].Text)
 	c.Listeners, c.Cluster = listening.listeners, clustering.cluster
 	var moved []string
@@ -310,6 +310,7 @@ func storage(g given) Storage {
 	return Storage{
 		RetentionCheckInterval: duration(g, "log.retention.check.interval.ms"),
 		ProducerCheckInterval:  duration(g, "producer.id.expiration.check.interval.ms"),
+		ProducerUserBytesMax:   integer(g, "producer.state.max.bytes.per.user"),
 		CheckpointInterval:     duration(g, "log.flush.offset.checkpoint.interval.ms"),
 		CompactionEnabled:      boolean(g, "log.cleaner.enable"),
 		CompactionBackoff:      duration(g, cleanerBackoff),

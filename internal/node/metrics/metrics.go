@@ -48,6 +48,7 @@ type Sources struct {
 	Audit        *audit.Log                // may be nil
 	HTTP         *httpapi.Server           // may be nil
 	Budget       *coordinator.Budget       // may be nil
+	Producers    *storage.ProducerBudget   // may be nil
 	Certificates func() []host.Certificate // may be nil
 	// UnappliedSettings returns an item for each part of the node that cannot apply its dynamic settings. It may be nil.
 	UnappliedSettings func() []string

@@ -47,6 +47,7 @@ type scrape struct {
 	certificates []host.Certificate
 	commitStall  time.Duration
 	unapplied    int
+	producers    storage.ProducerBudgetStats
 	alarms       []nodeinfo.Alarm
 
 	elections, recentElections, recentCommits histogram.Snapshot
@@ -148,6 +149,7 @@ func (m *Metrics) gather(now time.Time) *scrape {
 		s.alarms = from.Alarms()
 	}
 	s.http = from.HTTP.Stats()
+	s.producers = from.Producers.Stats()
 	s.audit, s.budget, s.replication = from.Audit.Stats(), from.Budget.Stats(), from.Replication
 	s.userReplicasMax = int64(from.UserReplicasMax)
 	if f := from.LogFiles; f != nil {

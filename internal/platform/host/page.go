@@ -102,6 +102,9 @@ type Memory struct {
 	AvailableBytes int64 `json:"available_bytes"` // on the machine, with what the page cache would give up
 	UsedBytes      int64 `json:"used_bytes"`      // by the process, without mapped files
 	SwappedBytes   int64 `json:"swapped_bytes"`   // of the process
+	// ProducerBytes is what the states of all producers take, and ProducerUserLimitBytes what one user may hold.
+	ProducerBytes          int64 `json:"producer_bytes,omitempty"`
+	ProducerUserLimitBytes int64 `json:"producer_user_limit_bytes,omitempty"`
 }
 
 // Unserved is a client's latest request of an API, a version or a message format that the node does not serve.

@@ -68,13 +68,7 @@ func (a *Authorizer) Allows(s Set, who Subject, op Operation, t ResourceType, na
 		return false
 	}
 	q := query{&who, op, a.possibleGroups(s, &who, t)}
-	v := q.match(s.of(t).Get(wildcard).literal)
-	radix.VisitPrefixes(s.of(t), name, func(prefix string, r resource) {
-		v |= q.match(r.prefixed)
-		if len(prefix) == len(name) {
-			v |= q.match(r.literal)
-		}
-	})
+	v := q.matchName(s.of(t), name)
 	if v&hasBindings == 0 {
 		return a.config.AllowIfNoACL
 	}
@@ -159,6 +153,18 @@ const (
 	implied // an allowed operation implies this one
 	denied
 )
+
+// matchName matches the query against the bindings of all patterns that cover a name.
+func (q *query) matchName(resources *radix.Tree[resource], name string) matchResult {
+	v := q.match(resources.Get(wildcard).literal)
+	radix.VisitPrefixes(resources, name, func(prefix string, r resource) {
+		v |= q.match(r.prefixed)
+		if len(prefix) == len(name) {
+			v |= q.match(r.literal)
+		}
+	})
+	return v
+}
 
 // match matches the query against the bindings of one resource pattern, as its principal, as User:* and as its groups.
 func (q *query) match(p *principals) matchResult {

@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
+	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
@@ -103,6 +104,9 @@ func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 			"log.retention.check.interval.ms": cluster["retention-check-ms"], // it also paces evictions
 			"delete.topic.grace.ms":           cluster["grace-ms"],
 		})
+	}
+	if states := cluster["producer-states"]; states > 0 {
+		values["producer.state.max.bytes.per.user"] = states * storage.ProducerStateBytes
 	}
 	if racks := cluster["racks"]; racks > 0 {
 		values["broker.rack"] = id % racks

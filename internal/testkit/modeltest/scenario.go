@@ -143,6 +143,9 @@ func Generate(seed uint64) Scenario {
 		s.cluster.args["racks"] = 3
 		s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(crashRack))
 	}
+	if s.cluster.args["mirrored"] == 0 && g.rand.IntN(8) == 0 { // a mirror would pause for good
+		s.cluster.args["producer-states"] = 1 + g.rand.IntN(4)
+	}
 	return s
 }
 

@@ -221,6 +221,7 @@ func TestHosts(t *testing.T) {
 	f(Critical, "950 B", func(c testFacts) { c.h.Memory.UsedBytes = 950 })
 	f(Warning, "available", func(c testFacts) { c.h.Memory.AvailableBytes = 1 })
 	f(Warning, "swapped", func(c testFacts) { c.h.Memory.SwappedBytes = 50 })
+	f(Warning, "producers", func(c testFacts) { c.h.Memory.ProducerBytes, c.h.Memory.ProducerUserLimitBytes = 80, 100 })
 	f = expect(t, "host.clock")
 	f(Warning, "node 2 is 1m0s ahead of that of node 1", func(c testFacts) { c.h.Time = c.Now.Add(-time.Minute) })
 	f(Unchecked, "too slow", func(c testFacts) { c.h.Time, c.n.Answered = c.Now.Add(time.Minute), c.Now.Add(time.Minute) })

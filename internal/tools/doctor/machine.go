@@ -73,6 +73,7 @@ func checkFiles(p *host.Page, out *findings) {
 
 func checkMemory(p *host.Page, out *findings) {
 	m := p.Memory
+	checkProducerMemory(m, out)
 	if m.LimitBytes == 0 || m.UsedBytes == 0 {
 		out.unchecked("the use of memory is not known", onlyLinux)
 		return

@@ -23,6 +23,7 @@ func loads() []load {
 	return slices.Concat(
 		kafkaLoads(),
 		replicaLoads(),
+		producerLoads(),
 	)
 }
 

@@ -38,12 +38,12 @@ func (s *saver) saveSchemas(ctx context.Context) error {
 		return fmt.Errorf("read the schema registry: %w; %s", err, withoutSchemas)
 	}
 	for _, note := range state.Notes {
-		s.env.Notef("Schemas: %s. DESCRIBE_CONFIGS on the cluster allows all.", note)
+		s.env.Notef("Schemas: %s. DESCRIBE_CONFIGS on the cluster and DESCRIBE on all subjects allow all.", note)
 	}
 	if len(state.Entries) == 0 {
 		return nil
 	}
-	s.manifest.Schemas = &archive.SchemasFile{Versions: state.Versions(), SomeTopics: len(s.Topics) > 0}
+	s.manifest.Schemas = &archive.SchemasFile{Versions: state.Versions(), SomeTopics: len(s.Topics) > 0, Missing: state.Notes}
 	s.manifest.Schemas.SHA256, err = s.dir.WriteSchemas(state.Entries)
 	return err
 }
@@ -146,6 +146,9 @@ func (u *schemaUsage) needed(topics map[string]string) []stored.Entry {
 func (r *restorer) readSchemas(m archive.Manifest, topicsNamed bool) (err error) {
 	if m.Schemas == nil || r.NoSchemas || r.NoTopics {
 		return nil
+	}
+	for _, note := range m.Schemas.Missing {
+		r.env.Notef("The backup's schemas are incomplete: %s.", note)
 	}
 	onlySomeTopics := topicsNamed || m.Schemas.SomeTopics
 	if r.schemas, err = r.dir.ReadSchemas(*m.Schemas); err == nil && onlySomeTopics {

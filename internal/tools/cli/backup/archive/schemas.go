@@ -19,6 +19,8 @@ type SchemasFile struct {
 	Versions int    `json:"versions"`
 	// SomeTopics is set if the backup is of named topics. The file has all subjects even so.
 	SomeTopics bool `json:"some_topics,omitempty"`
+	// Missing says what the user who made the backup could not read.
+	Missing []string `json:"missing,omitempty"`
 }
 
 // WriteSchemas writes and fsyncs the file, and returns its SHA-256.
