@@ -150,6 +150,9 @@ func (s *Service) prepare(
 	}
 	p.defaults = newDefaults(p.point, cluster, static, time.Now())
 	p.defaults.keepExpired = r.KeepExpired
+	if err := p.checkPolicies(cluster); err != nil {
+		return nil, nil, err
+	}
 	if err := s.checkObjects(ctx, progress, store, r, p); err != nil {
 		return nil, nil, err
 	}

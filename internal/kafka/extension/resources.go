@@ -31,6 +31,8 @@ const (
 	GroupMembersMax    = 10_000  // of one group
 	MembershipsMax     = 100_000 // the sum of all groups' members
 	GroupsPerMemberMax = 100
+	// GroupBytesMax bounds the members of one group together, so that a restore can commit the group in one step.
+	GroupBytesMax = 2 << 20
 )
 
 // CheckGroupName validates the name of a principal group, which is written without "Group:".

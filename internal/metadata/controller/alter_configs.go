@@ -35,6 +35,8 @@ type AlterConfigs struct {
 type AlterResource struct {
 	Resource meta.Resource
 	Ops      []ConfigOp
+	// Mirrored says that a mirror has checked the topic policies, and violates one to keep the records that the source keeps.
+	Mirrored bool `json:",omitzero"`
 }
 
 // ConfigOpType is what to do with a setting; the numbers are Kafka's (KIP-339).
@@ -67,12 +69,29 @@ type AlteredResource struct {
 // Name implements Command.
 func (AlterConfigs) Name() string { return "AlterConfigs" }
 
+// since implements extendedCommand.
+func (c AlterConfigs) since() model.Protocol {
+	if slices.ContainsFunc(c.Resources, func(r AlterResource) bool { return r.Mirrored }) {
+		return model.Protocol5
+	}
+	return model.Protocol1
+}
+
+// before implements extendedCommand. An earlier release has no topic policies.
+func (c AlterConfigs) before(model.Protocol) Command {
+	c.Resources = slices.Clone(c.Resources)
+	for i := range c.Resources {
+		c.Resources[i].Mirrored = false
+	}
+	return c
+}
+
 // Decide implements Command.
 func (c AlterConfigs) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := AlterConfigsResult{Resources: make([]AlteredResource, len(c.Resources))}
 	repeats := repeated(c.Resources, func(r AlterResource) meta.Resource { return r.Resource })
 	var records []meta.Record
-	room := roomIn(image)
+	room, policies := roomIn(image), NewPolicyCheck(image, env.Static)
 	for i := range c.Resources {
 		r := &c.Resources[i]
 		result.Resources[i].Resource = r.Resource
@@ -80,7 +99,7 @@ func (c AlterConfigs) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 			result.Resources[i].Err = wire.Errorf(kerr.InvalidRequest, "Each resource must appear at most once.")
 			continue
 		}
-		of, err := c.alter(image, r, &room)
+		of, err := c.alter(image, r, &room, policies)
 		result.Resources[i].Err = err
 		records = append(records, of...)
 		if slices.ContainsFunc(of, decidesFlush) {
@@ -94,7 +113,7 @@ func (c AlterConfigs) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 }
 
 // alter returns the records for one resource. It takes what it adds from room.
-func (c AlterConfigs) alter(image *meta.Image, r *AlterResource, room *configRoom) ([]meta.Record, *wire.Error) {
+func (c AlterConfigs) alter(image *meta.Image, r *AlterResource, room *configRoom, policies *PolicyCheck) ([]meta.Record, *wire.Error) {
 	resource, err := checkResource(image, r.Resource)
 	if err != nil {
 		return nil, err
@@ -119,6 +138,14 @@ func (c AlterConfigs) alter(image *meta.Image, r *AlterResource, room *configRoo
 			if err := checkSchemasTopic(len(topic.Partitions), after); err != nil {
 				return nil, err
 			}
+		}
+		if err := violationError(policies.Alter(topic, after)); err != nil && !r.Mirrored {
+			return nil, err
+		}
+	}
+	if resource.Type == meta.BrokerResource {
+		if err := policies.alterDefaults(resource, after); err != nil {
+			return nil, err
 		}
 	}
 	if err := room.take(image, resource, before, after); err != nil {

@@ -68,7 +68,7 @@ func TestTheSettingsOfAllGroupsAreBounded(t *testing.T) {
 	succeeds(t, c.alter(g, set(name, "3")))
 	stored := &meta.ConfigRecord{Resource: full, Name: "old", Value: string(make([]byte, groupSettingsBytesMax))}
 	alter := func(image *meta.Image, op ConfigOp) *wire.Error {
-		_, result, err := AlterConfigs{Resources: []AlterResource{{g, []ConfigOp{op}}}}.Decide(image, Env{})
+		_, result, err := AlterConfigs{Resources: []AlterResource{{Resource: g, Ops: []ConfigOp{op}}}}.Decide(image, Env{})
 		require.NoError(t, err)
 		return result.(AlterConfigsResult).Resources[0].Err
 	}

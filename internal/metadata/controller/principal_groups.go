@@ -30,7 +30,12 @@ func refusal(code *kerr.Error, err error) *wire.Error {
 }
 
 func checkMembers(members map[string]string) *wire.Error {
+	bytes := 0
 	for _, member := range slices.Sorted(maps.Keys(members)) {
+		bytes += len(member)
+		if bytes > extension.GroupBytesMax {
+			return wire.Errorf(kerr.PolicyViolation, "The names of a group's members may have %d MiB together.", extension.GroupBytesMax>>20)
+		}
 		if err := extension.CheckMember(member); err != nil {
 			return refusal(kerr.InvalidConfig, err)
 		}

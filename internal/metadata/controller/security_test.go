@@ -216,7 +216,7 @@ func TestSecretsCannotBeAlteredForAllBrokers(t *testing.T) {
 	}
 	for _, name := range names {
 		for _, op := range []ConfigOpType{SetConfig, AppendConfig} {
-			altered := AlterResource{meta.Resource{Type: meta.BrokerResource}, []ConfigOp{{name, op, text("sesame")}}}
+			altered := AlterResource{Resource: meta.Resource{Type: meta.BrokerResource}, Ops: []ConfigOp{{name, op, text("sesame")}}}
 			if err := must[AlterConfigsResult](c, AlterConfigs{Resources: []AlterResource{altered}}).Resources[0].Err; err == nil ||
 				strings.Contains(err.Message, "sesame") {
 				t.Errorf("%s: %v", name, err)

@@ -10,6 +10,9 @@ import (
 // HasGroupsAndPolicies reports whether there can be principal groups and topic policies: every node enforces them.
 func (v Version) HasGroupsAndPolicies() bool { return v >= Version5 }
 
+// IsWhole reports whether the settings of such a resource only make sense together, so that a restore takes all or none.
+func (t ResourceType) IsWhole() bool { return t == PrincipalGroupResource || t == TopicPolicyResource }
+
 // principalGroups is an index of the settings of PrincipalGroupResource.
 type principalGroups struct {
 	byMember            table[nameKey, []string] // by the name of the user

@@ -172,6 +172,7 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 	skipped, failure = hiddenLimits(ctx, m, atSource)
 	image := m.Image()
 	overrides := m.Meta().Spec.Settings
+	policies := controller.NewPolicyCheck(image, m.Static)
 	var command controller.AlterConfigs
 	for _, name := range names {
 		t := image.Topics.ByName(name)
@@ -180,6 +181,7 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 		}
 		layers := image.TopicLayers(t, m.Node, m.Static)
 		wanted, reasons := settingsFor(atSource[name], layers, overrides)
+		violates := failed[name] == nil && fitToPolicies(policies, t, layers.Topic, wanted, reasons, overrides)
 		fitToStore(wanted, reasons, storeUseOf(t, layers), layers, overrides)
 		for setting, reason := range reasons {
 			skipped = append(skipped, mirrorjob.LeftOut{Kind: "setting", Name: name + ": " + setting, Reason: reason})
@@ -195,7 +197,7 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 		}
 		if ops := diffSettings(layers.Topic, wanted); len(ops) > 0 {
 			command.Resources = append(command.Resources, controller.AlterResource{
-				Resource: meta.Resource{Type: meta.TopicResource, Name: name}, Ops: ops,
+				Resource: meta.Resource{Type: meta.TopicResource, Name: name}, Ops: ops, Mirrored: violates,
 			})
 		}
 	}

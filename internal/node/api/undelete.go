@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 
@@ -48,6 +49,7 @@ func (c call) listSoftDeleted(ctx context.Context, r *kmsg.MetadataRequest, resp
 		return nil
 	}
 	c = c.withCommittedImage(ctx)
+	policies := controller.NewPolicyCheck(c.image, c.h.Static)
 	list := []model.SoftDeletedTopic{}
 	for _, t := range c.image.SoftDeleted.Sorted() {
 		if !c.mayList(acl.Topic, t.Name) {
@@ -57,7 +59,7 @@ func (c call) listSoftDeleted(ctx context.Context, r *kmsg.MetadataRequest, resp
 			Name: t.Name, ID: t.ID.String(), Partitions: len(t.Partitions),
 			Deleted: t.Deleted.Time().UTC(), Until: controller.PurgeTime(c.image, t).Time().UTC(),
 		}
-		if err := controller.CheckUndelete(c.image, t); err != nil {
+		if err := cmp.Or(controller.CheckUndelete(c.image, t), policies.Create(t.Name, t.Partitions, t.Settings)); err != nil {
 			listed.Obstacle = err.Message
 		}
 		list = append(list, listed)

@@ -31,8 +31,11 @@ type Violation struct {
 	Value  string `json:"value"` // the topic's value, or for TotalRule that of the prefix
 }
 
+// Subject returns what the rule bounds, such as retention.ms.
+func (v Violation) Subject() string { return v.Rule[:strings.LastIndexByte(v.Rule, '.')] }
+
 func (v Violation) String() string {
-	subject, value := v.Rule[:strings.LastIndexByte(v.Rule, '.')], cmp.Or(v.Value, "empty")
+	subject, value := v.Subject(), cmp.Or(v.Value, "empty")
 	if isUnlimited(subject, value) {
 		value += " (unlimited)"
 	}
