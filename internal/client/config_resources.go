@@ -9,6 +9,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/extension"
 )
 
 // ErrResourceType means that a cluster has no config resources of a type.
@@ -33,11 +35,19 @@ func (r ConfigResources) Names(ctx context.Context) (names []string, _ error) {
 	case resp.ErrorCode == kerr.UnsupportedVersion.Code, resp.Version == 0 && r.Type != kmsg.ConfigResourceTypeClientMetrics:
 		return nil, ErrResourceType // version 0 lists subscriptions, whatever it is asked for
 	}
+	if resp.ErrorCode == kerr.ClusterAuthorizationFailed.Code && r.Type == extension.PrincipalGroupResource && r.mayDescribeCluster(ctx) {
+		return nil, ErrResourceType // that right is enough where there are such groups; elsewhere the request needs another
+	}
 	for _, resource := range resp.ConfigResources {
 		names = append(names, resource.Name)
 	}
 	slices.Sort(names)
 	return names, kerr.ErrorForCode(resp.ErrorCode)
+}
+
+func (r ConfigResources) mayDescribeCluster(ctx context.Context) bool {
+	resp, err := (&kmsg.DescribeClusterRequest{IncludeClusterAuthorizedOperations: true, EndpointType: 1}).RequestWith(ctx, r.Node)
+	return err == nil && resp.ClusterAuthorizedOperations&(1<<kmsg.ACLOperationDescribe) != 0
 }
 
 // All returns what is set for each resource, without defaults. The error may be ErrResourceType.

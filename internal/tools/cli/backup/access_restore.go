@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -47,10 +48,10 @@ func (r *restorer) readAccess(m archive.Manifest) (a archive.Access, err error) 
 		a.Keys = nil
 	}
 	if !r.ACLs {
-		a.ACLs = nil
+		a.ACLs, a.Groups = nil, nil
 	}
 	if !r.Quotas {
-		a.Quotas = nil
+		a.Quotas, a.Policies = nil, nil
 	}
 	return a, nil
 }
@@ -63,6 +64,9 @@ func (r *restorer) checkAccess(ctx context.Context) error {
 	}
 	if err := r.checkQuotas(ctx); err != nil {
 		return fmt.Errorf("--quotas: %w", err)
+	}
+	if err := r.checkGroupsAndPolicies(ctx); err != nil {
+		return err
 	}
 	if err := r.checkACLs(ctx); err != nil {
 		return fmt.Errorf("--acls: %w", err)
@@ -177,6 +181,13 @@ func (r *restorer) restoreAccess(ctx context.Context) error {
 		} else {
 			others = append(others, b)
 		}
+	}
+	// Groups come first, since an ACL may deny them something.
+	if err := r.createResources(ctx, extension.PrincipalGroupResource, r.access.Groups, "group of principals"); err != nil {
+		return err
+	}
+	if err := r.createResources(ctx, extension.TopicPolicyResource, r.access.Policies, "topic policy"); err != nil {
+		return err
 	}
 	if err := r.createACLs(ctx, others); err != nil {
 		return err

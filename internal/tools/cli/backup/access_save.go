@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -28,8 +29,8 @@ type Parts struct {
 func (p *Parts) addFlags(cmd *cobra.Command, verb string) {
 	f := cmd.Flags()
 	f.BoolVar(&p.Users, "users", false, "also "+verb+" the SCRAM users, with their secret keys")
-	f.BoolVar(&p.ACLs, "acls", false, "also "+verb+" all ACLs")
-	f.BoolVar(&p.Quotas, "quotas", false, "also "+verb+" all client quotas")
+	f.BoolVar(&p.ACLs, "acls", false, "also "+verb+" all ACLs, and the groups of principals")
+	f.BoolVar(&p.Quotas, "quotas", false, "also "+verb+" all client quotas, and the topic policies")
 	f.BoolVar(&p.NoSchemas, "no-schemas", false, "leave out the schemas of the cluster's registry")
 	f.BoolVar(&p.NoTopics, "no-topics", false, verb+" only what --users, --acls and --quotas name")
 }
@@ -61,6 +62,9 @@ func (s *saver) fetchAccess(ctx context.Context) (a archive.Access, _ error) {
 			return a, fmt.Errorf("--acls: %w", err)
 		}
 		a.ACLs = append([]access.Binding{}, found...)
+		if a.Groups, err = fetchResources(ctx, s.cluster, extension.PrincipalGroupResource); err != nil {
+			return a, fmt.Errorf("--acls: groups of principals: %w", err)
+		}
 	}
 	if s.Quotas {
 		found, err := access.FindQuotas(ctx, s.cluster, nil)
@@ -68,6 +72,9 @@ func (s *saver) fetchAccess(ctx context.Context) (a archive.Access, _ error) {
 			return a, fmt.Errorf("--quotas: %w", err)
 		}
 		a.Quotas = append([]access.Quota{}, found...)
+		if a.Policies, err = fetchResources(ctx, s.cluster, extension.TopicPolicyResource); err != nil {
+			return a, fmt.Errorf("--quotas: topic policies: %w", err)
+		}
 	}
 	if s.Users {
 		found, err := access.ExportUsers(ctx, s.cluster)

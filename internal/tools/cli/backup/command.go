@@ -24,7 +24,8 @@ func backupCommand(env *cli.Env) *cobra.Command {
 		Long: `Save the named topics, or all non-internal topics, to a new or empty directory. Producers and
 consumers can keep running. The backup contains everything that was committed when it began, only
 complete transactions, and the matching consumer group offsets; otherwise the command fails.
-It also has all schemas of the cluster's registry. The state of share groups is not saved.
+It also has all schemas of the cluster's registry, and unless topics are named, the settings of
+groups. The state of share groups is not saved.
 
 Users, ACLs and quotas are saved if their flags are given. A backup with --users has keys that
 allow guessing passwords: keep it secret. Apache Kafka gives out only its users' names.`,

@@ -99,6 +99,9 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 		if err = r.commitGroups(ctx); err != nil {
 			err = fmt.Errorf("the topics are restored, but not all groups; chronik group seek sets their offsets: %w", err)
 		}
+		if len(names) == 0 && !r.NoTopics && !r.noGroups {
+			r.restoreGroupSettings(ctx, m.GroupSettings)
+		}
 		if failure := r.restoreAccess(ctx); failure != nil { // last, since ACLs and quotas also limit this client
 			err = errors.Join(err, fmt.Errorf("not all users, ACLs and quotas are restored; --no-topics adds the rest: %w",
 				failure))
@@ -137,10 +140,16 @@ func (r *restorer) checkCluster(ctx context.Context) (err error) {
 				"restore needs the DescribeConfigs ACL, and Kafka 2.4 or later", t.Name)
 		}
 		t.effective = a.Configs
+		if err := r.chooseLoadingSettings(ctx, t); err != nil {
+			return err
+		}
 		if t.expires(time.Now()) {
 			r.env.Notef("Topic %s has records older than its retention.ms, which the cluster may delete at once; "+
 				"-c retention.ms=-1 keeps them.", t.Name)
 		}
+	}
+	if err := r.checkTogether(ctx); err != nil {
+		return err
 	}
 	return r.checkGroups(ctx, r.commitsByGroup())
 }
@@ -214,6 +223,9 @@ func (r *restorer) finishSettings(
 ) error {
 	for _, t := range r.targets {
 		_, changes := t.creationSettings()
+		if len(changes) == 0 {
+			continue
+		}
 		responses, err := alter(ctx, changes, t.Name)
 		for _, a := range responses {
 			err = cmp.Or(err, client.Explain(a.Err, a.ErrMessage))

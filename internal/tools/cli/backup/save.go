@@ -85,6 +85,9 @@ func Save(ctx context.Context, env *cli.Env, cluster *client.Cluster, dir archiv
 	if err := s.checkTopics(ctx); err != nil {
 		return archive.Manifest{}, err
 	}
+	if err := s.fetchGroupSettings(ctx); err != nil {
+		return archive.Manifest{}, fmt.Errorf("read the settings of groups: %w", err)
+	}
 	access, err := s.fetchAccess(ctx)
 	if err != nil {
 		return archive.Manifest{}, err

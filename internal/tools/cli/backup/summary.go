@@ -15,10 +15,12 @@ type summary struct {
 	Time      time.Time      `json:"time"`   // when the backup began
 	Topics    []topicSummary `json:"topics"`
 	// These count what was saved, or what a restore adds to the cluster. Each is nil without its flag.
-	Users   *int `json:"users,omitempty"`
-	ACLs    *int `json:"acls,omitempty"`
-	Quotas  *int `json:"quotas,omitempty"`
-	Secrets bool `json:"secrets,omitempty"` // the users' SCRAM keys are included
+	Users           *int `json:"users,omitempty"`
+	ACLs            *int `json:"acls,omitempty"`
+	Quotas          *int `json:"quotas,omitempty"`
+	PrincipalGroups int  `json:"principal_groups,omitempty"`
+	Policies        int  `json:"policies,omitempty"`
+	Secrets         bool `json:"secrets,omitempty"` // the users' SCRAM keys are included
 	// Schemas counts the schema versions that were saved, or that a restore adds. It is nil if the backup has none.
 	Schemas *int `json:"schemas,omitempty"`
 }
@@ -49,6 +51,7 @@ func (s *summary) count(a archive.Access) {
 	s.Users = lengthOf(a.Users)
 	s.ACLs = lengthOf(a.ACLs)
 	s.Quotas = lengthOf(a.Quotas)
+	s.PrincipalGroups, s.Policies = len(a.Groups), len(a.Policies)
 	s.Secrets = len(a.Keys) > 0
 }
 
@@ -70,6 +73,12 @@ func (s *summary) page(p *cli.Page) {
 		if count != nil {
 			p.Line("%s: %d", []string{"Users", "ACLs", "Quotas", "Schemas"}[i], *count)
 		}
+	}
+	if s.PrincipalGroups > 0 {
+		p.Line("Groups of principals: %d", s.PrincipalGroups)
+	}
+	if s.Policies > 0 {
+		p.Line("Topic policies: %d", s.Policies)
 	}
 	p.Line("The backup of %s in %s is %s.", s.Time.Format(time.RFC3339), s.Directory, cli.Good(s.Status))
 }

@@ -33,6 +33,7 @@ type target struct {
 	index     int                    // the topic's position in the manifest
 	savedName string                 // the name in the manifest
 	effective map[string]kadm.Config // all settings that the restored topic will have, including defaults
+	loading   map[string]string      // those of loadingSettings that it gets
 	id        kadm.TopicID           // once it is created
 }
 
@@ -102,15 +103,12 @@ func (t *target) finalSettings() map[string]*string {
 // apply the topic's final settings once the records are produced.
 func (t *target) creationSettings() (settings map[string]*string, afterwards []kadm.AlterConfig) {
 	settings = t.finalSettings()
-	for _, name := range slices.Sorted(maps.Keys(loadingSettings)) {
-		if _, known := t.effective[name]; !known {
-			continue
-		}
+	for _, name := range slices.Sorted(maps.Keys(t.loading)) {
 		change := kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: settings[name]}
 		if change.Value == nil {
 			change.Op = kadm.DeleteConfig
 		}
-		settings[name] = new(loadingSettings[name])
+		settings[name] = new(t.loading[name])
 		afterwards = append(afterwards, change)
 	}
 	return settings, afterwards

@@ -21,7 +21,13 @@ type Access struct {
 	Keys   []model.SCRAMKeys `json:"keys"` // nil if the cluster has given out only the names
 	ACLs   []access.Binding  `json:"acls"`
 	Quotas []access.Quota    `json:"quotas"`
+	// Groups are the groups of principals, which are saved with ACLs. Policies are the topic policies, which are saved with Quotas.
+	Groups   Resources `json:"groups,omitempty"`
+	Policies Resources `json:"policies,omitempty"`
 }
+
+// Resources has the settings of config resources, by the resource's name.
+type Resources map[string]map[string]string
 
 // AccessFile describes the file of an Access.
 type AccessFile struct {

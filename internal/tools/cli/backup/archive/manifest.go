@@ -38,6 +38,8 @@ type Manifest struct {
 	Topics    []Topic      `json:"topics"`
 	Access    *AccessFile  `json:"access,omitempty"`  // releases that do not know it restore the topics
 	Schemas   *SchemasFile `json:"schemas,omitempty"` // likewise
+	// GroupSettings has the settings of consumer, share and Streams groups.
+	GroupSettings Resources `json:"group_settings,omitempty"`
 }
 
 // Topic is a saved topic.
