@@ -35,6 +35,7 @@ func controllerFamilies() []family {
 			help:    "Members of an ISR that may lack acknowledged records, and have not caught up. Kafka's metrics count them as in sync.",
 			collect: oneKnown(func(s *scrape) (float64, bool) { return float64(s.cluster.lost), s.cluster.known }),
 		},
+		policyPartitions(), policyPartitionsMax(),
 		kafkaController("lastappliedrecordoffset", "LastAppliedRecordOffset", "Offset of the last metadata that this node has applied.",
 			func(c *cluster) float64 { return float64(c.applied) }),
 		{

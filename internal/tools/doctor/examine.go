@@ -52,6 +52,7 @@ func checks() []check {
 		{name: SchemasName, cluster: checkSchemas},
 		{name: "settings.acls", cluster: checkACLs},
 		{name: "settings.topics", cluster: checkTopicSettings},
+		{name: "settings.policies", cluster: checkPolicies},
 		{name: "settings.nodes", cluster: checkNodeSettings},
 		{name: "settings.differences", cluster: checkDifferences},
 		{name: "host.fsync", machine: checkFsync, seen: seenFileSystems},

@@ -12,6 +12,7 @@ func Routes() []endpoint.Route {
 	return []endpoint.Route{
 		endpoint.Get("topics", list),
 		endpoint.Get("topics/retention", listRetention),
+		endpoint.Get("topics/policies", listPolicies),
 		endpoint.Get("topics/deleted", listDeleted),
 		endpoint.Get("topic", describe),
 		endpoint.Get("topic/delete-preview", previewDeletion),
