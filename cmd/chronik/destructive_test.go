@@ -82,6 +82,8 @@ var destructiveTable = []struct {
 	{"user delete alice", asks},
 	{"client metrics set all interval.ms=1000", proceeds},
 	{"client metrics delete all", proceeds},
+	{"policy set orders partitions.max=1", proceeds},
+	{"policy delete orders partitions.max", proceeds},
 	{"profile alter prod --set=security.protocol=SSL", local},
 	{"profile delete prod", local},
 }
@@ -89,7 +91,7 @@ var destructiveTable = []struct {
 // harmlessCommands only read, or add something that did not exist.
 const harmlessCommands = `acl list, backup, cheat, client list, client metrics list, cluster config get, cluster config list,
 cluster health, cluster info, cluster quorum describe, doctor, group config list, group describe, group history, group list,
-log dump, log verify, mirror check, mirror create, mirror list, mirror status, mirror verify, node list,
+log dump, log verify, mirror check, mirror create, mirror list, mirror status, mirror verify, node list, policy describe, policy list,
 profile create, profile describe, profile list, profile use, quota list,
 schema check, schema diff, schema import, schema list, schema register, schema show, topic analyze, topic consume,
 topic create, topic describe, topic grep, topic list, topic produce, txn describe, txn find-hanging, txn list, user create,
@@ -167,6 +169,7 @@ func startTwoClusters(t *testing.T) twoClusters {
 			"group seek billing --to +2", "schema register orders-value s.avsc", "user create alice --password-file password",
 			"acl create --principal alice --topic orders --consumer", "quota set --user alice producer_byte_rate=9",
 			"cluster config set log.retention.ms=9w", "client metrics set all interval.ms=9000", "group config set billing share.retry.backoff.ms=9s",
+			"policy set orders partitions.max=99",
 		} {
 			w.must(line + " --yes -b " + b.Addr)
 		}
@@ -184,6 +187,7 @@ func (w twoClusters) state() string {
 			"topic list", "topic describe orders", "topic consume orders -e", "group history billing", "schema list", "schema mode",
 			"schema compatibility", "user list", "acl list", "quota list", "cluster config list", "client metrics list",
 			"group config list billing",
+			"policy list",
 		} {
 			state += w.must(line + " -b " + b.Addr)
 		}

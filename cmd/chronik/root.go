@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/logfile"
 	"github.com/chronik/chronik/internal/tools/cli/mirror"
 	"github.com/chronik/chronik/internal/tools/cli/node"
+	"github.com/chronik/chronik/internal/tools/cli/policy"
 	"github.com/chronik/chronik/internal/tools/cli/profile"
 	"github.com/chronik/chronik/internal/tools/cli/schema"
 	"github.com/chronik/chronik/internal/tools/cli/topic"
@@ -48,7 +49,7 @@ var destructiveCommands = []string{
 	"cluster quorum add-controller", "cluster quorum remove-controller", "cluster quorum unregister-broker",
 	"node join", "node cordon", "node uncordon", "node drain", "node remove", "node replace",
 	"acl create", "acl delete", "quota set", "quota delete", "user alter", "user delete", "client metrics set", "client metrics delete",
-	"profile alter", "profile delete",
+	"policy set", "policy delete", "profile alter", "profile delete",
 }
 
 func newRoot(env *cli.Env) *cobra.Command {
@@ -65,6 +66,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	root.AddCommand(mirror.Command(env))
 	root.AddCommand(cluster.Command(env), node.Command(env), logfile.Command(env))
 	root.AddCommand(access.Commands(env)...)
+	root.AddCommand(policy.Command(env))
 	root.AddCommand(txn.Command(env), clients.Command(env), profile.Command(env), cheat.Command(env))
 	root.AddCommand(doctor.Command(env))
 	root.AddCommand(versionCommand(env))

@@ -518,7 +518,7 @@ func (s *Set) reconfigure(delta meta.Delta, image *meta.Image) {
 			topics[resource.Name] = true
 		case meta.BrokerResource:
 			everything = true
-		case meta.GroupResource, meta.SubscriptionResource:
+		default:
 		}
 	}
 	if len(topics) == 0 && !everything {

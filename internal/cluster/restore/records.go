@@ -28,9 +28,9 @@ func isNodeSpecific(setting string) bool {
 }
 
 // settingsAndAccess returns the metadata records for ACLs, quotas, users, and settings other than those of topics. Each
-// unit must be committed atomically: it is a single record, or all credentials of one user.
+// unit must be committed atomically: it is a single record, a principal group, a policy, or all credentials of one user.
 func (p *plan) settingsAndAccess() (units [][]meta.Record) {
-	user := ""
+	user, whole := "", meta.Resource{}
 	for record := range p.image.Records() {
 		switch r := record.(type) {
 		case *meta.ConfigRecord:
@@ -38,6 +38,11 @@ func (p *plan) settingsAndAccess() (units [][]meta.Record) {
 			portableDefault := clusterDefault && !isNodeSpecific(r.Name)
 			if r.Resource.Type == meta.GroupResource || r.Resource.Type == meta.SubscriptionResource || portableDefault {
 				units = append(units, []meta.Record{r})
+			} else if r.Resource.Type.IsWhole() {
+				if r.Resource != whole {
+					units, whole = append(units, nil), r.Resource
+				}
+				units[len(units)-1] = append(units[len(units)-1], r)
 			}
 		case *meta.ACLRecord, *meta.QuotaRecord:
 			units = append(units, []meta.Record{r})

@@ -38,6 +38,8 @@ type Env struct {
 	ReplicationFactor int16
 	// UserReplicasMax is the controller's own max.replicas.per.user; 0 means no limit.
 	UserReplicasMax int32
+	// Static has the static settings of the active controller. Topic policies take them for those of all nodes.
+	Static map[string]string
 	// Grace returns delete.topic.grace.ms. If it is nil, topics are deleted at once.
 	Grace func(*meta.Image) time.Duration
 	// Voters lists the voters of the metadata quorum.

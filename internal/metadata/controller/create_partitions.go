@@ -41,6 +41,7 @@ func (c CreatePartitions) Decide(image *meta.Image, env Env) ([]meta.Record, any
 	result := CreatePartitionsResult{Topics: make([]GrownTopic, len(c.Topics))}
 	repeats := repeated(c.Topics, func(t GrowTopic) string { return t.Name })
 	placer, room := newPlacer(image, env), int32(newPartitionsMax)
+	policies := NewPolicyCheck(image, env.Static)
 	var records []meta.Record
 	for i := range c.Topics {
 		t := &c.Topics[i]
@@ -49,7 +50,7 @@ func (c CreatePartitions) Decide(image *meta.Image, env Env) ([]meta.Record, any
 			result.Topics[i].Err = wire.Errorf(kerr.InvalidRequest, "Duplicate topic name %q.", t.Name)
 			continue
 		}
-		of, err := grow(image, placer, t, room)
+		of, err := grow(image, placer, policies, t, room)
 		result.Topics[i].Err = err
 		records, room = append(records, of...), room-int32(len(of))
 	}
@@ -71,7 +72,7 @@ func CheckGrowable(t *meta.Topic) *wire.Error {
 		"producer by the number of partitions, and would lose all of it. To spread the load, move its partitions to other nodes.", t.Name)
 }
 
-func grow(image *meta.Image, placer *placer, t *GrowTopic, room int32) ([]meta.Record, *wire.Error) {
+func grow(image *meta.Image, placer *placer, policies *PolicyCheck, t *GrowTopic, room int32) ([]meta.Record, *wire.Error) {
 	topic := image.Topics.ByName(t.Name)
 	if topic == nil {
 		return nil, unknownTopic(t.Name)
@@ -79,10 +80,12 @@ func grow(image *meta.Image, placer *placer, t *GrowTopic, room int32) ([]meta.R
 	if err := cmp.Or(CheckGrowable(topic), CheckNoDrill(image, topic)); err != nil {
 		return nil, err
 	}
-	return addPartitions(image, placer, topic, t, room)
+	return addPartitions(image, placer, policies, topic, t, room)
 }
 
-func addPartitions(image *meta.Image, placer *placer, topic *meta.Topic, t *GrowTopic, room int32) ([]meta.Record, *wire.Error) {
+func addPartitions(
+	image *meta.Image, placer *placer, policies *PolicyCheck, topic *meta.Topic, t *GrowTopic, room int32,
+) ([]meta.Record, *wire.Error) {
 	have := len(topic.Partitions)
 	switch {
 	case int(t.Count) == have:
@@ -93,6 +96,9 @@ func addPartitions(image *meta.Image, placer *placer, topic *meta.Topic, t *Grow
 	case t.Count-int32(have) > room:
 		return nil, tooManyPartitions()
 	}
+	if err := policies.grow(topic, int(t.Count)-have); err != nil {
+		return nil, err
+	}
 	partitions, err := newPartitions(image, placer, topic, t)
 	if err == nil {
 		err = placer.limit.take(topic.Creator, partitions, false)
@@ -100,6 +106,7 @@ func addPartitions(image *meta.Image, placer *placer, topic *meta.Topic, t *Grow
 	if err != nil {
 		return nil, err
 	}
+	policies.Add(topic.Name, len(partitions))
 	records := make([]meta.Record, len(partitions))
 	for i, p := range partitions {
 		records[i] = &meta.PartitionRecord{Topic: topic.ID, Index: model.Partition(have + i), Partition: p}

@@ -64,6 +64,7 @@ func (c CreateTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		room:      newPartitionsMax,
 		repeats:   repeated(c.Topics, func(t CreateTopic) string { return t.Name }),
 		spellings: NewSpellings(image),
+		policies:  NewPolicyCheck(image, env.Static),
 	}
 	result := CreateTopicsResult{Topics: make([]CreatedTopic, len(c.Topics))}
 	var records []meta.Record
@@ -102,6 +103,7 @@ type topicCreation struct {
 	repeats   map[string]bool
 	taken     map[string]string // names created by this command, by collisionKey
 	spellings *Spellings
+	policies  *PolicyCheck
 	room      int // partitions that may still be created
 }
 
@@ -118,6 +120,9 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	if out.Err == nil && t.Name == meta.SchemasTopic && d.image.Version.HasSchemas() {
 		out.Err = checkSchemasTopic(len(partitions), out.Configs)
 	}
+	if out.Err == nil {
+		out.Err = d.policies.Create(t.Name, partitions, out.Configs)
+	}
 	if out.Err == nil && len(partitions) > d.room {
 		out.Err = tooManyPartitions()
 	}
@@ -130,6 +135,7 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	d.room -= len(partitions)
 	d.taken[collisionKey(t.Name)] = t.Name
 	d.spellings.Add(t.Name)
+	d.policies.Add(t.Name, len(partitions))
 	out.ID = d.env.NewID()
 	out.Partitions = int32(len(partitions))
 	out.ReplicationFactor = int16(len(partitions[0].Replicas))

@@ -51,6 +51,7 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	d := topicCreation{
 		image: image, env: env, placer: newPlacer(image, env), taken: map[string]string{}, room: newPartitionsMax,
 		repeats: repeated(c.Topics, func(t MirrorTopic) string { return t.Name }), spellings: NewSpellings(image),
+		policies: NewPolicyCheck(image, env.Static),
 	}
 	sameID := repeated(c.Topics, func(t MirrorTopic) model.TopicID { return t.ID })
 	result := TopicsMirrored{Errors: make([]*wire.Error, len(c.Topics))}
@@ -122,7 +123,7 @@ func (d *topicCreation) extendMirrored(mirror string, t *MirrorTopic) ([]meta.Re
 	if int(t.Partitions) <= have {
 		return records, nil
 	}
-	added, err := addPartitions(d.image, d.placer, topic, &GrowTopic{Name: t.Name, Count: t.Partitions}, int32(d.room))
+	added, err := addPartitions(d.image, d.placer, d.policies, topic, &GrowTopic{Name: t.Name, Count: t.Partitions}, int32(d.room))
 	if err != nil {
 		return nil, err
 	}

@@ -71,10 +71,10 @@ func (c AlterReassignments) before(p model.Protocol) Command {
 func (c AlterReassignments) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := ReassignmentsAltered{Partitions: make([]Reassigned, len(c.Partitions))}
 	decided := make(map[partitionKey]bool, len(c.Partitions))
-	limit := newReplicaLimit(image, env)
+	limit, policies := newReplicaLimit(image, env), NewPolicyCheck(image, env.Static)
 	var records []meta.Record
 	for i := range c.Partitions {
-		of, err := c.reassign(image, &c.Partitions[i], decided, limit)
+		of, err := c.reassign(image, &c.Partitions[i], decided, limit, policies)
 		result.Partitions[i].Err = err
 		records = append(records, of...)
 	}
@@ -82,7 +82,7 @@ func (c AlterReassignments) Decide(image *meta.Image, env Env) ([]meta.Record, a
 }
 
 func (c AlterReassignments) reassign(
-	image *meta.Image, r *Reassign, decided map[partitionKey]bool, limit *replicaLimit,
+	image *meta.Image, r *Reassign, decided map[partitionKey]bool, limit *replicaLimit, policies *PolicyCheck,
 ) ([]meta.Record, *wire.Error) {
 	key, found, err := PartitionName{r.Topic, r.Partition}.find(image)
 	if err != nil {
@@ -109,6 +109,9 @@ func (c AlterReassignments) reassign(
 		if c.FixedFactor && len(target) != len(originals) {
 			return nil, wire.Errorf(kerr.InvalidReplicationFactor,
 				"The replication factor is changed from %d to %d.", len(originals), len(target))
+		}
+		if err := policies.reassign(r.Topic, originals, target); err != nil && len(target) != len(p.Target()) {
+			return nil, err
 		}
 	}
 	if all := len(target) + len(without(p.Replicas, target)); all > meta.ReplicasMax {

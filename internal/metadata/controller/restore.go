@@ -72,14 +72,15 @@ func errRestoring() *wire.Error {
 		"run chronik cluster restore again, or end it with chronik cluster restore --cancel.")
 }
 
-// ContinueRestore commits one part of a restore point's metadata. It never overwrites an existing setting, quota, or
-// user with a credential. So a resumed restore can send those records again, and the operator's password stays valid.
+// ContinueRestore commits one part of a restore point's metadata. It never overwrites an existing setting, quota, principal
+// group, topic policy, or user with a credential. So a resumed restore can send those records again, and the operator's password stays valid.
 type ContinueRestore struct {
 	Attempt uint64
 	// Brokers has the broker epochs in which the nodes built the logs. The command fails if a node has restarted since,
 	// because the node may have lost its logs.
 	Brokers map[model.NodeID]model.BrokerEpoch
-	// Records is encoded by meta.AppendRecords. The records of one topic or one user are never split across commands.
+	// Records is encoded by meta.AppendRecords. The records of one topic, user, principal group or policy are never
+	// split across commands.
 	Records []byte
 	Sources []meta.BucketSource
 	// Last completes the restore.
@@ -127,8 +128,9 @@ func missingRecords(image *meta.Image, env Env, given []meta.Record) []meta.Reco
 			*meta.TopicMirrorRecord, *meta.MirroredLogRecord:
 			missing = true
 		case *meta.ConfigRecord:
-			_, set := image.Configs.Of(r.Resource)[r.Name]
-			missing = !set
+			values := image.Configs.Of(r.Resource)
+			_, set := values[r.Name]
+			missing = !set && (len(values) == 0 || !r.Resource.Type.IsWhole())
 		case *meta.ACLRecord:
 			missing = !image.ACLs.Has(r.Binding)
 		case *meta.QuotaRecord:

@@ -62,7 +62,7 @@ func (b *Broker) controllerEnv() controller.Env {
 	return controller.Env{
 		Node: b.config.NodeID, Now: time.Now(), NewID: model.NewUUID,
 		Partitions: int32(t.DefaultPartitions), ReplicationFactor: t.DefaultReplicationFactor,
-		Heard: b.supportedVersions, Grace: b.deleteGrace, UserReplicasMax: b.replicasMax(),
+		Heard: b.supportedVersions, Grace: b.deleteGrace, UserReplicasMax: b.replicasMax(), Static: b.config.Static,
 	}
 }
 

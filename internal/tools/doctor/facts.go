@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/client/admin/health"
+	"github.com/chronik/chronik/internal/client/admin/policies"
 	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
@@ -46,6 +47,10 @@ type Facts struct {
 	// Schemas is zero unless the cluster has the schema registry's topic.
 	Schemas    rest.Usage
 	SchemasErr error
+	// Policies are the topic policies with their violations. PoliciesUnread lists topics whose settings were not checked.
+	Policies       []policies.Policy
+	PoliciesUnread []string
+	PoliciesErr    error
 
 	// verdict is set by Examine.
 	verdict health.Verdict

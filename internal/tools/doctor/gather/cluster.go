@@ -19,6 +19,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/client/admin/policies"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/doctor"
@@ -66,6 +67,12 @@ func Cluster(ctx context.Context, o client.Options, admin Admin) *doctor.Facts {
 		f.ACLsErr = nil
 	}
 	readUserGroups(ctx, v.seed, f)
+	f.Policies, f.PoliciesErr = policies.List(ctx, v.seed, nil)
+	if f.PoliciesErr == nil {
+		f.PoliciesUnread, f.PoliciesErr = policies.FindViolations(ctx, v.seed, f.Policies)
+	} else if errors.Is(f.PoliciesErr, client.ErrResourceType) {
+		f.PoliciesErr = nil
+	}
 	all.Wait()
 	f.Quorum.Lost = cmp.Or(v.lost, lostUnnoticed(f))
 	if f.Quorum.Lost == nil {
