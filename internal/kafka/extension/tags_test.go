@@ -23,6 +23,10 @@ chronik adds no API keys to Kafka's protocol. Its command line and console use t
 requests. Kafka and older nodes skip a tag that they do not know, and applications need none of them.
 Fields marked *Stored* are in the records of ` + "`__transaction_state` and `__consumer_offsets`" + `.
 
+The requests for settings serve two more types of resource: 101 for groups of principals, and 102 for
+[topic policies](../secure/topic-policies.md). ListConfigResources returns them only if it is asked for their type.
+[resources.go](../../internal/kafka/extension/resources.go) defines them.
+
 | Tag | In | Purpose |
 |--:|---|---|
 `

@@ -126,6 +126,13 @@ func (c *PolicyCheck) Alter(t *meta.Topic, own map[string]string) []topicpolicy.
 	})
 }
 
+// Violations is Alter, but also returns the violations that the topic has already.
+func (c *PolicyCheck) Violations(t *meta.Topic, own map[string]string) []topicpolicy.Violation {
+	return c.violations(t.Name, 0, func() (*topicpolicy.Topic, topicpolicy.Topic) {
+		return nil, policyTopic(t.Name, t.Partitions, own, c.Defaults)
+	})
+}
+
 // alterDefaults checks new settings of a broker, or of all, since they alter every topic that inherits them. It visits
 // the topics only if a default of theirs changes.
 func (c *PolicyCheck) alterDefaults(broker meta.Resource, values map[string]string) *wire.Error {

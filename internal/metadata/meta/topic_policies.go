@@ -62,9 +62,9 @@ func (e *editor) countPartitions(topic string, more int) {
 	}
 }
 
-// finishPolicies parses the policies whose settings have changed, and counts anew if there is a new prefix.
+// finishPolicies parses the policies whose settings have changed, and counts the partitions of new prefixes.
 func (e *editor) finishPolicies() TopicPolicies {
-	isNew := false
+	var counted map[string]int
 	for prefix := range e.changedPolicies {
 		rules, exists := e.configs.get(Resource{Type: TopicPolicyResource, Name: prefix})
 		if !exists {
@@ -73,15 +73,22 @@ func (e *editor) finishPolicies() TopicPolicies {
 		}
 		policy, existed := e.policies.get(nameKey(prefix))
 		policy.Policy, _ = topicpolicy.Parse(prefix, rules) // the controller has validated them
-		e.policies.set(nameKey(prefix), policy)
-		isNew = isNew || !existed
-	}
-	if isNew {
-		for prefix, partitions := range (TopicPolicies{e.policies.table}).count(e.next.Topics) {
-			policy, _ := e.policies.get(nameKey(prefix))
-			policy.Partitions = partitions
-			e.policies.set(nameKey(prefix), policy)
+		if !existed && len(e.changedPolicies) == 1 {
+			for t := range e.next.Topics.All() {
+				if policy.Matches(t.Name) {
+					policy.Partitions += len(t.Partitions)
+				}
+			}
 		}
+		e.policies.set(nameKey(prefix), policy)
+	}
+	if len(e.changedPolicies) > 1 { // as in a snapshot: one slower pass serves them all
+		counted = TopicPolicies{e.policies.table}.count(e.next.Topics)
+	}
+	for prefix, partitions := range counted {
+		policy, _ := e.policies.get(nameKey(prefix))
+		policy.Partitions = partitions
+		e.policies.set(nameKey(prefix), policy)
 	}
 	return TopicPolicies{e.policies.table}
 }

@@ -4,26 +4,31 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // fitToPolicies takes the changes that violate a topic policy out of the wanted settings, and adds the reasons to skipped. But
-// if the source begins to keep more records than a policy allows, the copy does so too: it would otherwise delete records that
-// the source has. The mirror's overrides are no such case. It reports whether a violation remains.
-func fitToPolicies(check *controller.PolicyCheck, t *meta.Topic, current, wanted, skipped, overrides map[string]string) bool {
-	for _, v := range check.Alter(t, wanted) {
-		name := v.Subject()
+// if the source keeps more records than a policy allows, the copy does so too: it would otherwise delete records that the source
+// has. The mirror's overrides are no such case. It reports whether the remaining changes violate a policy.
+func fitToPolicies(check *controller.PolicyCheck, t *meta.Topic, local settings.Layers, wanted, skipped, overrides map[string]string) bool {
+	keepsRecords := func(name, rule string) bool {
 		_, overridden := overrides[name]
-		keepsRecords := slices.Contains(retentionSettings, name) && !overridden && !strings.HasSuffix(v.Rule, ".min")
-		if keepsRecords || wanted[name] == current[name] { // the latter follows from another setting, such as the retention
-			skipped[name] = "it is copied so that no record is lost, but " + v.String()
-			continue
+		return slices.Contains(retentionSettings, name) && !overridden && !strings.HasSuffix(rule, ".min")
+	}
+	for _, v := range check.Alter(t, wanted) {
+		if name := v.Subject(); !keepsRecords(name, v.Rule) {
+			skipped[name] = v.String()
+			delete(wanted, name)
+			if value, ok := local.Topic[name]; ok {
+				wanted[name] = value
+			}
 		}
-		skipped[name] = v.String()
-		delete(wanted, name)
-		if value, ok := current[name]; ok {
-			wanted[name] = value
+	}
+	for _, v := range check.Violations(t, wanted) {
+		if keepsRecords(v.Subject(), v.Rule) {
+			skipped[v.Subject()] = "it follows the source so that no record is lost, although " + v.String()
 		}
 	}
 	return len(check.Alter(t, wanted)) > 0

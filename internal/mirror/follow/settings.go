@@ -181,7 +181,7 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 		}
 		layers := image.TopicLayers(t, m.Node, m.Static)
 		wanted, reasons := settingsFor(atSource[name], layers, overrides)
-		violates := failed[name] == nil && fitToPolicies(policies, t, layers.Topic, wanted, reasons, overrides)
+		violates := failed[name] == nil && fitToPolicies(policies, t, layers, wanted, reasons, overrides)
 		fitToStore(wanted, reasons, storeUseOf(t, layers), layers, overrides)
 		for setting, reason := range reasons {
 			skipped = append(skipped, mirrorjob.LeftOut{Kind: "setting", Name: name + ": " + setting, Reason: reason})
