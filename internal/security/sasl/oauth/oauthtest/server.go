@@ -66,10 +66,11 @@ func (s *Server) Rotate() {
 
 // Token returns a token that expires after lifetime, which may be negative.
 func (s *Server) Token(subject string, lifetime time.Duration) string {
-	return s.sign(subject, Scope, lifetime)
+	return s.ScopedToken(subject, Scope, lifetime)
 }
 
-func (s *Server) sign(subject, scope string, lifetime time.Duration) string {
+// ScopedToken is like Token, with another scope.
+func (s *Server) ScopedToken(subject, scope string, lifetime time.Duration) string {
 	key := jose.SigningKey{Algorithm: jose.ES256, Key: s.key.Load()}
 	signer := must(jose.NewSigner(key, new(jose.SignerOptions).WithType("JWT")))
 	now := time.Now()
@@ -95,7 +96,7 @@ func (s *Server) grant(w http.ResponseWriter, r *http.Request) {
 	case r.PostFormValue("grant_type") != "client_credentials":
 		answer(w, http.StatusBadRequest, map[string]any{"error": "unsupported_grant_type"})
 	default:
-		token := s.sign(id, cmp.Or(r.PostFormValue("scope"), Scope), grantLifetime)
+		token := s.ScopedToken(id, cmp.Or(r.PostFormValue("scope"), Scope), grantLifetime)
 		answer(w, http.StatusOK, map[string]any{"access_token": token, "token_type": "Bearer", "expires_in": grantLifetime.Seconds()})
 	}
 }

@@ -1,0 +1,234 @@
+package brokertest
+
+import (
+	"cmp"
+	"encoding/base64"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/sasl"
+	"github.com/twmb/franz-go/pkg/sasl/scram"
+
+	adminaccess "github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/security/sasl/oauth/oauthtest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// teams is a provider whose scopes are groups, and a super user's client of the nodes that take its tokens.
+type teams struct {
+	*testing.T
+	provider *oauthtest.Server
+	root     *kgo.Client
+}
+
+func newTeams(t *testing.T) (*teams, []string) {
+	provider, err := oauthtest.Start()
+	must(t, err)
+	t.Cleanup(provider.Close)
+	return &teams{T: t, provider: provider}, []string{
+		"listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,OAUTHBEARER", saslUsers("sasl_plaintext"),
+		"sasl.oauthbearer.jwks.endpoint.url=" + provider.JWKSURL, "sasl.oauthbearer.expected.issuer=" + provider.Issuer,
+		"sasl.oauthbearer.expected.audience=" + provider.Audience, "sasl.oauthbearer.groups.claim.delimiter=space",
+		"listener.name.sasl_plaintext.oauthbearer.sasl.oauthbearer.groups.claim.name=scope", "delegation.token.secret.key=key",
+		"authorizer.class.name=" + settings.StandardAuthorizer, "super.users=User:bob;Group:ops",
+	}
+}
+
+func ofGroup(name string, p acl.Permission, op acl.Operation, topic string) acl.Binding {
+	return acl.Binding{Type: acl.Topic, Name: topic, Pattern: acl.Literal, Principal: "Group:" + name, Host: "*", Operation: op, Permission: p}
+}
+
+func (g *teams) create(all ...acl.Binding) {
+	g.Helper()
+	for _, b := range all {
+		_, err := adminaccess.CreateACLs(Context(g), g.root, []adminaccess.Binding{adminaccess.BindingOf(b)})
+		must(g.T, err)
+	}
+}
+
+func (g *teams) claiming(groups string) sasl.Mechanism {
+	return saslLogin{"OAUTHBEARER", "alice", g.provider.ScopedToken("alice", groups, time.Hour)}.franz()
+}
+
+func (g *teams) logIn(c *Raw, m sasl.Mechanism) *Raw {
+	g.Helper()
+	_, err := saslExchange(g.T, c, m)
+	must(g.T, err)
+	return c
+}
+
+// sees checks which topics a connection may describe.
+func (g *teams) sees(c *Raw, want ...string) {
+	g.Helper()
+	var got []string
+	for _, topic := range c.Ask(&kmsg.MetadataRequest{Version: 9}).(*kmsg.MetadataResponse).Topics {
+		got = append(got, *topic.Topic)
+	}
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		g.Errorf("the connection sees %q, want %q", got, want)
+	}
+}
+
+func TestGroupsApplyToOpenConnectionsAndDelegationTokens(t *testing.T) {
+	t.Parallel()
+	g, secured := newTeams(t)
+	dir, ctx := t.TempDir(), Context(t)
+	b := Start(t, dir, append(secured, "audit.log.destination=file")...)
+	g.root = b.Client(kgo.SASL(saslPlain("bob")))
+	for _, name := range []string{"a", "b", "c"} {
+		CreateTopic(t, kadm.NewClient(g.root), name, 1, 1)
+	}
+	g.create(ofGroup("listed", acl.Allow, acl.Write, "a"), ofGroup("listed", acl.Allow, acl.Read, "b"),
+		ofGroup("dev", acl.Allow, acl.Read, "c"), ofGroup("guests", acl.Deny, acl.All, "b"))
+	byPassword, byClaim := g.logIn(b.Raw(t), saslPlain("alice")), g.logIn(b.Raw(t), g.claiming("dev guests"))
+	g.sees(byPassword)
+	g.sees(byClaim, "c")
+
+	must(t, adminaccess.AlterGroup(ctx, g.root, "listed", []string{"alice"}, nil))
+	g.sees(byPassword, "a", "b")
+	g.sees(byClaim, "a", "c")
+	idempotent := b.Client(kgo.SASL(saslPlain("alice")))
+	must(t, idempotent.ProduceSync(ctx, &kgo.Record{Topic: "a"}).FirstErr())
+
+	token := byClaim.Ask(&kmsg.CreateDelegationTokenRequest{Version: 3}).(*kmsg.CreateDelegationTokenResponse)
+	must(t, kerr.ErrorForCode(token.ErrorCode))
+	byToken := scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}.AsSha256Mechanism()
+	g.sees(g.logIn(b.Raw(t), byToken), "a")
+
+	g.sees(g.logIn(byClaim, g.claiming("other")), "a", "b")
+	must(t, adminaccess.AlterGroup(ctx, g.root, "listed", nil, []string{"alice"}))
+	g.sees(byPassword)
+	g.sees(g.logIn(byClaim, g.claiming("ops guests")), "a", "b", "c")
+
+	b.Stop()
+	log, err := os.ReadFile(filepath.Join(dir, "audit.log"))
+	must(t, err)
+	changes := 0
+	for line := range strings.Lines(string(log)) {
+		if strings.Contains(line, "listed") && strings.Contains(line, "User:alice") {
+			changes++
+		}
+	}
+	if changes != 2 || !strings.Contains(string(log), `"groups":"dev,guests"`) {
+		t.Errorf("the audit log lacks a membership:\n%s", log)
+	}
+}
+
+// An earlier release ignores groups, so no node counts them while one of those may be in the cluster.
+func TestGroupsWaitForTheirMetadataVersion(t *testing.T) {
+	t.Parallel()
+	g, secured := newTeams(t)
+	dir := t.TempDir()
+	must(t, os.CopyFS(dir, os.DirFS("testdata/metadata-version-31")))
+	b := Start(t, dir, secured...)
+	g.root = b.Client(kgo.SASL(saslPlain("bob")))
+	CreateTopic(t, kadm.NewClient(g.root), "a", 1, 1)
+	g.create(ofGroup("dev", acl.Allow, acl.Read, "a"))
+	member, operator := g.logIn(b.Raw(t), g.claiming("dev")), g.logIn(b.Raw(t), g.claiming("ops"))
+	g.sees(member)
+	g.sees(operator)
+	raised, err := (&kmsg.UpdateFeaturesRequest{TimeoutMillis: 10_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
+		{Feature: "metadata.version", MaxVersionLevel: 33, UpgradeType: 1},
+	}}).RequestWith(Context(t), g.root)
+	must(t, err)
+	must(t, kerr.ErrorForCode(raised.ErrorCode))
+	g.sees(member, "a")
+	g.sees(operator, "a")
+}
+
+// Each node leads one partition, so records take tickets to other nodes, and the registry forwards from two.
+func TestAClaimFollowsItsUserToOtherNodes(t *testing.T) {
+	t.Parallel()
+	g, secured := newTeams(t)
+	cluster := StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, append(secured, "http.addr=127.0.0.1:0")...)
+	g.root = cluster.Client(kgo.SASL(saslPlain("bob")))
+	EnsureTopic(t, kadm.NewClient(g.root), "t", 3, 3)
+	g.create(ofGroup("dev", acl.Allow, acl.All, "t"), ofGroup("guests", acl.Deny, acl.All, "t"))
+	web := &http.Client{Transport: new(http.Transport)}
+	defer web.CloseIdleConnections()
+	const schema = `{"schema":"\"int\""}`
+	for _, node := range cluster.Nodes {
+		for _, groups := range []string{"dev", "dev guests", "other"} {
+			token, want := g.provider.ScopedToken("alice", groups, time.Hour), cmp.Or(map[string]int{"dev": 200}[groups], 403)
+			post := func(path, contentType, body string) error {
+				r, _ := http.NewRequestWithContext(t.Context(), http.MethodPost, node.HTTPURL()+path, strings.NewReader(body))
+				r.Header = http.Header{"Authorization": {"Bearer " + token}, "Content-Type": {contentType}}
+				response, err := web.Do(r)
+				must(t, err)
+				response.Body.Close()
+				if response.StatusCode != want {
+					return fmt.Errorf("%s with the groups %q: status %d", path, groups, response.StatusCode)
+				}
+				return nil
+			}
+			require.Eventually(t, func() error {
+				return cmp.Or(post("/subjects/t-value/versions", "application/json", schema),
+					post("/topics/t", "application/vnd.kafka.json.v2+json", `{"records":[{"partition":0},{"partition":1},{"partition":2}]}`))
+			})
+			registry := schemaclient.Over(node.Client(kgo.SASL(g.claiming(groups))).SeedBrokers()[0])
+			response, err := registry(Context(t), rest.Request{Method: http.MethodPost, Target: "/subjects/t-value/versions", Body: []byte(schema)})
+			if err != nil || response.Status != want {
+				t.Errorf("the registry at Kafka's port with the groups %q: status %d, %v", groups, response.Status, err)
+			}
+		}
+	}
+}
+
+func TestAMirrorAllowsGroupsNoMoreThanItsSource(t *testing.T) {
+	t.Parallel()
+	secured := []string{"authorizer.class.name=" + settings.StandardAuthorizer, "super.users=User:ANONYMOUS"}
+	f := followedOf(t, Start(t, t.TempDir(), secured...), Start(t, t.TempDir(), secured...))
+	source, target := f.source.Client(), f.target.Client()
+	must(t, adminaccess.AlterGroup(f.ctx, source, "dev", []string{"ann"}, nil))
+	must(t, adminaccess.AlterGroup(f.ctx, source, "guests", []string{"gus"}, nil))
+	must(t, adminaccess.AlterGroup(f.ctx, target, "dev", []string{"stranger"}, nil))
+	grant, denial := ofGroup("dev", acl.Allow, acl.Read, "orders"), ofGroup("guests", acl.Deny, acl.Read, "orders")
+	claimed, repeated := ofGroup("claimed", acl.Deny, acl.Read, "orders"), denial
+	repeated.Principal = "User:gus"
+	f.createACLs(f.source, grant, denial, claimed)
+	spec := model.MirrorSpec{Source: []string{f.source.Addr}, Topics: []string{"orders"}}
+	checked, err := Mirrors(t, f.target.Addr).Check(f.ctx, mirrorjob.Check{Spec: spec}, nil)
+	must(t, err)
+	for _, name := range []string{grant.String(), "Group:claimed"} {
+		if !slices.ContainsFunc(checked.Findings, func(f mirrorjob.Finding) bool {
+			return f.Severity == mirrorjob.Warning && slices.Contains(f.Names, name)
+		}) {
+			t.Errorf("no warning names %s: %+v", name, checked.Findings)
+		}
+	}
+	await := func(reported string, want ...acl.Binding) {
+		t.Helper()
+		require.Eventually(t, func() error {
+			got, skipped := slices.Collect(f.target.Image().ACLs.All()), f.status().LeftOut
+			if !slices.Equal(got, want) || reported != "" && !hasLeftOut(skipped, reported) {
+				return fmt.Errorf("ACLs %v, left out %v", got, skipped)
+			}
+			return nil
+		})
+	}
+	f.mirror(spec)
+	await(grant.String(), claimed, denial, repeated)
+	must(t, adminaccess.AlterGroup(f.ctx, target, "dev", nil, []string{"stranger"}))
+	await("Group:dev", claimed, grant, denial, repeated)
+	must(t, adminaccess.AlterGroup(f.ctx, target, "guests", []string{"gus"}, nil))
+	must(t, adminaccess.AlterGroup(f.ctx, target, "dev", []string{"ann", "stranger"}, nil))
+	await(grant.String(), claimed, denial)
+}
