@@ -156,6 +156,20 @@ test("a share group is reset, and a Streams group shows its topology and tasks",
   await screenshots(page, "group-topology");
 });
 
+test("a share group shows the records that wait for another delivery", async ({ page, cluster }) => {
+  const [topic, queue] = [unique("jobs"), unique("workers")];
+  await cluster.createTopic(topic);
+  await cluster.fill(topic, 1);
+  await cluster.chronik(`group config set ${queue} share.auto.offset.reset=earliest share.retry.backoff.ms=5m`);
+  await cluster.chronik(`topic consume ${topic} --share-group ${queue} -n 1 --ack release`);
+  await page.goto(cluster.url(`/topics/${topic}/groups`));
+  await expect(page.getByRole("row").filter({ hasText: queue })).toContainText("1 waiting");
+  await page.getByRole("link", { name: queue }).click();
+  await expect(page.getByRole("columnheader", { name: "Waiting" })).toBeVisible();
+  await expect(page.getByText("records wait for another delivery")).toBeVisible();
+  await screenshots(page, "group-waiting");
+});
+
 test("lag counts only the topics that one may describe, and a reset needs the right", async ({ page, secured }) => {
   const { topic, group, offsets } = await shop(secured);
   const hidden = await shop(secured, group);

@@ -49,6 +49,18 @@ test("the list has each topic's figures, and leads to its tabs", async ({ page, 
   await expect(page.getByText("retention.bytes", { exact: true })).toBeVisible();
 });
 
+test("a topic's settings show the rules of its policy", async ({ page, cluster }) => {
+  const prefix = unique("team");
+  await cluster.createTopic(`${prefix}.old`, { partitions: 3 });
+  await cluster.chronik(`policy set ${prefix}. partitions.total.max=10 partitions.max=2 cleanup.policy.allowed=delete`);
+  await page.goto(cluster.url(`/topics/${prefix}.old/settings`));
+  const rules = page.getByRole("region", { name: "Policies" }).getByRole("row");
+  await expect(rules.filter({ hasText: "partitions.max" })).toContainText("2Violated by 3");
+  await expect(rules.filter({ hasText: "partitions.total.max" })).toContainText("103 in use");
+  await expect(rules.filter({ hasText: "cleanup.policy.allowed" })).toContainText("deleteKept");
+  await screenshots(page, "topic-policies");
+});
+
 test("a topic is created, and gets more partitions", async ({ page, cluster }) => {
   const topic = unique("created");
   await page.goto(cluster.url("/topics"));

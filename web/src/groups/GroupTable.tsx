@@ -14,6 +14,7 @@ function causesOf(g: Causes): string[] {
     g.uncommitted_partitions > 0 ? "No commit" : "",
     g.blocked_partitions > 0 ? "Open transaction" : "",
     g.deleted_records > 0 ? "Deleted unread" : "",
+    g.waiting_records ? `${count(g.waiting_records)} waiting` : "",
   ].filter(Boolean);
 }
 

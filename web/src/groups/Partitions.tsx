@@ -1,7 +1,7 @@
 import { useMemo } from "preact/hooks";
 import { count } from "../app/format";
 import { href } from "../app/router";
-import { Badge, Card, Table, Text } from "../ui";
+import { Badge, Card, type Column, Table, Text } from "../ui";
 import type { Group, Member, PartitionLag } from "./api";
 import { lagColumns, placeColumns, placeKey } from "./cells";
 import { nameOf } from "./Members";
@@ -44,6 +44,13 @@ function NextRecord({ row: { topic, partition, offset, lag_records, changelog } 
   );
 }
 
+const waitingColumn: Column<Row> = {
+  title: "Waiting",
+  numeric: true,
+  cell: (row) => count(row.waiting_records ?? 0),
+  sort: (row) => row.waiting_records ?? 0,
+};
+
 export function Partitions({ group }: { group: Group }) {
   const rows = useMemo(() => rowsOf(group), [group]);
   const share = group.type === "share";
@@ -71,6 +78,7 @@ export function Partitions({ group }: { group: Group }) {
           },
           { title: "End", numeric: true, minor: true, cell: (row) => row.end ?? "–", sort: (row) => row.end },
           ...lagColumns,
+          ...(group.waiting_records ? [waitingColumn] : []),
           {
             title: share ? "Consumers" : "Owner",
             minor: true,

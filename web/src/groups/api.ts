@@ -4,7 +4,10 @@ export const refreshMs = 5000;
 
 export type Behind = { lag_records: number | null; lag_seconds: number | null };
 
-export type Causes = { uncommitted_partitions: number; blocked_partitions: number; deleted_records: number };
+/** The records of a share group that wait for another delivery. It is absent while there are none. */
+type Waiting = { waiting_records?: number };
+
+export type Causes = Waiting & { uncommitted_partitions: number; blocked_partitions: number; deleted_records: number };
 
 export type Summary = Behind & Causes & { group: string; type: string; state: string; coordinator: number };
 
@@ -26,7 +29,7 @@ export type Member = {
 };
 
 /** `offset` is -1 if the group has committed none. */
-export type PartitionLag = Behind & { topic: string; partition: number; offset: number; end: number | null; changelog?: boolean };
+export type PartitionLag = Behind & Waiting & { topic: string; partition: number; offset: number; end: number | null; changelog?: boolean };
 
 export type Group = Summary & {
   protocol: string;

@@ -1,6 +1,7 @@
 import { PartitionTable } from "../cluster/PartitionTable";
 import { GroupTable } from "../groups/GroupTable";
 import { SettingsTable } from "../settings/SettingsTable";
+import { Policies } from "./Policies";
 import { TopicPage } from "./TopicPage";
 
 export function PartitionsTab({ topic }: { topic: string }) {
@@ -22,6 +23,7 @@ export function GroupsTab({ topic }: { topic: string }) {
 export function SettingsTab({ topic }: { topic: string }) {
   return (
     <TopicPage topic={topic} tab="settings">
+      <Policies topic={topic} />
       <SettingsTable kind="topic" name={topic} />
     </TopicPage>
   );

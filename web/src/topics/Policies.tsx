@@ -1,0 +1,48 @@
+import { useResource } from "../app/api";
+import { count } from "../app/format";
+import { Badge, Card, Loaded, Table, Text } from "../ui";
+
+type Violation = { rule: string; value: string };
+type Policy = { prefix: string; rules: Record<string, string>; partitions: number; violations?: Violation[] };
+type Row = { policy: Policy; rule: string; bound: string };
+
+const refreshMs = 15_000;
+
+function State({ policy, rule }: Row) {
+  const violation = policy.violations?.find((v) => v.rule === rule);
+  if (violation)
+    return (
+      <>
+        <Badge tone="warn">Violated</Badge> by <Text value={violation.value} />
+      </>
+    );
+  return <>{rule === "partitions.total.max" ? `${count(policy.partitions)} in use` : "Kept"}</>;
+}
+
+/** The rules that bound a topic. It shows nothing if there are none, or if the user may not see them. */
+export function Policies({ topic }: { topic: string }) {
+  const found = useResource<{ policies: Policy[] }>("topics/policies", { topic }, refreshMs);
+  if (!found.error && !found.data?.policies.length) return null;
+  return (
+    <Card title="Policies">
+      <p class="muted">A change that violates one of these rules, or makes a violation worse, is refused. chronik policy changes them.</p>
+      <Loaded of={found}>
+        {({ policies }) => (
+          <Table<Row>
+            id="policies"
+            label="Policies"
+            rows={policies.flatMap((policy) => Object.entries(policy.rules).map(([rule, bound]) => ({ policy, rule, bound })))}
+            rowKey={(row) => `${row.policy.prefix} ${row.rule}`}
+            empty="There are no rules."
+            columns={[
+              { title: "Prefix", cell: (row) => <Text value={row.policy.prefix} />, sort: (row) => row.policy.prefix, minor: true },
+              { title: "Rule", cell: (row) => <code>{row.rule}</code>, sort: (row) => row.rule },
+              { title: "Bound", cell: (row) => <Text value={row.bound} /> },
+              { title: "State", cell: (row) => <State {...row} /> },
+            ]}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
