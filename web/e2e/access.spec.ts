@@ -65,7 +65,42 @@ test("a user from the page logs in, and writes while an ACL allows it", async ({
   await screenshots(page, "users-some");
   await rowWith(page, user).getByRole("button", { name: "Delete" }).click();
   await submit(page, "Delete");
-  await expect(rowWith(page, user)).toContainText("No SCRAM password2 ACLs");
+  await expect(rowWith(page, user)).toContainText("No SCRAM password–2 ACLs");
+});
+
+test("a member of a group has its ACLs until the list changes", async ({ page, secured }) => {
+  const [user, group, topic] = [unique("member"), unique(hostile.markup), unique("ledger")];
+  const dialog = page.getByRole("dialog");
+  const groups = page.getByRole("region", { name: "Groups of users" });
+  await secured.chronik(["acl", "create", "--principal", `Group:${group}`, "--operation", "read", "--topic", topic]);
+  await page.goto(secured.url("/users"));
+  await logIn(page);
+  const row = groups.getByRole("row").filter({ hasText: group });
+  await expect(row).toContainText("0 members1 ACL");
+  await row.getByRole("button", { name: "Add member" }).click();
+  const sentence = `Members of Group:${group} may read from topic ${topic}.`;
+  await expect(dialog).toContainText(sentence);
+  await fill(page, { Member: "Group:other" });
+  await click(page, "Add");
+  await expect(dialog.getByRole("alert")).toContainText("a member is one user");
+  await fill(page, { Member: user });
+  await submit(page, "Add");
+  await expect(rowWith(page, user)).toContainText(group);
+  await screenshots(page, "users-groups");
+
+  await rowWith(page, user).getByRole("link", { name: "0 ACLs" }).click();
+  await expect(rowWith(page, sentence)).toBeVisible();
+  await click(page, "Check a permission");
+  await fill(page, { Topic: topic });
+  await expect(dialog).toContainText(`Yes. An ACL allows it.${sentence}User:${user} is in Group:${group} by the cluster's list.`);
+  await screenshots(page, "acl-check-group");
+  await submit(page, "Close");
+
+  await page.getByRole("link", { name: "Users", exact: true }).click();
+  await row.getByRole("button", { name: "Remove member" }).click();
+  await submit(page, "Remove");
+  await expect(row).toContainText("0 members");
+  expect(await secured.chronik(`acl explain --principal ${user} --operation read --topic ${topic}`)).toContain("Denied");
 });
 
 test("an operator is warned before a lockout, and told which right is missing", async ({ page, secured }) => {

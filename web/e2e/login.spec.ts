@@ -74,6 +74,7 @@ test("single sign-on works behind a proxy, and the broker judges the token", asy
       "sasl.oauthbearer.expected.issuer": provider.url,
       "sasl.oauthbearer.expected.audience": "kafka",
       "sasl.oauthbearer.required.scope": "kafka",
+      "sasl.oauthbearer.groups.claim.name": "realm_access.roles",
       "console.url": home,
       "console.oidc.issuer.url": provider.url,
       "console.oidc.client.id": oidcClient.client_id,
@@ -82,8 +83,10 @@ test("single sign-on works behind a proxy, and the broker judges the token", asy
     },
   });
   proxy.serve(proxyTo(cluster.node(1).url, readFileSync(`${cluster.dir}/secure/node1/nodes-ca.pem`), "/kafka"));
-  await cluster.createTopic(["orders", "salaries"]);
+  await cluster.createTopic(["orders", "salaries", "menus"]);
   await cluster.chronik("acl create --principal User:carol --consumer --topic orders --group carol");
+  await cluster.chronik("acl create --principal Group:staff --operation read --topic menus --topic salaries");
+  await cluster.chronik("acl create --principal Group:guests --deny --operation all --topic salaries");
   const signOn = page.getByRole("button", { name: "Use single sign-on" });
   async function signOnAs(name: string) {
     await context.clearCookies();
@@ -109,6 +112,7 @@ test("single sign-on works behind a proxy, and the broker judges the token", asy
   await expect(page.getByText("User:carol")).toBeVisible();
   await expect(page).toHaveURL(`${home}#/topics?kept=a%26b`);
   await expect(page.getByRole("link", { name: "orders" })).toBeVisible();
+  await expect(page.getByRole("link", { name: "menus" })).toBeVisible();
   await expect(page.getByText("salaries")).toBeHidden();
 });
 

@@ -43,6 +43,7 @@ func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 	}
 	f("users/password", "Credential set", `{"name":"ann","password":"p","mechanisms":["SCRAM-SHA-256"],"create":true}`)
 	f("users/delete", "Credential deleted", `{"name":"ann"}`)
+	f("users/groups/alter", "Setting altered", `{"name":"team","add":["ann"]}`)
 	f("acls/alter", "ACL created", `{"type":"TOPIC","name":"t","pattern":"LITERAL","principal":"ann","operation":"READ","permission":"ALLOW"}`)
 	f("quotas/alter", "Quota altered", `{"entity":[{"type":"user","name":"ann"}],"name":"producer_byte_rate","value":1024}`)
 	f("topic/create", "Topic created", `{"name":"t"}`)

@@ -32,7 +32,8 @@ type login struct {
 	TokenURL  string `json:"tokenURL"` // where OAUTHBEARER trades the two for a token
 
 	listener  string
-	delegated bool // User and Password are the id and the HMAC of a delegation token
+	scope     string // that OAUTHBEARER asks for, if not the provider's default
+	delegated bool   // User and Password are the id and the HMAC of a delegation token
 }
 
 // passwordOf follows the rule of oauthtest.
@@ -72,6 +73,9 @@ func (l login) saslSettings() []string {
 			"sasl.oauthbearer.token.endpoint.url=" + l.TokenURL,
 			"sasl.oauthbearer.client.credentials.client.id=" + l.User,
 			"sasl.oauthbearer.client.credentials.client.secret=" + l.Password,
+		}
+		if l.scope != "" {
+			more = append(more, "sasl.oauthbearer.scope="+l.scope)
 		}
 	}
 	return append(more, "sasl.mechanism="+l.Mechanism, "sasl.jaas.config="+jaas)

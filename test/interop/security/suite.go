@@ -51,6 +51,7 @@ func Run(s *harness.Suite) {
 	g.javaChecks()
 	g.toolChecks()
 	if s.Options.Kafka == 0 {
+		g.Check("acls: groups allow and deny, by a list and by a claim", g.obeysGroups)
 		g.Check("configs: a keystore and a password change at run time", g.changesAtRunTime)
 		g.StopsCleanly(g.Cluster)
 		g.Check("no log has a secret", func(c *harness.Check) {
@@ -171,6 +172,7 @@ func (g *securedCluster) securitySettings(id int) []string {
 		"sasl.oauthbearer.jwks.endpoint.url="+g.issuer.JWKSURL,
 		"sasl.oauthbearer.expected.issuer="+g.issuer.Issuer,
 		"sasl.oauthbearer.expected.audience="+g.issuer.Audience,
+		"sasl.oauthbearer.groups.claim.name=scope", "sasl.oauthbearer.groups.claim.delimiter=space", // Kafka ignores both
 		brief+"sasl.enabled.mechanisms=SCRAM-SHA-512",
 		brief+"scram-sha-512.sasl.jaas.config="+scramModule+" required;",
 		brief+"scram-sha-512.connections.max.reauth.ms=2000",
