@@ -14,9 +14,8 @@ import (
 
 // effect is what a change would do.
 type effect struct {
-	Steps    []step   `json:"steps"`
-	Notes    []string `json:"notes"`
-	Warnings []string `json:"warnings"` // about data loss, rejected writes, and checks that are not made
+	Steps []step `json:"steps"`
+	configs.Effect
 }
 
 // step is the effective value on some nodes, before and after the change.
@@ -24,16 +23,6 @@ type step struct {
 	Nodes  []int32       `json:"nodes"`
 	Before configs.Layer `json:"before"`
 	After  configs.Layer `json:"after"`
-}
-
-func (e *effect) note(text string) { e.Notes = appendNew(e.Notes, text) }
-func (e *effect) warn(text string) { e.Warnings = appendNew(e.Warnings, text) }
-
-func appendNew(all []string, text string) []string {
-	if slices.Contains(all, text) {
-		return all
-	}
-	return append(all, text)
 }
 
 // preview validates a change, and describes its effect.
@@ -53,15 +42,15 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 	if len(all) == 0 {
 		return nil, endpoint.NotFound("No node that answers has the setting %s.", ch.Setting)
 	}
-	e := &effect{Steps: []step{}, Warnings: []string{}}
+	e := &effect{Steps: []step{}, Effect: configs.Effect{Warnings: []string{}}}
 	if ch.Kind == configs.Node && d.Name == uncleanSetting {
-		e.warn("Elections ignore a value that is set for one node. Set it for the cluster or for a topic.")
-		e.note("The change is stored, and has no effect.")
+		e.Warn("Elections ignore a value that is set for one node. Set it for the cluster or for a topic.")
+		e.Note("The change is stored, and has no effect.")
 		return e, nil
 	}
-	e.note(ch.scopeNote(d))
+	e.Note(ch.scopeNote(d))
 	for _, node := range silent {
-		e.note(fmt.Sprintf("Node %d did not answer, so the effect there is unknown. It gets the change when it is back.", node))
+		e.Note(fmt.Sprintf("Node %d did not answer, so the effect there is unknown. It gets the change when it is back.", node))
 	}
 	for _, s := range all {
 		layers := slices.DeleteFunc(layersOf(s, d), func(l configs.Layer) bool {
@@ -70,9 +59,9 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 		next := step{s.Nodes, layers[0], ch.after(layers)}
 		e.Steps = append(e.Steps, next)
 		if ch.Kind == configs.Cluster && next.After.Origin == configs.Node {
-			e.note("A node with a value of its own keeps it. Reset that in the node's settings.")
+			e.Note("A node with a value of its own keeps it. Reset that in the node's settings.")
 		}
-		e.checkStep(d.Name, next)
+		e.CheckSetting(d.Name, next.Before.Value, next.After.Value)
 	}
 	if ch.Kind == configs.Topic && ch.Value != nil {
 		own := schemaclient.Over(c.Cluster.Broker(c.Node)) // the brokers use no external registry

@@ -34,7 +34,7 @@ func (ch change) checkTopics(ctx context.Context, c endpoint.Call, name string, 
 				reached = append(reached, t)
 			}
 		}
-		e.note(fmt.Sprintf("It counts for new topics, and for those without a %s of their own: %d of the %d that you may see.",
+		e.Note(fmt.Sprintf("It counts for new topics, and for those without a %s of their own: %d of the %d that you may see.",
 			name, len(reached)-1, len(all)))
 	}
 	for _, s := range e.Steps {
@@ -53,10 +53,7 @@ func (e *effect) checkTopic(t topic, s step) error {
 	if err := errors.Join(beforeErr, afterErr); err != nil {
 		return err
 	}
-	e.checkRetention(before, after)
-	e.checkTiering(before, after)
-	e.checkWrites(before, after)
-	e.checkMinISR(before.MinInsyncReplicas, after.MinInsyncReplicas, t.partitions)
+	e.CheckTopic(before, after, t.partitions)
 	return nil
 }
 

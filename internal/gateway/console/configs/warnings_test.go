@@ -23,7 +23,7 @@ func TestWarnings(t *testing.T) {
 	f := func(of topic, before, after, want string) {
 		t.Helper()
 		e, s := effect{}, step{Before: layerOf(before, ""), After: layerOf(after, "")}
-		e.checkStep(s.After.Name, s)
+		e.CheckSetting(s.After.Name, s.Before.Value, s.After.Value)
 		err := e.checkTopic(of, s)
 		if got := strings.Join(e.Warnings, " "); err != nil || !strings.Contains(got, want) || want == "" && got != "" {
 			t.Errorf("warnings %q, error %v; want %q", got, err, want)
