@@ -4,11 +4,9 @@ import (
 	"bytes"
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,13 +15,11 @@ import (
 	"github.com/chronik/chronik/internal/platform/bounded"
 	"github.com/chronik/chronik/internal/platform/plaintext"
 	"github.com/chronik/chronik/internal/schema"
+	"github.com/chronik/chronik/internal/schema/formats"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
-
-// fileBytesMax has room for the longest schema in UTF-16.
-const fileBytesMax = 4 * schema.TextBytesMax
 
 const fileHelp = `
 FILE may be - for standard input. Its type follows from .avsc or .proto, or else from its content.
@@ -50,7 +46,9 @@ func (o *fileFlags) read(ctx context.Context, env *cli.Env, registry rest.Transp
 	}
 	text, err := readText(env, path)
 	if err == nil && s.Type == "" {
-		s.Type, err = formatOf(path, text)
+		if s.Type, err = formats.Detect(path, text); errors.Is(err, formats.ErrAmbiguous) {
+			err = fmt.Errorf("%w; give --type avro or --type json", err)
+		}
 	}
 	if err != nil {
 		return s, fmt.Errorf("%s: %w", path, err)
@@ -79,9 +77,9 @@ func (o *fileFlags) read(ctx context.Context, env *cli.Env, registry rest.Transp
 
 func readText(env *cli.Env, path string) (text []byte, err error) {
 	if path == "-" {
-		text, err = bounded.ReadAll(env.In, fileBytesMax)
+		text, err = bounded.ReadAll(env.In, formats.FileBytesMax)
 	} else {
-		text, err = bounded.ReadFile(path, fileBytesMax)
+		text, err = bounded.ReadFile(path, formats.FileBytesMax)
 	}
 	if e, ok := errors.AsType[*fs.PathError](err); ok {
 		err = e.Err
@@ -93,31 +91,4 @@ func readText(env *cli.Env, path string) (text []byte, err error) {
 		err = errors.New("it is empty")
 	}
 	return text, err
-}
-
-// formatOf returns the format of a file, and does not guess: {"type": "string"} is both Avro and JSON Schema.
-func formatOf(path string, text []byte) (schema.Format, error) {
-	switch extension := strings.ToLower(filepath.Ext(path)); {
-	case extension == ".avsc":
-		return schema.Avro, nil
-	case extension == ".avdl" || extension == ".avpr":
-		return "", errors.New("a registry takes neither Avro's IDL nor a protocol; convert it to .avsc with avro-tools")
-	case extension == ".proto" || extension != ".json" && bytes.IndexAny(bytes.TrimSpace(text), `{["`) != 0:
-		return schema.Protobuf, nil
-	}
-	var document any
-	if wrong, ok := errors.AsType[*json.SyntaxError](json.Unmarshal(text, &document)); ok {
-		return "", fmt.Errorf("line %d is not JSON: %w", 1+bytes.Count(text[:max(wrong.Offset-1, 0)], []byte("\n")), wrong)
-	}
-	object, isObject := document.(map[string]any)
-	kind, _ := object["type"].(string)
-	has := func(name string) bool { return object[name] != nil }
-	switch {
-	case !isObject, slices.Contains(strings.Fields("record enum fixed map int long float double bytes"), kind):
-		return schema.Avro, nil
-	case slices.Contains(strings.Fields("object integer number"), kind),
-		slices.ContainsFunc(strings.Fields("$schema $id $ref $defs definitions properties oneOf anyOf allOf"), has):
-		return schema.JSON, nil
-	}
-	return "", errors.New("its content does not tell Avro from JSON Schema; give --type avro or --type json")
 }
