@@ -67,7 +67,7 @@ func (e *Env) get(ctx context.Context, t target, at adminAddress, path string) (
 		return nil, err
 	}
 	if t.AdminTokenFile != "" {
-		token, err := readSecretFile("--admin-token-file", t.AdminTokenFile)
+		token, err := ReadSecretFile("--admin-token-file", t.AdminTokenFile)
 		if err != nil {
 			return nil, err
 		}

@@ -97,6 +97,12 @@ func (e *Env) Registry(ctx context.Context) (rest.Transport, error) {
 	return schemaclient.Over(c), nil
 }
 
+// HasExternalRegistry reports whether Registry returns another than the cluster's own.
+func (e *Env) HasExternalRegistry() bool {
+	x, _ := e.external() // Registry has the error
+	return x.URL != ""
+}
+
 // ConfirmInRegistry is like Confirm, but names an external registry instead of the cluster.
 func (e *Env) ConfirmInRegistry(question string) error {
 	x, err := e.external()

@@ -24,7 +24,7 @@ func ParseSettings(words []string) (map[string]*string, error) {
 		if all[name] != nil {
 			return nil, Usagef("%s is given twice", name)
 		}
-		value, err := withoutUnit(name, value)
+		value, err := WithoutUnit(name, value)
 		if err != nil {
 			return nil, Usagef("%s: %w", name, err)
 		}
@@ -46,9 +46,9 @@ func (e *Env) NoteRetention(settings map[string]*string) {
 	}
 }
 
-// withoutUnit converts a duration or a size to the unit that the setting's name implies. It goes by the name, since the
+// WithoutUnit converts a duration or a size to the unit that the setting's name implies. It goes by the name, since the
 // cluster may have settings that this program does not know. Other values are left to the broker.
-func withoutUnit(name, value string) (string, error) {
+func WithoutUnit(name, value string) (string, error) {
 	text := strings.TrimSpace(value)
 	if _, err := strconv.ParseFloat(text, 64); err == nil || text == "" || text[0] < '0' || text[0] > '9' {
 		return value, nil

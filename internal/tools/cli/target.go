@@ -204,3 +204,12 @@ func (e *Env) applyAdminFlags(p *Profile) error {
 	_, err := parseAdmins(p.Admin)
 	return err
 }
+
+// Principal returns the principal of this run's login, or "" if that is not known.
+func (e *Env) Principal() string {
+	t, err := e.target()
+	if err != nil {
+		return ""
+	}
+	return client.PrincipalOf(t.Settings)
+}

@@ -94,7 +94,7 @@ func (e *Env) ask(prompt string, read func() ([]byte, error)) (string, error) {
 // In. No flag takes a password directly, because other users can see a process's arguments.
 func (e *Env) Password(file string) (string, error) {
 	if file != "" && file != "-" {
-		return readSecretFile("--password-file", file)
+		return ReadSecretFile("--password-file", file)
 	}
 	in, ok := e.In.(*os.File)
 	if !ok || !IsTerminal(in) {
@@ -120,7 +120,8 @@ func (e *Env) Password(file string) (string, error) {
 	return readSecret("the password", strings.NewReader(typed[0]))
 }
 
-func readSecretFile(flag, path string) (string, error) {
+// ReadSecretFile reads a password or token of one line. flag says in errors what has named the file.
+func ReadSecretFile(flag, path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return "", fmt.Errorf("%s: %w", flag, err)
