@@ -1,0 +1,184 @@
+package manifest
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+	"sort"
+	"strconv"
+	"strings"
+
+	"go.yaml.in/yaml/v3"
+
+	"github.com/chronik/chronik/internal/platform/bounded"
+	"github.com/chronik/chronik/internal/platform/plaintext"
+)
+
+// FileBytesMax bounds a file, whose parsed form takes up to a hundred times its size.
+const FileBytesMax = 16 << 20
+
+// Options says how files are read.
+type Options struct {
+	In io.Reader // the file "-"
+	// StrimziCluster selects Strimzi's resources by their label strimzi.io/cluster.
+	StrimziCluster string
+	// ExternalTLS takes a KafkaUser of type tls, whose certificate Strimzi would issue, as one of type tls-external.
+	ExternalTLS bool
+	// Notef is told what is skipped.
+	Notef func(format string, args ...any)
+}
+
+// reader collects the objects and the problems of all files.
+type reader struct {
+	Options
+	objects  Objects
+	implied  []*Object // the ACLs and quotas of users and groups that list none; another section may have them
+	problems Problems
+	values   int
+	strimzi  strimziState
+}
+
+// Read reads files, and the YAML files that are directly in directories.
+func Read(paths []string, o Options) (Objects, error) {
+	r := &reader{Options: o, objects: Objects{}}
+	files, err := expand(paths)
+	if err != nil {
+		return nil, err
+	}
+	for _, path := range files {
+		text, err := r.readText(path)
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", path, err)
+		}
+		r.parse(path, text)
+	}
+	r.strimzi.finish()
+	for _, o := range r.implied {
+		if r.objects[o.Key] == nil {
+			r.objects[o.Key] = o
+		}
+	}
+	return r.objects, r.problems.Err()
+}
+
+func expand(paths []string) (files []string, _ error) {
+	for _, path := range paths {
+		if info, err := os.Stat(path); path == "-" || err != nil || !info.IsDir() {
+			files = append(files, filepath.Clean(path))
+			continue
+		}
+		entries, err := os.ReadDir(path)
+		if err != nil {
+			return nil, err
+		}
+		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
+			return e.IsDir() || e.Name()[0] == '.' || !slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(e.Name())))
+		})
+		if len(entries) == 0 {
+			return nil, fmt.Errorf("%s: the directory has no .yaml or .yml file", path)
+		}
+		for _, e := range entries {
+			files = append(files, filepath.Join(path, e.Name()))
+		}
+	}
+	slices.Sort(files)
+	return slices.Compact(files), nil
+}
+
+func (r *reader) readText(path string) (text []byte, err error) {
+	if path == "-" {
+		text, err = bounded.ReadAll(r.In, FileBytesMax)
+	} else {
+		text, err = bounded.ReadFile(path, FileBytesMax)
+	}
+	if e, ok := errors.AsType[*fs.PathError](err); ok {
+		return nil, e.Err
+	} else if err != nil {
+		return nil, err
+	}
+	return plaintext.Decode(text)
+}
+
+func (r *reader) parse(path string, text []byte) {
+	file := node{r: r, file: path, line: 1}
+	documents, err := decode(text)
+	if err != nil {
+		var cause string
+		file.line, cause = locate(text, err)
+		file.failf("this is not YAML: %.300s", cause)
+		return
+	}
+	documents = slices.DeleteFunc(documents, func(d *yaml.Node) bool { return d.ShortTag() == "!!null" })
+	if len(documents) == 0 {
+		file.failf("the file declares nothing; leave it out, or write topics: {} if that is meant")
+	}
+	for _, d := range documents {
+		document := file.child("the file", d.Line, d)
+		if f := document.fields(); f.get("kind").given() {
+			r.readResource(f, true)
+		} else if d.Kind == yaml.MappingNode {
+			r.readSections(document)
+		}
+	}
+}
+
+// decode returns the top-level value of each document.
+func decode(text []byte) (documents []*yaml.Node, _ error) {
+	for decoder := yaml.NewDecoder(bytes.NewReader(text)); ; {
+		var document yaml.Node
+		if err := decoder.Decode(&document); errors.Is(err, io.EOF) {
+			return documents, nil
+		} else if err != nil {
+			return nil, err
+		}
+		documents = append(documents, document.Content...)
+	}
+}
+
+// locate returns the line and the cause of a syntax error. The library gives no line for some errors, and for others that
+// of the enclosing mapping. So this looks for the shortest part of the file that has the same error.
+func locate(text []byte, failure error) (line int, cause string) {
+	cause, first := strings.TrimPrefix(failure.Error(), "yaml: "), 1
+	if rest, ok := strings.CutPrefix(cause, "line "); ok {
+		number, rest, _ := strings.Cut(rest, ": ")
+		first, _ = strconv.Atoi(number)
+		cause = rest
+	}
+	const searchedMax = 1 << 20 // beyond it, the search would take seconds
+	if len(text) > searchedMax {
+		return first, cause
+	}
+	lines := bytes.SplitAfter(text, []byte("\n"))
+	line = 1 + sort.Search(len(lines)-1, func(i int) bool {
+		_, err := decode(bytes.Join(lines[:i+1], nil))
+		return err != nil && err.Error() == failure.Error()
+	})
+	if strings.HasPrefix(strings.TrimLeft(string(lines[line-1]), " "), "\t") {
+		cause += "; indent with spaces, not tabs"
+	}
+	return line, cause
+}
+
+// declare adds an object that a node declares.
+func (r *reader) declare(n node, o *Object) {
+	o.At = n.at()
+	if first := r.objects[o.Key]; first != nil {
+		n.failf("%s is declared twice, first at %s", o.Key, first.At)
+		return
+	}
+	r.objects[o.Key] = o
+}
+
+// declarePart adds the ACLs or the quotas of a user or group. If the node is not given, it has none.
+func (r *reader) declarePart(n node, o *Object) {
+	if o.At = n.at(); n.given() || o.Absent {
+		r.declare(n, o)
+	} else {
+		r.implied = append(r.implied, o)
+	}
+}

@@ -1,0 +1,159 @@
+package manifest
+
+import (
+	"cmp"
+	"math"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
+	"github.com/chronik/chronik/internal/platform/bounded"
+	"github.com/chronik/chronik/internal/platform/plaintext"
+	"github.com/chronik/chronik/internal/schema"
+	"github.com/chronik/chronik/internal/schema/formats"
+	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/tools/cli"
+)
+
+// readSections reads a document of our own format.
+func (r *reader) readSections(document node) {
+	f := document.fields("topics", "consumer_groups", "policies", "users", "groups", "acls", "quotas", "schemas")
+	each := func(section string, read func(node)) {
+		for _, n := range f.get(section).entries() {
+			read(n)
+		}
+	}
+	each("topics", r.readTopic)
+	each("consumer_groups", r.readConsumerGroup)
+	each("policies", r.readPolicy)
+	each("users", r.readUser)
+	each("groups", r.readGroup)
+	each("acls", r.readPrincipal)
+	each("schemas", r.readSubject)
+	for _, n := range f.get("quotas").items() {
+		r.readQuota(n)
+	}
+}
+
+// object begins the object that a node declares, and returns its fields.
+func (n node) object(kind Kind, known ...string) (*Object, fields) {
+	f := n.fields(append(known, "absent")...)
+	o := &Object{Key: Key{kind, n.name}, Absent: f.get("absent").flag()}
+	if o.Absent && len(f.all) > 1 {
+		n.failf("%s is absent, and so can have no other field", o.Key)
+	}
+	return o, f
+}
+
+func (r *reader) readTopic(n node) {
+	o, f := n.object(Topic, "partitions", "replicas", "settings")
+	o.readTopic(f, "settings")
+	r.declare(n, o)
+}
+
+func (o *Object) readTopic(f fields, settings string) {
+	o.Partitions, o.Replicas = int32(f.get("partitions").number(math.MaxInt32)), int16(f.get("replicas").number(math.MaxInt16))
+	o.readSettings(f.get(settings))
+}
+
+func (r *reader) readConsumerGroup(n node) {
+	o, f := n.object(ConsumerGroup, "settings")
+	o.readSettings(f.get("settings"))
+	r.declare(n, o)
+}
+
+// readPolicy reads a policy, and gives its rules the form in which the cluster stores them.
+func (r *reader) readPolicy(n node) {
+	o, f := n.object(Policy, "rules")
+	o.readSettings(f.get("rules"))
+	r.declare(n, o)
+	if policy, err := topicpolicy.Parse(o.Name, o.Settings); err != nil {
+		n.fail(o.Problemf("%v", err))
+	} else {
+		o.Settings = policy.Rules()
+	}
+}
+
+// readSettings reads settings, with the units of the command line. A list stands for its items with commas between them.
+func (o *Object) readSettings(settings node) {
+	for _, n := range settings.entries() {
+		var items []string
+		for _, item := range n.items() {
+			items = append(items, item.value())
+		}
+		if n.null() {
+			n.failf("%.100s has no value; leave it out to get the default", n.name)
+		}
+		value, err := cli.WithoutUnit(n.name, strings.Join(items, ","))
+		if err != nil {
+			n.failf("%.100s: %.300v", n.name, err)
+		}
+		o.set(n, n.name, value)
+	}
+}
+
+// set adds a setting that a node declares.
+func (o *Object) set(n node, name, value string) {
+	if o.Settings == nil {
+		o.Settings, o.Lines = map[string]string{}, map[string]int{}
+	}
+	o.Settings[name], o.Lines[name] = value, n.line
+}
+
+// path returns the file that a node names, relative to the file that has the node.
+func (n node) path() string {
+	path := n.text()
+	if path == "" || filepath.IsAbs(path) {
+		return path
+	}
+	return filepath.Join(filepath.Dir(n.file), path)
+}
+
+func (r *reader) readSubject(n node) {
+	o, f := n.object(Subject, "file", "text", "type", "references", Compatibility)
+	if level := f.get(Compatibility); level.given() {
+		o.set(level, Compatibility, strings.ToUpper(level.oneOf(
+			"backward", "backward_transitive", "forward", "forward_transitive", "full", "full_transitive", "none")))
+	}
+	for _, item := range f.get("references").items() {
+		ref := item.fields("name", "subject", "version")
+		name := ref.need("name").text()
+		if slices.ContainsFunc(o.Schema.References, func(other rest.Reference) bool { return other.Name == name }) {
+			item.failf("the reference %.100q is given twice", name)
+		}
+		o.Schema.References = append(o.Schema.References, rest.Reference{
+			Name: name, Subject: cmp.Or(ref.get("subject").text(), name), Version: int32(ref.get("version").number(math.MaxInt32)),
+		})
+		if len(o.Schema.References) > schema.ImportsMax {
+			item.failf("a schema may have %d references", schema.ImportsMax)
+			break
+		}
+	}
+	if f.get("file").given() == f.get("text").given() && !o.Absent {
+		n.failf("%s needs either file or text", o.Key)
+	} else if !o.Absent {
+		o.readSchema(f)
+	}
+	r.declare(n, o)
+}
+
+func (o *Object) readSchema(f fields) {
+	path, text := f.get("file").path(), []byte(f.get("text").text())
+	var err error
+	if path != "" {
+		if text, err = bounded.ReadFile(path, formats.FileBytesMax); err == nil {
+			text, err = plaintext.Decode(text)
+		}
+		if err != nil {
+			f.get("file").failf("%v", err)
+			return
+		}
+	}
+	o.Schema.Text = string(text)
+	if format := f.get("type"); format.given() {
+		o.Schema.Type = schema.Format(strings.ToUpper(format.oneOf("avro", "protobuf", "json")))
+	} else if o.Schema.Type, err = formats.Detect(path, text); err != nil {
+		f.failf("%s: %v; correct it, or give its type: avro, protobuf or json", o.Key, err)
+	}
+}

@@ -1,0 +1,202 @@
+package manifest
+
+import (
+	"cmp"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"go.yaml.in/yaml/v3"
+
+	"github.com/chronik/chronik/internal/client/admin/access"
+)
+
+// document is a file as Write writes it.
+type document struct {
+	Policies       map[text]*entry `yaml:"policies,omitempty"`
+	Topics         map[text]*entry `yaml:"topics"`
+	ConsumerGroups map[text]*entry `yaml:"consumer_groups,omitempty"`
+	Groups         map[text]*entry `yaml:"groups,omitempty"`
+	Users          map[text]*entry `yaml:"users,omitempty"`
+	ACLs           map[text][]rule `yaml:"acls,omitempty"`
+	Quotas         []map[string]any  `yaml:"quotas,omitempty"`
+	Schemas        map[text]*entry `yaml:"schemas,omitempty"`
+}
+
+// entry has the fields of all sections.
+type entry struct {
+	Absent        bool              `yaml:"absent,omitempty"`
+	Partitions    int32             `yaml:"partitions,omitempty"`
+	Replicas      int16             `yaml:"replicas,omitempty"`
+	Settings      map[text]scalar `yaml:"settings,omitempty"`
+	Rules         map[text]scalar `yaml:"rules,omitempty"`
+	Members       []string          `yaml:"members,omitempty"`
+	Mechanisms    []string          `yaml:"mechanisms,omitempty,flow"`
+	ACLs          []rule            `yaml:"acls,omitempty"`
+	Quotas        map[text]scalar `yaml:"quotas,omitempty"`
+	Type          string            `yaml:"type,omitempty"`
+	Compatibility string            `yaml:"compatibility,omitempty"`
+	References    []map[string]any  `yaml:"references,omitempty"`
+	Text          text              `yaml:"text,omitempty"`
+}
+
+// scalar is a setting's value. Read takes every value as text, so numbers need no quotes.
+type scalar string
+
+// MarshalYAML implements yaml.Marshaler.
+func (s scalar) MarshalYAML() (any, error) {
+	if s == "true" || s == "false" || s != "" && strings.Trim(string(s), "-.0123456789") == "" {
+		return &yaml.Node{Kind: yaml.ScalarNode, Value: string(s)}, nil
+	}
+	return text(s), nil
+}
+
+// text is a name, or a string that may have several lines.
+type text string
+
+// MarshalYAML implements yaml.Marshaler. The library would break a text that begins with white space, and write << as a merge key.
+func (t text) MarshalYAML() (any, error) {
+	if strings.TrimLeft(string(t), " \t\n") != string(t) || t == "<<" {
+		return &yaml.Node{Kind: yaml.ScalarNode, Value: string(t), Style: yaml.DoubleQuotedStyle}, nil
+	}
+	return string(t), nil
+}
+
+func scalars(settings map[string]string) map[text]scalar {
+	all := map[text]scalar{}
+	for name, value := range settings {
+		all[text(name)] = scalar(value)
+	}
+	return all
+}
+
+// rule is some ACLs that differ only in their operation.
+type rule []access.Binding
+
+// MarshalYAML implements yaml.Marshaler. A rule is one line.
+func (r rule) MarshalYAML() (any, error) {
+	str := func(value string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value} }
+	b, operations := r[0], &yaml.Node{Kind: yaml.SequenceNode}
+	for _, b := range r {
+		operations.Content = append(operations.Content, str(strings.ToLower(b.Operation.String())))
+	}
+	name := str(b.Name)
+	if b.Type == kmsg.ACLResourceTypeCluster {
+		name = &yaml.Node{Kind: yaml.ScalarNode, Value: "true"}
+	}
+	content := []*yaml.Node{str(strings.ToLower(b.Permission.String())), operations, str(resourceFields[b.Type]), name}
+	if b.Pattern == kmsg.ACLResourcePatternTypePrefixed {
+		content = append(content, str("pattern"), str("prefixed"))
+	}
+	if b.Host != "*" {
+		content = append(content, str("host"), str(b.Host))
+	}
+	return &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle, Content: content}, nil
+}
+
+// Rules groups sorted ACLs into those that differ only in their operation.
+func Rules(sorted []access.Binding) (all [][]access.Binding) {
+	var last access.Binding
+	for _, b := range sorted {
+		if last.Operation = b.Operation; last != b {
+			all = append(all, nil)
+		}
+		last, all[len(all)-1] = b, append(all[len(all)-1], b)
+	}
+	return all
+}
+
+// Write writes objects as a file. It has no passwords.
+func Write(w io.Writer, all Objects) error {
+	d := document{Topics: map[text]*entry{}, ACLs: map[text][]rule{}}
+	for _, o := range all.Of() {
+		d.add(o, all)
+	}
+	encoder := yaml.NewEncoder(w)
+	encoder.SetIndent(2)
+	return cmp.Or(encoder.Encode(d), encoder.Close())
+}
+
+// entryOf returns the entry with a name in a section, which it adds if need be.
+func entryOf(section *map[text]*entry, name string) *entry {
+	if *section == nil {
+		*section = map[text]*entry{}
+	}
+	if (*section)[text(name)] == nil {
+		(*section)[text(name)] = &entry{}
+	}
+	return (*section)[text(name)]
+}
+
+func (d *document) add(o *Object, all Objects) {
+	switch o.Kind {
+	case Topic:
+		d.Topics[text(o.Name)] = &entry{Absent: o.Absent, Partitions: o.Partitions, Replicas: o.Replicas, Settings: scalars(o.Settings)}
+	case ConsumerGroup:
+		entryOf(&d.ConsumerGroups, o.Name).Settings = scalars(o.Settings)
+	case Policy:
+		entryOf(&d.Policies, o.Name).Rules = scalars(o.Settings)
+	case Group:
+		e := entryOf(&d.Groups, o.Name)
+		for _, member := range slices.Sorted(maps.Keys(o.Settings)) {
+			if name := strings.TrimPrefix(member, "User:"); access.Principal(name) == member {
+				member = name
+			}
+			e.Members = append(e.Members, member)
+		}
+	case User:
+		entryOf(&d.Users, o.Name).Mechanisms = slices.Sorted(maps.Keys(o.Settings))
+	case ACLs:
+		d.addACLs(o, all)
+	case Quota:
+		d.addQuotas(o, all)
+	case Subject:
+		e := entryOf(&d.Schemas, o.Name)
+		e.Absent, e.Text = o.Absent, text(o.Schema.Text)
+		if !o.Absent {
+			e.Type, e.Compatibility = strings.ToLower(string(o.Schema.Format())), strings.ToLower(o.Settings[Compatibility])
+		}
+		for _, r := range o.Schema.References {
+			ref := map[string]any{"name": r.Name, "subject": r.Subject}
+			if r.Version != 0 {
+				ref["version"] = r.Version
+			}
+			e.References = append(e.References, ref)
+		}
+	}
+}
+
+// addACLs adds ACLs to the entry of their user or group, if there is one.
+func (d *document) addACLs(o *Object, all Objects) {
+	var rules []rule
+	for _, r := range Rules(o.Bindings) {
+		rules = append(rules, r)
+	}
+	switch owner := o.Owner(); {
+	case all[owner] == nil:
+		d.ACLs[text(o.Name)] = rules
+	case owner.Kind == User:
+		entryOf(&d.Users, owner.Name).ACLs = rules
+	default:
+		entryOf(&d.Groups, owner.Name).ACLs = rules
+	}
+}
+
+// addQuotas adds quotas to the entry of their user, if there is one.
+func (d *document) addQuotas(o *Object, all Objects) {
+	if owner := o.Owner(); all[owner] != nil {
+		entryOf(&d.Users, owner.Name).Quotas = scalars(o.Settings)
+		return
+	}
+	quota := map[string]any{"limits": scalars(o.Settings)}
+	for _, part := range o.Entity {
+		if field := strings.ReplaceAll(part.Type, "-", "_"); part.Default {
+			quota["default_"+field] = true
+		} else {
+			quota[field] = part.Name
+		}
+	}
+	d.Quotas = append(d.Quotas, quota)
+}
