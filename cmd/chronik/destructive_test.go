@@ -46,6 +46,7 @@ var destructiveTable = []struct {
 	{"schema compatibility --set=none", asks},
 	{"schema mode --set=readonly", asks},
 	{"restore saved orders --rename=orders=restored", proceeds},
+	{"apply absent.yaml --allow-data-loss", asks},
 	{"log repair orders-0 --end=9", local},
 	{"mirror update dr --rate=1", proceeds},
 	{"mirror pause dr", proceeds},
@@ -92,7 +93,7 @@ var destructiveTable = []struct {
 const harmlessCommands = `acl list, backup, cheat, client list, client metrics list, cluster config get, cluster config list,
 cluster health, cluster info, cluster quorum describe, doctor, group config list, group describe, group history, group list,
 log dump, log verify, mirror check, mirror create, mirror list, mirror status, mirror verify, node list, policy describe, policy list,
-profile create, profile describe, profile list, profile use, quota list,
+export, plan, profile create, profile describe, profile list, profile use, quota list,
 schema check, schema diff, schema import, schema list, schema register, schema show, topic analyze, topic consume,
 topic create, topic describe, topic grep, topic list, topic produce, txn describe, txn find-hanging, txn list, user create,
 user list, version`
@@ -158,7 +159,9 @@ func startTwoClusters(t *testing.T) twoClusters {
 		t.Setenv(name, "")
 		require.NoError(t, os.Unsetenv(name))
 	}
-	for name, text := range map[string]string{"password": "secret", "s.avsc": `"string"`, "staging": "bootstrap.servers=" + w.staging.Addr} {
+	for name, text := range map[string]string{
+		"password": "secret", "s.avsc": `"string"`, "staging": "bootstrap.servers=" + w.staging.Addr, "absent.yaml": "topics: {orders: {absent: true}}",
+	} {
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 	w.must("profile create prod -b " + w.prod.Addr + " --schema-registry " + w.prod.HTTPURL())

@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/release"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/access"
+	"github.com/chronik/chronik/internal/tools/cli/apply"
 	"github.com/chronik/chronik/internal/tools/cli/backup"
 	"github.com/chronik/chronik/internal/tools/cli/cheat"
 	"github.com/chronik/chronik/internal/tools/cli/clients"
@@ -41,7 +42,7 @@ command's help says otherwise.`
 var destructiveCommands = []string{
 	"topic alter", "topic trim", "topic delete", "topic undelete", "group seek", "group undo", "group delete", "txn abort",
 	"group config set", "group config unset",
-	"schema delete", "schema compatibility", "schema mode", "restore", "log repair",
+	"schema delete", "schema compatibility", "schema mode", "restore", "log repair", "apply",
 	"mirror update", "mirror pause", "mirror resume", "mirror delete", "mirror promote", "mirror failover", "mirror reverse",
 	"mirror drill start", "mirror drill end", "mirror unfence",
 	"cluster balance", "cluster elect", "cluster upgrade", "cluster restore", "cluster verify", "cluster store accept",
@@ -62,6 +63,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 	root.SetVersionTemplate("chronik {{.Version}}\n")
 	env.AddFlags(root)
 	root.AddCommand(topic.Command(env), group.Command(env), schema.Command(env))
+	root.AddCommand(apply.Commands(env)...)
 	root.AddCommand(backup.Commands(env)...)
 	root.AddCommand(mirror.Command(env))
 	root.AddCommand(cluster.Command(env), node.Command(env), logfile.Command(env))
