@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/test/interop/acceptance"
 	"github.com/chronik/chronik/test/interop/adoption"
 	"github.com/chronik/chronik/test/interop/applications"
+	"github.com/chronik/chronik/test/interop/apply"
 	"github.com/chronik/chronik/test/interop/clients"
 	"github.com/chronik/chronik/test/interop/decisions"
 	"github.com/chronik/chronik/test/interop/differential"
@@ -89,6 +90,7 @@ func suites() []suite {
 		{name: "shares", install: groups.Install, run: groups.RunShares, stage: ownNodes, nightly: true},
 		{name: "security", install: security.Install, run: security.Run, stage: ownNodes},
 		{name: "kerberos", install: security.InstallKerberos, run: security.RunKerberos, stage: ownNodes},
+		{name: "apply", install: toolchain.InstallKafka, run: apply.Run, stage: ownNodes},
 		{name: "tenants", install: toolchain.InstallNothing, run: tenants.Run, stage: ownNodes},
 		{name: "tiering", install: tiering.Install, run: tiering.Run, stage: ownNodes},
 		{name: "mirror", install: toolchain.InstallMovers, run: mirroring.RunMirror(sites.NewestKafka()), stage: ownNodes},
