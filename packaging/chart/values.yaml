@@ -22,6 +22,17 @@ http:
   # Serves the Schema Registry and records over HTTP, at port 8081. With logins it needs TLS.
   enabled: false
 
+# A Job runs chronik apply after each install and upgrade.
+apply:
+  # The texts of the files by their names, such as team.yaml, and of the schemas that they name.
+  files: {}
+  # A Secret with the password of each user, under the user's name.
+  secretName: ""
+  # Further flags, such as --allow-data-loss.
+  flags: []
+  # The Job's login, if it is not that of tls and sasl: a file of client settings below /etc/kafka/secrets.
+  commandConfig: ""
+
 # An address for each pod, for clients outside Kubernetes.
 external:
   # LoadBalancer or NodePort. Empty: no access from outside.

@@ -1,4 +1,4 @@
-{{/* The parts that the nodes' pods share with the pod that checks an upgrade. */}}
+{{/* The parts that the nodes' pods share with those of the Jobs. */}}
 
 {{- define "chronik.podFields" -}}
 {{- $security := dict "runAsNonRoot" true "fsGroupChangePolicy" "OnRootMismatch" "seccompProfile" (dict "type" "RuntimeDefault") }}
@@ -53,6 +53,18 @@ volumeMounts:
   {{- if (.Values.sasl).secretName }}
   - {name: sasl, mountPath: /etc/chronik/sasl, readOnly: true}
   {{- end }}
+{{- end }}
+
+{{/* A Job's pod lacks the nodes' labels, which Services select. A service mesh's sidecar would never end. */}}
+{{- define "chronik.jobLabels" -}}
+{{ merge (dict "sidecar.istio.io/inject" "false") (.Values.podLabels | default dict) | toJson }}
+{{- end }}
+
+{{/* The flags of chronik profile create that log in as admin. */}}
+{{- define "chronik.login" -}}
+--set security.protocol={{ include "chronik.protocol" . }}
+{{- if (.Values.tls).secretName }} --set ssl.truststore.location=/etc/chronik/tls/ca.crt{{ end }}
+{{- if (.Values.sasl).secretName }} --set sasl.mechanism=PLAIN --user admin </etc/chronik/sasl/password{{ end }}
 {{- end }}
 
 {{/* The variables that follow POD_NAME. */}}

@@ -15,8 +15,7 @@ spec:
   ttlSecondsAfterFinished: 86400
   template:
     metadata:
-      # It lacks the nodes' labels, which Services select. A service mesh's sidecar would never end.
-      labels: {{ merge (dict "sidecar.istio.io/inject" "false") (.Values.podLabels | default dict) | toJson }}
+      labels: {{ include "chronik.jobLabels" . }}
       annotations:
         linkerd.io/inject: disabled
         chronik/settings: | {{- include "chronik.settings" . | trim | nindent 10 }}

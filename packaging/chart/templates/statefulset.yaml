@@ -88,9 +88,7 @@ spec:
               {{- if $secured }}
               # For kubectl exec. The node does not depend on it.
               rm -f "$CHRONIK_PROFILES_FILE"
-              chronik profile create pod --brokers "$POD_NAME.{{ include "chronik.domain" . }}:9092" --set security.protocol={{ include "chronik.protocol" . }}
-              {{- if (.Values.tls).secretName }} --set ssl.truststore.location=/etc/chronik/tls/ca.crt{{ end }}
-              {{- if (.Values.sasl).secretName }} --set sasl.mechanism=PLAIN --user admin </etc/chronik/sasl/password{{ end }} >/dev/null || true
+              chronik profile create pod --brokers "$POD_NAME.{{ include "chronik.domain" . }}:9092" {{ include "chronik.login" . }} >/dev/null || true
               {{- end }}
               exec /etc/kafka/docker/run --node-id "${POD_NAME##*-}"
           env:

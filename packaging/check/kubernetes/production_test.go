@@ -23,12 +23,15 @@ func TestProduction(t *testing.T) {
 	r.run("create", "-f", "testdata/servicemonitor.yaml")
 	r.issue(keys, "first")
 	r.run("create", "secret", "generic", "admin", "--from-literal", "password="+adminPassword+"\n")
+	r.run("create", "secret", "generic", "users", "--from-literal", "alice=her-own-password")
 	check.Await(t, "", r.kubectl("get", "servicemonitors")...)
 	r.rollOut("--values", "testdata/production.yaml")
 	r.exec(0, "id", "uid=1000680000")
 	r.exec(0, "chronik node list | grep -c zone-a", "3")
 	r.createTopic()
 	r.isScraped(keys)
+	r.exec(0, "chronik export", "team.orders:\n    partitions: 2\n    replicas: 3")
+	r.exec(0, "chronik quota list", "user=CN=app")
 
 	step("the first user creates a second, who connects from outside")
 	address, network := nodeAddress+":"+r.get("service/chronik-bootstrap", "{.spec.ports[0].nodePort}"), outside(r.trusting(keys), nodeAddress)
@@ -37,6 +40,11 @@ func TestProduction(t *testing.T) {
 	admin := check.At(address, network, kgo.SASL(plain.Auth{User: "admin", Pass: adminPassword}.AsMechanism()))
 	admin.Produce(t, "first")
 	check.At(address, network, kgo.SASL(scram.Auth{User: "shop", Pass: "secret"}.AsSha512Mechanism())).Holds(t, "first")
+	alice := check.At(address, network, kgo.SASL(scram.Auth{User: "alice", Pass: "her-own-password"}.AsSha512Mechanism())).Connect(t)
+	defer alice.Close()
+	if err := alice.Ping(check.WaitContext(t)); err != nil {
+		t.Fatal("the user of the files cannot log in: ", err)
+	}
 	anonymous := check.At(address, network, kgo.RequestRetries(0)).Connect(t)
 	defer anonymous.Close()
 	if anonymous.Ping(check.WaitContext(t)) == nil {
@@ -46,7 +54,7 @@ func TestProduction(t *testing.T) {
 	step("an upgrade waits while a voter has lost its volume")
 	r.issue(keys, "renewed")
 	r.loseVolume(0)
-	check.Run(t, r.deploy("--set", `settings.num\.partitions=6`)...)
+	check.Run(t, r.deploy("--set", `settings.num\.partitions=6,apply.files=null`)...) // Helm would wait for the Job
 	r.awaitDelayedStop(2, 0)
 	admin.Produce(t, "second")
 	check.Await(t, "renewed", "sh", "-c", "openssl s_client -connect "+r.host(1)+":9092 </dev/null 2>&1")
@@ -58,6 +66,7 @@ func TestProduction(t *testing.T) {
 	r.exec(0, `chronik cluster quorum describe | grep -c 'leader\|voter'`, "3")
 	r.exec(0, "chronik cluster config get num.partitions --node 0", "6")
 	admin.Holds(t, "first", "second")
+	r.exec(0, "chronik topic list", "team.orders") // although its file is gone
 
 	step("a mistyped setting fails the upgrade before it touches a pod")
 	generation := r.get("statefulset/chronik", "{.metadata.generation}")

@@ -5,3 +5,12 @@ rackLabel: topology.kubernetes.io/zone
 serviceMonitor: {enabled: true}
 # As OpenShift assigns them.
 podSecurityContext: {runAsUser: 1000680000, runAsGroup: 0, fsGroup: 1000680000}
+apply:
+  secretName: users
+  flags: [--tls-external]
+  files:
+    team.yaml: |
+      topics: {team.orders: {partitions: 2, replicas: 3}}
+      users: {alice: {mechanisms: [SCRAM-SHA-512]}}
+    strimzi.yaml: |
+      {apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: app}, spec: {authentication: {type: tls}, quotas: {producerByteRate: 9999}}}
