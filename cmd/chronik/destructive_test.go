@@ -81,6 +81,9 @@ var destructiveTable = []struct {
 	{"quota delete --user=alice producer_byte_rate", proceeds},
 	{"user alter alice --password-file=password", proceeds},
 	{"user delete alice", asks},
+	{"user group add team bob", proceeds},
+	{"user group remove team alice", proceeds},
+	{"user group delete team", asks},
 	{"client metrics set all interval.ms=1000", proceeds},
 	{"client metrics delete all", proceeds},
 	{"policy set orders partitions.max=1", proceeds},
@@ -90,13 +93,13 @@ var destructiveTable = []struct {
 }
 
 // harmlessCommands only read, or add something that did not exist.
-const harmlessCommands = `acl list, backup, cheat, client list, client metrics list, cluster config get, cluster config list,
+const harmlessCommands = `acl explain, acl list, backup, cheat, client list, client metrics list, cluster config get, cluster config list,
 cluster health, cluster info, cluster quorum describe, doctor, group config list, group describe, group history, group list,
 log dump, log verify, mirror check, mirror create, mirror list, mirror status, mirror verify, node list, policy describe, policy list,
 export, plan, profile create, profile describe, profile list, profile use, quota list,
 schema check, schema diff, schema import, schema list, schema register, schema show, topic analyze, topic consume,
 topic create, topic describe, topic grep, topic list, topic produce, txn describe, txn find-hanging, txn list, user create,
-user list, version`
+user group describe, user group list, user list, version`
 
 func commandOf(t *testing.T, line string) (c *cobra.Command, rest []string) {
 	c, rest, err := newRoot(&cli.Env{}).Find(strings.Fields(line))
@@ -170,7 +173,7 @@ func startTwoClusters(t *testing.T) twoClusters {
 		for _, line := range []string{
 			"topic create orders gone -p 2", "topic delete gone", "topic produce orders -p 0", "group seek billing -t orders --to +1",
 			"group seek billing --to +2", "schema register orders-value s.avsc", "user create alice --password-file password",
-			"acl create --principal alice --topic orders --consumer", "quota set --user alice producer_byte_rate=9",
+			"acl create --principal alice --topic orders --consumer", "quota set --user alice producer_byte_rate=9", "user group add team alice",
 			"cluster config set log.retention.ms=9w", "client metrics set all interval.ms=9000", "group config set billing share.retry.backoff.ms=9s",
 			"policy set orders partitions.max=99",
 		} {
@@ -188,7 +191,7 @@ func (w twoClusters) state() string {
 	for _, b := range []*brokertest.Broker{w.prod, w.staging} {
 		for _, line := range []string{
 			"topic list", "topic describe orders", "topic consume orders -e", "group history billing", "schema list", "schema mode",
-			"schema compatibility", "user list", "acl list", "quota list", "cluster config list", "client metrics list",
+			"schema compatibility", "user list", "user group list", "acl list", "quota list", "cluster config list", "client metrics list",
 			"group config list billing",
 			"policy list",
 		} {

@@ -49,6 +49,7 @@ var destructiveCommands = []string{
 	"cluster config set", "cluster config unset",
 	"cluster quorum add-controller", "cluster quorum remove-controller", "cluster quorum unregister-broker",
 	"node join", "node cordon", "node uncordon", "node drain", "node remove", "node replace",
+	"user group add", "user group remove", "user group delete",
 	"acl create", "acl delete", "quota set", "quota delete", "user alter", "user delete", "client metrics set", "client metrics delete",
 	"policy set", "policy delete", "profile alter", "profile delete",
 }
