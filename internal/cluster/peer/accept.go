@@ -56,15 +56,13 @@ func (n *Network) admit(conn net.Conn) {
 	if n.track(conn) != nil {
 		return
 	}
-	select {
-	case n.handshakes <- struct{}{}:
-	default:
+	if !n.handshakes.begin(conn) {
 		n.logTooManyConnections(conn)
 		n.drop(conn)
 		return
 	}
 	if !n.spawn(func(ctx context.Context) { n.serve(ctx, conn) }) {
-		<-n.handshakes
+		n.handshakes.end(conn)
 		n.drop(conn)
 	}
 }
@@ -73,7 +71,7 @@ func (n *Network) admit(conn net.Conn) {
 func (n *Network) serve(ctx context.Context, raw net.Conn) {
 	defer n.drop(raw)
 	conn, h, err := n.receiveHello(ctx, raw)
-	<-n.handshakes
+	n.handshakes.end(raw)
 	if err != nil {
 		n.logRefusal(raw, h, err)
 		return

@@ -23,6 +23,6 @@
 // # Locks
 //
 // Network.mu (the connections), link.mu (queued frames and unanswered calls), inbound.mu (requests being served),
-// sightings.mu and Stream.writing are leaves. Only Stream.writing is held across I/O, which it exists to order.
+// handshakes.mu, sightings.mu and Stream.writing are leaves. Only Stream.writing is held across I/O, which it exists to order.
 // Handlers are called without any lock.
 package peer

@@ -217,7 +217,7 @@ func TestHandshakesAreBounded(t *testing.T) {
 		if _, err := connect().Read(make([]byte, 1)); err == nil || time.Since(began) > 0 {
 			t.Errorf("%v after %v", err, time.Since(began))
 		}
-		time.Sleep(2 * handshakeTimeout)
+		time.Sleep(handshakeGrace) // long before they time out
 		if _, err := a.OpenStream(t.Context(), 1); err != nil {
 			t.Error(err)
 		}

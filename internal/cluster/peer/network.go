@@ -24,7 +24,7 @@ type Network struct {
 	logger *slog.Logger
 	// dial makes a connection; tests have their own.
 	dial       func(ctx context.Context, address string) (net.Conn, error)
-	handshakes chan struct{} // a semaphore for the handshakes in progress
+	handshakes handshakes
 	sightings  sightings
 
 	mu struct {
@@ -46,7 +46,7 @@ func New(o Options) *Network {
 		o.Logger = slog.New(slog.DiscardHandler)
 	}
 	o.ConnectionsMax = cmp.Or(o.ConnectionsMax, acceptedMax)
-	n := &Network{o: o, logger: o.Logger, handshakes: make(chan struct{}, min(handshakesMax, (o.ConnectionsMax+1)/2))}
+	n := &Network{o: o, logger: o.Logger, handshakes: handshakes{most: min(handshakesMax, (o.ConnectionsMax+1)/2)}}
 	n.dial = o.Dial
 	if n.dial == nil {
 		n.dial = func(ctx context.Context, address string) (net.Conn, error) {
