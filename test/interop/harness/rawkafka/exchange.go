@@ -23,10 +23,15 @@ var (
 
 // Exchange sends a request, and returns its response.
 func Exchange(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
+	return ExchangeWithin(conn, request, ResponseTimeout)
+}
+
+// ExchangeWithin is Exchange with another timeout.
+func ExchangeWithin(conn net.Conn, request kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
 	if err := Send(conn, request); err != nil {
 		return nil, err
 	}
-	return Receive(conn, request)
+	return receiveWithin(conn, request, timeout)
 }
 
 // Send writes a request in the version that is set in it.
@@ -38,7 +43,11 @@ func Send(conn net.Conn, request kmsg.Request) error {
 
 // Receive reads the response to a request. It waits for at most ResponseTimeout.
 func Receive(conn net.Conn, request kmsg.Request) (kmsg.Response, error) {
-	if err := conn.SetReadDeadline(time.Now().Add(ResponseTimeout)); err != nil {
+	return receiveWithin(conn, request, ResponseTimeout)
+}
+
+func receiveWithin(conn net.Conn, request kmsg.Request, timeout time.Duration) (kmsg.Response, error) {
+	if err := conn.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
 	var size [4]byte

@@ -1,0 +1,88 @@
+package tenants
+
+import (
+	"encoding/binary"
+	"fmt"
+	"hash/crc32"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/test/interop/harness"
+)
+
+func batchLoads() []load {
+	return []load{
+		{name: "small batches that decompress to much", run: decompressMuch},
+		{name: "compaction of such batches", settings: []string{"log.cleaner.backoff.ms=100"}, run: compactMuch},
+	}
+}
+
+// newBatch returns a batch of records that have the same value, and the keys 0, 1 and so on.
+func newBatch(codec record.Codec, records int, value []byte) record.Batch {
+	b := record.NewBuilder(record.BuildOptions{Codec: codec})
+	for i := range records {
+		b.Append(model.TimestampOf(time.Now()), fmt.Append(nil, i), value)
+	}
+	return b.Build()
+}
+
+// withWindow returns a batch of zstd whose frame asks for a window of 2^bits bytes, as the highest levels do.
+func withWindow(b record.Batch, bits byte) record.Batch {
+	const crcAt, crcFrom, windowAt = 17, 21, record.HeaderSize + 5
+	b = slices.Clone(b)
+	b[windowAt] = (bits - 10) << 3
+	binary.BigEndian.PutUint32(b[crcAt:], crc32.Checksum(b[crcFrom:], crc32.MakeTable(crc32.Castagnoli)))
+	return b
+}
+
+func decompressMuch(t *trial) {
+	huge, large := newBatch(record.CodecZstd, 1, make([]byte, 200<<20)), newBatch(record.CodecZstd, 1, make([]byte, 30<<20))
+	t.produceAtOnce(1, careless, huge, nil)
+	search := &kmsg.ListOffsetsRequest{Version: 1, ReplicaID: -1, Topics: []kmsg.ListOffsetsRequestTopic{
+		{Topic: careless, Partitions: []kmsg.ListOffsetsRequestTopicPartition{{Timestamp: 0}}},
+	}}
+	for _, r := range t.askAtOnce(8, search) {
+		p := r.(*kmsg.ListOffsetsResponse).Topics[0].Partitions[0]
+		t.Equal("the error and the offset", []any{p.ErrorCode, p.Offset}, []any{0, 0})
+	}
+	t.produceAtOnce(30, careless, withWindow(large, 25), nil)
+	t.produceAtOnce(4, careless, withWindow(huge, 28), kerr.MessageTooLarge)
+	recompressed := t.createTopic("lz4", 1, "compression.type=lz4")
+	t.produceAtOnce(15, recompressed, large, nil)
+	t.produceAtOnce(4, recompressed, huge, kerr.MessageTooLarge)
+	t.produceAtOnce(15, t.createTopic("checked", 1, "value.schema.validation=id"), large, kerr.InvalidRecord)
+}
+
+// compactMuch has one topic that can be compacted, and one that has got a batch beyond the node's memory before it was.
+func compactMuch(t *trial) {
+	often := []string{"segment.ms=1", "min.cleanable.dirty.ratio=0"}
+	later, compacted := t.createTopic("later", 1, often...), t.createTopic("compacted", 1, append(often, "cleanup.policy=compact")...)
+	value := make([]byte, 1<<20)
+	huge := newBatch(record.CodecZstd, 250, value)
+	t.produceAtOnce(1, later, huge, nil)
+	t.produceAtOnce(1, compacted, huge, kerr.MessageTooLarge)
+	t.produceAtOnce(1, compacted, newBatch(record.CodecZstd, 30, value), nil)
+	for _, topic := range []string{later, compacted, later, compacted} {
+		t.produceAtOnce(1, topic, newBatch(record.CodecNone, 1, []byte("newer")), nil)
+	}
+	altered, err := kadm.NewClient(t.client(careless)).AlterTopicConfigs(t.Ctx, []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, later)
+	t.NoError(err)
+	t.NoError(altered[0].Err)
+	t.Eventually(func() error {
+		return harness.ErrorUnless(strings.Contains(t.ReadLog(t.node), "the memory for 32 MiB of a batch"), "no failed compaction is logged")
+	})
+	t.Eventually(func() error {
+		batches := t.askAtOnce(1, fetchRequest(compacted, 1))[0].(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
+		if n := record.Batch(batches).Count(); n != 29 {
+			return fmt.Errorf("the first batch has %d records", n)
+		}
+		return nil
+	})
+}
