@@ -64,7 +64,12 @@ func (c *cursor) ensure(n int) bool {
 			c.pos = 0
 		}
 		if c.end == len(c.buf) {
-			grown := make([]byte, 2*len(c.buf))
+			size := min(2*int64(len(c.buf)), heldBytesMax())
+			if size <= int64(len(c.buf)) {
+				c.err = heldError{}
+				return false
+			}
+			grown := make([]byte, size)
 			copy(grown, c.buf)
 			c.buf = grown
 		}

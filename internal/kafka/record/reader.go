@@ -120,7 +120,7 @@ func (r *Reader) fail(p problem) error {
 	case err == nil:
 		r.err = fmt.Errorf("record %d: %s: %w", r.next, p, ErrCorrupt)
 	case errors.Is(err, ErrTooLarge):
-		r.err = fmt.Errorf("%d bytes: %w", r.limit, ErrTooLarge)
+		r.err = tooLarge(err, r.limit)
 	default:
 		r.err = fmt.Errorf("%s: %w: %w", r.batch.Attributes().Codec(), err, ErrCorrupt)
 	}

@@ -43,7 +43,7 @@ func (c *cursor) rest() ([]byte, error) {
 	case err == nil:
 		return c.buf[c.pos:c.end], nil
 	case errors.Is(err, ErrTooLarge):
-		return nil, ErrTooLarge
+		return nil, err
 	default:
 		return nil, invalidBatch("%v", err)
 	}

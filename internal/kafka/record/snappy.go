@@ -107,6 +107,9 @@ func (s *snappyReader) decompress(compressed []byte) error {
 	if s.left < 0 {
 		return ErrTooLarge
 	}
+	if int64(size) > heldBytesMax() {
+		return heldError{}
+	}
 	if size > cap(s.buf) {
 		s.buf = make([]byte, size)
 	}

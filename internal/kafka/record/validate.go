@@ -135,7 +135,7 @@ func (s *scan) broken(index int, p problem) error {
 	case err == nil:
 		return &InvalidRecordError{Index: index, Msg: string(p)}
 	case errors.Is(err, ErrTooLarge):
-		return fmt.Errorf("%d bytes: %w", s.rules.decompressedBytesMax(), ErrTooLarge)
+		return tooLarge(err, s.rules.decompressedBytesMax())
 	}
 	return invalidBatch("%s: %v", s.batch.Attributes().Codec(), err)
 }

@@ -1,6 +1,11 @@
 package record
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+	"math"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
 
 // RawHeaders are a record's headers with their count, as the batch has them.
 type RawHeaders []byte
@@ -77,4 +82,39 @@ func bytesAt(b []byte, at int) (_ []byte, next int) {
 	}
 	next = at + int(length)
 	return b[at:next:next], next
+}
+
+// Timestamps calls visit with the offset and the timestamp of each record, until that returns false. Unlike a Reader it holds
+// no record in memory, and so needs no limit. Errors are those of Records and Reader.Next.
+func (b Batch) Timestamps(visit func(model.Offset, model.Timestamp) bool) error {
+	r, err := b.Records(Limits{DecompressedBytesMax: math.MaxInt})
+	if err != nil {
+		return err
+	}
+	defer r.Close()
+	c := &r.cursor
+	for ; r.next < b.Count(); r.next++ {
+		length, p := c.varint32()
+		end := c.consumed() + int64(length)
+		if p != "" || !c.skip(1) { // attributes
+			return r.fail(problemTruncated)
+		}
+		timeDelta, p := c.varint64()
+		offsetDelta, q := c.varint32()
+		switch {
+		case p != "" || q != "" || end < c.consumed() || !c.skip(end-c.consumed()):
+			return r.fail(problemTruncated)
+		case offsetDelta <= r.last || offsetDelta > b.LastOffsetDelta():
+			return r.fail("its offset delta is out of order")
+		}
+		r.last = offsetDelta
+		at := b.BaseTimestamp() + model.Timestamp(timeDelta)
+		if b.Attributes().LogAppendTime() {
+			at = b.MaxTimestamp()
+		}
+		if !visit(b.BaseOffset()+model.Offset(offsetDelta), at) {
+			return nil
+		}
+	}
+	return r.finish()
 }

@@ -46,6 +46,9 @@ func (z *zstdReader) reset(src *bytes.Reader, payload []byte, bytesMax int64) er
 		if err != nil {
 			return err
 		}
+		if need > uint64(heldBytesMax()) {
+			return heldError{}
+		}
 		if need < window && !h.SingleSegment {
 			var descriptor byte
 			descriptor, need = zstdWindowAtLeast(need)
@@ -86,12 +89,12 @@ func (z *zstdReader) decoder(window uint64) (*zstd.Decoder, error) {
 
 // zstdWindow returns the window that the first frame of payload needs.
 func zstdWindow(h *zstd.Header, payload []byte, bytesMax int64) (uint64, error) {
-	content := zstdContentMax(payload[h.HeaderSize:])
+	content, _ := zstdContentMax(payload[h.HeaderSize:])
 	if h.HasFCS && h.FrameContentSize > content {
 		return 0, invalidBatch("zstd: the frame claims %d bytes, its blocks hold at most %d", h.FrameContentSize, content)
 	}
 	if h.HasFCS && h.FrameContentSize > uint64(bytesMax) {
-		return 0, fmt.Errorf("%d bytes: %w", bytesMax, ErrTooLarge)
+		return 0, tooLarge(nil, bytesMax)
 	}
 	if h.SingleSegment {
 		return h.FrameContentSize, nil
@@ -99,12 +102,11 @@ func zstdWindow(h *zstd.Header, payload []byte, bytesMax int64) (uint64, error) 
 	return min(h.WindowSize, max(min(content, uint64(bytesMax)), zstdWindowMin)), nil
 }
 
-// zstdContentMax is the most that the blocks of a frame can hold. Blocks that are
+// zstdContentMax is the most that the blocks of a frame can hold, and how many bytes follow them. Blocks that are
 // cut off end it: the decoder will say so.
 //
 //	bit 0: last │ bits 1-2: type (0 raw, 1 one byte repeated, 2 compressed) │ bits 3-23: size, little endian
-func zstdContentMax(blocks []byte) uint64 {
-	var sum uint64
+func zstdContentMax(blocks []byte) (sum uint64, rest int) {
 	for len(blocks) >= zstdBlockHeaderSize {
 		header := uint32(blocks[0]) | uint32(blocks[1])<<8 | uint32(blocks[2])<<16
 		size, stored := uint64(header>>3), uint64(header>>3)
@@ -115,12 +117,15 @@ func zstdContentMax(blocks []byte) uint64 {
 			size = zstdBlockBytesMax
 		}
 		sum += min(size, zstdBlockBytesMax)
-		if header&1 != 0 || stored > uint64(len(blocks)-zstdBlockHeaderSize) {
-			break
+		if stored > uint64(len(blocks)-zstdBlockHeaderSize) {
+			return sum, 0
 		}
 		blocks = blocks[zstdBlockHeaderSize+stored:]
+		if header&1 != 0 {
+			break
+		}
 	}
-	return sum
+	return sum, len(blocks)
 }
 
 // zstdWindowAtLeast returns the smallest window of at least that size, and its encoding in a

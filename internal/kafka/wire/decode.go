@@ -17,6 +17,11 @@ func Decode(key, version int16, body []byte) (kmsg.Request, error) {
 	if _, err := CheckBody(key, version, body); err != nil {
 		return nil, err
 	}
+	return DecodeChecked(key, version, body)
+}
+
+// DecodeChecked is Decode for a body that CheckBody has accepted.
+func DecodeChecked(key, version int16, body []byte) (kmsg.Request, error) {
 	r := kmsg.RequestForKey(key)
 	r.SetVersion(version)
 	if requests[key].bytes {

@@ -7,6 +7,9 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
+// ErrNoMemory is the error of a read whose Grow has returned nil.
+var ErrNoMemory = errors.New("no memory for the batches")
+
 // Fetch collects whole batches from one segment, or from several in a row. It checks that their offsets ascend, and
 // leaves the CRCs to the caller.
 type Fetch struct {
@@ -16,7 +19,8 @@ type Fetch struct {
 	MaxBytes    int
 	MinOneBatch bool // take the first batch even if it exceeds MaxBytes
 
-	// Buffer is the memory for Batches. If it is too small, Grow returns buf with room for n more bytes. Both may be nil.
+	// Buffer is the memory for Batches. If it is too small, Grow returns buf with room for n more bytes, or nil
+	// if it has none. Both may be nil.
 	Buffer []byte
 	Grow   func(buf []byte, n int) []byte
 
@@ -74,7 +78,11 @@ func (f *Fetch) fill(l Log, position int64, n int) ([]byte, error) {
 	switch {
 	case cap(f.Buffer)-have >= n:
 	case f.Grow != nil:
-		f.Buffer = f.Grow(f.Buffer[:have], n)
+		grown := f.Grow(f.Buffer[:have], n)
+		if grown == nil {
+			return nil, ErrNoMemory
+		}
+		f.Buffer = grown
 	default:
 		f.Buffer = append(make([]byte, 0, have+n), f.Buffer[:have]...)
 	}

@@ -91,5 +91,9 @@ func setDefault[T int | int64 | time.Duration](v *T, to T) {
 }
 
 func (c Config) limits() record.Limits {
-	return record.Limits{DecompressedBytesMax: c.MaxDecompressedBytes}
+	limits := record.Limits{DecompressedBytesMax: c.MaxDecompressedBytes}
+	if c.Compact { // compaction builds a batch anew
+		return limits.Whole()
+	}
+	return limits
 }

@@ -94,10 +94,25 @@ func (b *Bucket) Read(log *model.RemoteLog, r Read) (ReadResult, error) {
 	buf := r.Buffer[:0]
 	if cap(buf) < c.bytes && r.Grow != nil {
 		buf = r.Grow(buf, c.bytes)
+		if buf == nil {
+			b.unpin(items)
+			return ReadResult{}, segment.ErrNoMemory
+		}
 	}
 	result := ReadResult{Batches: c.appendTo(buf), NextOffset: c.next, Aborted: c.aborted}
 	b.finishRead(log, at, items, &result, r.Single)
 	return result, nil
+}
+
+// unpin ends a read that has copied nothing.
+func (b *Bucket) unpin(items []*item) {
+	c := &b.cache
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, it := range items {
+		c.unpinLocked(it)
+	}
+	c.scheduleLocked()
 }
 
 // pinReady pins the downloaded items that a read may need, and appends them to items. If there are none, it returns

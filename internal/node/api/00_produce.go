@@ -163,10 +163,19 @@ func (c call) appendPartition(
 	if err := p.Full(); err != nil {
 		return partition.Pending{}, err
 	}
-	switch values := p.Values(); {
-	case values == nil: // no image has been applied to it yet
+	values := p.Values()
+	if values == nil { // no image has been applied to it yet
 		return partition.Pending{}, partition.ErrNotLeader
-	case values.Validation.Enabled() && a.Verified == (storage.Verified{}): // a verified batch has been here before
+	}
+	if bytes := workBytes(records, values); bytes > uncountedWorkBytes {
+		a.Push.Send() // the request's earlier batches need not wait for the memory
+		release, err := c.reserveWork(ctx, bytes)
+		if err != nil {
+			return partition.Pending{}, err
+		}
+		defer release()
+	}
+	if values.Validation.Enabled() && a.Verified == (storage.Verified{}) { // a verified batch has been here before
 		if err := c.checkSchemas(ctx, p, name.Topic, records, a.Push); err != nil {
 			return partition.Pending{}, err
 		}

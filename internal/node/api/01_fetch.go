@@ -243,7 +243,7 @@ func (f *fetch) discard() {
 func (f *fetch) read(ctx context.Context) error {
 	f.discard()
 	left := min(int(f.request.MaxBytes), f.handler.FetchBytesMax)
-	f.share = f.handler.memory.share()
+	f.share = f.room()
 	if !f.handler.Partitions.Serving() {
 		f.partitions.activateAll()
 	}
@@ -355,7 +355,13 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 	}
 	asked.Urgent, asked.Reader = f.hurries, f.cold
 	read, refused = from.Read(asked)
-	f.releaseUnused(asked.MaxBytes, len(read.Batches))
+	for f.lacking > 0 {
+		if err := f.awaitLacking(ctx); err != nil {
+			return read, nil, err
+		}
+		read, refused = from.Read(asked)
+	}
+	f.releaseUnused(len(read.Batches))
 	f.share -= len(read.Batches)
 	if read.Cold && !f.hurries {
 		from.PaceSending(f.cold, len(read.Batches))

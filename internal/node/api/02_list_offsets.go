@@ -84,10 +84,17 @@ func (h *Handler) listOffsets(ctx context.Context, c call, r *kmsg.ListOffsetsRe
 				if err != nil {
 					l.out.ErrorCode = listOffsetsCode(r.Version, err)
 				}
-			case (l.asked.Timestamp >= 0 || l.asked.Timestamp == maxTimestamp) && l.partition.HasRemoteOnly():
+			case l.asked.Timestamp < 0 && l.asked.Timestamp != maxTimestamp:
+				l.answer(ctx)
+			case l.partition.HasRemoteOnly():
 				remote = append(remote, l)
 			default:
+				release, err := c.reserveWork(ctx, searchBytes)
+				if err != nil {
+					return nil, err
+				}
 				l.answer(ctx)
+				release()
 			}
 		}
 	}

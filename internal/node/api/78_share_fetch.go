@@ -2,6 +2,7 @@ package api
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/log/segment"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/security/quota"
@@ -62,7 +64,8 @@ func startShareFetch(h *Handler, _ context.Context, req *server.Request, kreq km
 		if err := reserveShareParts(ctx, req, named); err != nil {
 			return nil, err
 		}
-		f := &shareFetch{call: h.newCall(req), request: r, watch: partition.NewWatch(), held: recordBuffers{memory: h.memory, req: req}}
+		f := &shareFetch{call: h.newCall(req), request: r, watch: partition.NewWatch()}
+		f.held.memory, f.held.req = req.RecordMemory(), req
 		req.OnWritten = f.held.release
 		if refused := f.begin(ctx); refused != nil {
 			dst = appendResponse(dst, req, errorResponse(r, refused))
@@ -208,21 +211,43 @@ func (f *shareFetch) read(ctx context.Context, last bool) (done bool, err error)
 	if !found.Records || !found.Enough && !last {
 		return last, nil
 	}
-	budget, err := f.held.reserve(ctx, min(int(r.MaxBytes), h.FetchBytesMax, h.memory.share()), true)
+	budget, err := f.held.reserve(ctx, min(int(r.MaxBytes), h.FetchBytesMax, f.held.room()), true)
 	if err != nil {
 		return true, err
 	}
 	resumeStopwatch(ctx)
-	records, bytes := f.visit.Acquire(f.fetched, share.Limits{
-		RecordsMax: int(r.MaxRecords), Strict: r.ShareAcquireMode == recordLimit, RangeRecords: int(r.BatchSize),
-		BytesMax: budget, Grow: f.held.grow,
-	})
-	f.held.releaseUnused(budget, bytes)
+	records, err := f.acquire(ctx, budget)
+	if err != nil {
+		return true, err
+	}
 	f.needsStore = records == 0 && !found.Urgent && f.visit.AwaitsStore
 	if records == 0 {
 		f.held.release()
 	}
 	return last || records > 0, nil
+}
+
+// acquire locks and reads records, and returns their number. It waits if the first batch needs more memory than is free.
+func (f *shareFetch) acquire(ctx context.Context, budget int) (int, error) {
+	r := f.request
+	for {
+		records, bytes := f.visit.Acquire(f.fetched, share.Limits{
+			RecordsMax: int(r.MaxRecords), Strict: r.ShareAcquireMode == recordLimit, RangeRecords: int(r.BatchSize),
+			BytesMax: budget, Grow: f.held.grow,
+		})
+		for i := range f.fetched {
+			if p := &f.fetched[i]; errors.Is(p.Err, segment.ErrNoMemory) {
+				p.Err = nil
+			}
+		}
+		if records > 0 || f.held.lacking == 0 {
+			f.held.releaseUnused(bytes)
+			return records, nil
+		}
+		if err := f.held.awaitLacking(ctx); err != nil {
+			return 0, err
+		}
+	}
 }
 
 // count adds the acquired records to the topics' counters and the client's quota, and has the cold ones paced.

@@ -30,7 +30,6 @@ type Handler struct {
 
 	byKey             [keyEnd]*entry
 	sessions          *fetchSessions
-	memory            *recordBudget
 	requests          [keyEnd]*requestCounts
 	topics            topicTable
 	produceStates     produceStatePool
@@ -68,7 +67,6 @@ func New(s Services) *Handler {
 		meter:    quota.NewMeter(s.Quotas),
 		loggers:  logging.Of(s.Logger),
 		sessions: newFetchSessions(s.FetchSessionsMax),
-		memory:   newRecordBudget(s.ResponseBytesMax),
 	}
 	h.topics.image = s.Image
 	h.Telemetry = telemetry.New(s.TelemetryBytesMax, func() *meta.Subscriptions { return s.Image().Configs.Subscriptions() })
@@ -138,7 +136,14 @@ func (h *Handler) decode(e *entry, req *server.Request) (kmsg.Request, error) {
 		h.Refused(req)
 		return nil, fmt.Errorf("%s version %d is not served (%d to %d are)", e.name, req.Version, e.min, e.max)
 	}
-	kreq, err := wire.Decode(req.Key, req.Version, req.Body)
+	cost, err := wire.CheckBody(req.Key, req.Version, req.Body)
+	if err == nil {
+		err = req.ReserveDecoded(decodedBytes(req.Key, cost))
+	}
+	if err != nil {
+		return nil, err
+	}
+	kreq, err := wire.DecodeChecked(req.Key, req.Version, req.Body)
 	if err == nil {
 		h.requests[req.Key].begun(req.Version)
 	}

@@ -63,7 +63,6 @@ func handlerWith(b testing.TB, fs vfs.FS, partitions int32, lease partition.Leas
 	set.Apply(meta.Diff(nil, image), image)
 	return New(Services{
 		Node: 1, Image: func() *meta.Image { return image }, Partitions: set, FetchBytesMax: 50 << 20, FetchSessionsMax: 10,
-		ResponseBytesMax: 1 << 30,
 	})
 }
 

@@ -46,6 +46,7 @@ type sizedResponse struct {
 func buildResponse[R kmsg.Request](
 	ctx context.Context, h *Handler, req *server.Request, r R, f func(*Handler, context.Context, call, R) (kmsg.Response, error),
 ) (sizedResponse, error) {
+	dropRepeats(r)
 	reserved := int64(0)
 	if n := h.newCall(req).quietly().estimateResponseBytes(r); n > uncountedResponseBytes {
 		if err := req.ReserveResponse(ctx, n); err != nil {
@@ -111,7 +112,8 @@ func isReadOnly(r kmsg.Request) bool {
 		*kmsg.ListGroupsRequest, *kmsg.DescribeConfigsRequest, *kmsg.DescribeLogDirsRequest, *kmsg.ListPartitionReassignmentsRequest,
 		*kmsg.DescribeProducersRequest, *kmsg.ListConfigResourcesRequest, *kmsg.DescribeTopicPartitionsRequest,
 		*kmsg.DescribeACLsRequest, *kmsg.DescribeClientQuotasRequest, *kmsg.DescribeUserSCRAMCredentialsRequest,
-		*kmsg.DescribeDelegationTokenRequest, *kmsg.DescribeShareGroupOffsetsRequest:
+		*kmsg.DescribeDelegationTokenRequest, *kmsg.DescribeShareGroupOffsetsRequest, *kmsg.ConsumerGroupDescribeRequest,
+		*kmsg.ShareGroupDescribeRequest, *kmsg.StreamsGroupDescribeRequest, *kmsg.DescribeTransactionsRequest, *kmsg.ListTransactionsRequest:
 		return true
 	}
 	return false

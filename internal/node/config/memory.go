@@ -53,6 +53,16 @@ func (m Memory) forRequests() int64 {
 	return min(max(m.AvailableBytes/requestShare, requestBytesLeast), requestBytesMost)
 }
 
+// ForBatch returns how much of a compressed batch may be in memory in one piece, or 0 if the memory is unknown. Compaction
+// takes five times that, and so may a producer at the same time.
+func (m Memory) ForBatch() int64 {
+	const share, least = 16, 16 << 20
+	if m.AvailableBytes <= 0 {
+		return 0
+	}
+	return max(m.AvailableBytes/share, least)
+}
+
 // forCoordinators returns coordinator.max.bytes.per.user, given the value that is set.
 func (m Memory) forCoordinators(set int64) int64 {
 	const share, least, ifUnknown = 8, 128 << 20, 1 << 30

@@ -118,6 +118,10 @@ func connectionFamilies() []family {
 			func(s *scrape) float64 { return float64(s.server.RequestMemoryBytes) }),
 		scalar("chronik_request_memory_waits_total", counter, "How often a request had to wait for memory.",
 			func(s *scrape) float64 { return float64(s.server.RequestMemoryWaits) }),
+		scalar("chronik_response_memory_bytes", gauge, "Memory that fetched records, large responses and decompression hold now.",
+			func(s *scrape) float64 { return float64(s.server.ResponseMemoryBytes) }),
+		scalar("chronik_response_memory_waits_total", counter, "How often a request had to wait for that memory.",
+			func(s *scrape) float64 { return float64(s.server.ResponseMemoryWaits) }),
 	}
 }
 

@@ -50,22 +50,32 @@ func (s *Server) accept(ctx context.Context, l *listener, start func(net.Conn)) 
 }
 
 // openConn registers a new connection. If a limit is reached, it closes the connection and returns nil. A full server
-// first tries to make room by closing a connection that has not authenticated yet.
+// first tries to make room by closing a connection that has not authenticated yet, and may wait for that.
 //
 // Kafka stops accepting at max.connections instead; then a client cannot tell a
 // full broker from a dead one and waits for its own timeout. Closing the newest
 // is also what Kafka does at max.connections.per.ip.
 func (s *Server) openConn(ctx context.Context, l *listener, nc net.Conn) *conn {
-	c := newConn(ctx, s, l, nc, s.counters.accepted.Add(1))
-	reason, ok := s.register(c)
-	if ok {
+	c := newConn(context.WithoutCancel(ctx), s, l, nc, s.counters.accepted.Add(1))
+	reason, result := s.register(c)
+	for result == roomLater && retry.Sleep(ctx, roomCheckInterval) == nil {
+		reason, result = s.register(c)
+	}
+	if result == roomNow && !l.hasLogin() {
+		if end := c.admitUser(); end != nil {
+			s.unregister(c)
+			reason, result = end.reason, noRoom
+		}
+	}
+	if result == roomNow {
+		l.accepted.Add(1)
 		return c
 	}
 	s.counters.closed[reason].Add(1)
 	if n, ok := s.closeLogs[reason].allow(time.Now()); ok {
 		level, advice := slog.LevelInfo, slog.Attr{}
-		if reason == RefusedFiles { // unlike the other limits, the operator has not chosen this one
-			level, advice = slog.LevelWarn, slog.String("advice", s.limits.FilesAdvice)
+		if text := s.limitAdvice(reason); text != "" {
+			level, advice = slog.LevelWarn, slog.String("advice", text)
 		}
 		s.log.LogAttrs(ctx, level, "refused a connection", slog.String("reason", reason.String()), slog.String("listener", l.Name),
 			slog.String("remote", nc.RemoteAddr().String()), slog.Int64("suppressed", n), advice)
@@ -74,67 +84,52 @@ func (s *Server) openConn(ctx context.Context, l *listener, nc net.Conn) *conn {
 	return nil
 }
 
-func (s *Server) register(c *conn) (CloseReason, bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if c.ip.IsValid() && !s.hasRoomLocked(c.ip) {
-		return RefusedPerIP, false
+// limitAdvice says how to raise a limit of connections that the operator has not chosen. It is empty for other reasons.
+func (s *Server) limitAdvice(reason CloseReason) string {
+	switch reason {
+	case RefusedFiles:
+		return s.limits.FilesAdvice
+	case RefusedMemory:
+		return fmt.Sprintf("a node takes one connection for each %d KiB of its memory: give it more", memoryPerConnection>>10)
+	default:
+		return ""
 	}
-	if name := c.listener.Name; s.mu.gate.isFull(name) {
-		if !s.evictUnauthenticatedLocked(name) { // which makes room in the server too
-			return RefusedConnections, false
-		}
-	} else if reason, full := s.fullLocked(); full && !s.evictUnauthenticatedLocked("") {
-		return reason, false
-	}
-	s.mu.gate.open[c.listener.Name]++
-	if c.ip.IsValid() {
-		s.mu.perIP[c.ip]++
-	}
-	if c.state == stateAuthenticating {
-		c.loginQueue = s.mu.unauthenticated.PushBack(c)
-	}
-	c.lastWrite.Store(c.lastRead.UnixNano()) // so that CloseIdle sees it as just used
-	s.mu.conns[c] = struct{}{}
-	c.listener.connections.Add(1)
-	c.listener.accepted.Add(1)
-	return 0, true
 }
 
-func (s *Server) fullLocked() (CloseReason, bool) {
-	if len(s.mu.conns) >= s.mu.gate.ConnectionsMax {
-		return RefusedConnections, true
+// register counts a connection that has no user yet, if all its scopes have room.
+func (s *Server) register(c *conn) (CloseReason, room) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, in := range scopesOf(c) {
+		if ok, reason := s.hasRoomLocked(in); !ok {
+			if result := s.evictUnauthenticatedLocked(in); result != roomNow {
+				return reason, result
+			}
+		}
 	}
-	return RefusedFiles, s.limits.ConnectionsForFiles != nil && len(s.mu.conns) >= s.limits.ConnectionsForFiles()
+	c.lastRead = time.Now()
+	c.lastWrite.Store(c.lastRead.UnixNano()) // so that CloseIdle sees it as just used
+	c.registered = c.lastRead
+	s.countLocked(c)
+	s.mu.conns[c] = struct{}{}
+	c.listener.connections.Add(1)
+	return 0, roomNow
 }
 
 func (s *Server) unregister(c *conn) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.conns, c)
-	s.removeUnauthenticatedLocked(c)
+	s.uncountLocked(c)
 	c.listener.connections.Add(-1)
-	s.mu.gate.open[c.listener.Name]--
-	s.uncountLocked(c.ip)
 }
 
-// hasRoomLocked reports whether an address may have another connection.
-func (s *Server) hasRoomLocked(ip netip.Addr) bool {
-	most, ok := s.mu.gate.ConnectionsPerIPOverrides[ip]
-	if !ok {
-		most = s.mu.gate.ConnectionsPerIPMax
+// OpenConnections returns the number of open connections. It takes no lock.
+func (s *Server) OpenConnections() (n int) {
+	for _, l := range s.listeners {
+		n += int(l.connections.Load())
 	}
-	return s.mu.perIP[ip] < most
-}
-
-func (s *Server) uncountLocked(ip netip.Addr) {
-	if !ip.IsValid() {
-		return
-	}
-	s.mu.perIP[ip]--
-	if s.mu.perIP[ip] == 0 {
-		delete(s.mu.perIP, ip)
-	}
+	return n
 }
 
 // ipOf returns the IP address for the per-address limits. It is invalid if the transport has none.

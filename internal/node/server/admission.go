@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// Admission holds the limits on new connections. Its maps must not be changed once the server has it.
+// Admission holds the limits on new connections. Those that have yet to log in may exceed them by Server.roomForLogins.
+// Its maps must not be changed once the server has it.
 type Admission struct {
 	// ConnectionsMax bounds the connections of all listeners (max.connections).
 	ConnectionsMax int
@@ -26,13 +27,12 @@ type ListenerAdmission struct{ ConnectionsMax, CreationRate int }
 // gate is an Admission with what it counts. Server.mu guards it.
 type gate struct {
 	Admission
-	open map[string]int // connections, by listener name
 	// paidUntil is when the connections so far would have been accepted at the exact rate: by listener name, and for all under "".
 	paidUntil map[string]time.Time
 }
 
 func newGate(a Admission) gate {
-	return gate{Admission: a, open: make(map[string]int), paidUntil: make(map[string]time.Time)}
+	return gate{Admission: a, paidUntil: make(map[string]time.Time)}
 }
 
 // SetAdmission replaces the limits on new connections. Open connections stay, as in Kafka.
@@ -40,11 +40,6 @@ func (s *Server) SetAdmission(a Admission) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.mu.gate.Admission = a
-}
-
-func (g *gate) isFull(listener string) bool {
-	most := g.Listeners[listener].ConnectionsMax
-	return most > 0 && g.open[listener] >= most
 }
 
 // creationDelay counts a new connection of a listener, and returns how long it has to wait.

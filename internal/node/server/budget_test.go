@@ -19,15 +19,15 @@ func wantReserve(t testing.TB, c *claim, n int64) {
 
 func TestBudgetGrantsInOrderOfArrival(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &budget{limit: 100}
-		first, over := claim{budget: b}, claim{budget: b}
+		b, a := &budget{limit: 100}, new(account)
+		first, over := claim{budget: b, account: a}, claim{budget: b, account: a}
 		wantReserve(t, &first, 100)
 		wantReserve(t, &over, 50) // the overdraft
 		var mu sync.Mutex
 		var order []int
 		claims := make([]claim, 3)
 		for i := range claims {
-			claims[i].budget = b
+			claims[i].budget, claims[i].account = b, a
 			go func() {
 				wantReserve(t, &claims[i], []int64{80, 10, 10}[i])
 				mu.Lock()
@@ -56,10 +56,10 @@ func TestBudgetLetsHalfReadFramesProceedOneByOne(t *testing.T) {
 	// Ten frames each hold a tenth and want as much again: without the
 	// overdraft they would wait for each other.
 	synctest.Test(t, func(t *testing.T) {
-		b := &budget{limit: 100}
+		b, a := &budget{limit: 100}, new(account)
 		claims := make([]claim, 10)
 		for i := range claims {
-			claims[i].budget = b
+			claims[i].budget, claims[i].account = b, a
 			wantReserve(t, &claims[i], 10)
 		}
 		var wg sync.WaitGroup
@@ -81,8 +81,8 @@ func TestBudgetLetsHalfReadFramesProceedOneByOne(t *testing.T) {
 
 func TestBudgetWaitEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b := &budget{limit: 10}
-		holder, over, late := claim{budget: b}, claim{budget: b}, claim{budget: b}
+		b, a := &budget{limit: 10}, new(account)
+		holder, over, late := claim{budget: b, account: a}, claim{budget: b, account: a}, claim{budget: b, account: a}
 		wantReserve(t, &holder, 10)
 		wantReserve(t, &over, 1)
 		began := time.Now()
@@ -111,13 +111,13 @@ func TestBudgetWaitEnds(t *testing.T) {
 func TestBudgetNeverExceedsLimitByMoreThanOneFrame(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit, frameMax = 1000, 400
-		b := &budget{limit: limit}
+		b, a := &budget{limit: limit}, new(account)
 		var wg sync.WaitGroup
 		for i := range 50 {
 			rnd := rand.New(rand.NewPCG(uint64(i), 1))
 			wg.Go(func() {
 				for range 50 {
-					c := claim{budget: b}
+					c := claim{budget: b, account: a}
 					for c.held < frameMax/2 {
 						err := c.reserve(t.Context(), 1+rnd.Int64N(frameMax/2), time.Duration(rnd.IntN(1000))*time.Second)
 						if err != nil && !errors.Is(err, errMemoryWait) {
@@ -142,6 +142,41 @@ func TestBudgetNeverExceedsLimitByMoreThanOneFrame(t *testing.T) {
 		}
 		if u.waits == 0 {
 			t.Error("nobody had to wait: the test shows nothing")
+		}
+	})
+}
+
+// However many claims two users have, and however large, a third user gets memory at once.
+func TestBudgetKeepsRoomForAnotherUser(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit, claimMax = 1 << 20, 4 << 20
+		for seed := range uint64(50) {
+			rnd := rand.New(rand.NewPCG(seed, 1))
+			b, users := &budget{limit: limit, shared: true}, new([3]account)
+			ctx, cancel := context.WithCancel(t.Context())
+			var wg sync.WaitGroup
+			for i := range 100 {
+				steps := []int64{1 + rnd.Int64N(claimMax>>rnd.IntN(12)/2), 1 + rnd.Int64N(claimMax>>rnd.IntN(12)/2)}
+				wg.Go(func() {
+					c := claim{budget: b, account: &users[i%2]}
+					for _, n := range steps {
+						_ = c.reserve(ctx, n, -1) // it may wait until the end
+					}
+					<-ctx.Done()
+					c.release(c.held)
+				})
+				synctest.Wait()
+			}
+			late := claim{budget: b, account: &users[2]}
+			if u := b.usage(); u.waiting == 0 || u.used > limit+claimMax || !late.tryReserve(limit/64) {
+				t.Errorf("seed %d: usage %+v, and the third user holds %d", seed, u, late.held)
+			}
+			late.release(late.held)
+			cancel()
+			wg.Wait()
+			if u := b.usage(); u.used != 0 || u.waiting != 0 || len(b.queue) != 0 || users[0].head != nil || users[1].held.Load() != 0 {
+				t.Errorf("seed %d: usage %+v at the end", seed, u)
+			}
 		}
 	})
 }

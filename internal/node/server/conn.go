@@ -65,6 +65,8 @@ type conn struct {
 	info           *ConnInfo
 	prefix         [4]byte       // the length of the next frame
 	buffered       *bufio.Reader // over nc; nil until the connection has sent bufferAfterRequests
+	admitted       *ConnInfo     // info as admitUser has last seen it
+	starting       *inflight     // during Handler.Start
 	clientID       string        // of the last request
 	lastRead       time.Time
 	lastFrameBytes int // the length of the last frame that was read while the connection was identified
@@ -74,10 +76,19 @@ type conn struct {
 	queue   chan *inflight // from the reader to the writer; nil before the first request
 	written chan struct{}  // closed when the writer has ended; nil like queue
 
-	unanswered atomic.Int32  // requests started whose Reply has not returned
-	lastWrite  atomic.Int64  // when a reply returned or was written; Unix nanoseconds
-	mutedUntil atomic.Int64  // nanoseconds after Server.began; 0: it was never muted
-	loginQueue *list.Element // in Server.mu.unauthenticated, and guarded by that lock; or nil
+	unanswered atomic.Int32 // requests started whose Reply has not returned
+	lastWrite  atomic.Int64 // when a reply returned or was written; Unix nanoseconds
+	mutedUntil atomic.Int64 // nanoseconds after Server.began; 0: it was never muted
+	heard      atomic.Bool  // something has arrived
+	// sendingRecords is when the write began that is under way, if its responses hold records; Unix nanoseconds, or 0.
+	sendingRecords atomic.Int64
+	user           atomic.Pointer[user] // Server.strangers at first; changed under Server.mu
+
+	// Server.mu guards these.
+	counted    bool // it is in the counts of its scopes
+	hasUser    bool // admitUser has admitted it
+	registered time.Time
+	loginQueue *list.Element // in Server.mu.unauthenticated, or nil
 
 	published published
 
@@ -89,7 +100,7 @@ type conn struct {
 		onWritten []func()
 		yield     func()         // Request.Yield of one of them, or nil
 		unyielded int64          // bytes of such responses since it was last called
-		large     *largeResponse // the one among them that counts against the responseBudget, or nil
+		large     *largeResponse // the one among them that counts against the budget for large ones, or nil
 	}
 
 	// end is why the connection ended; the first cause counts.
@@ -106,6 +117,8 @@ type inflight struct {
 	reply Reply
 	buf   []byte // the frame
 	claim claim  // of buf
+	// decoded is the claim of Request.ReserveDecoded, which may be that of buf; or nil.
+	decoded *claim
 }
 
 // endError says why a connection ends.
@@ -125,8 +138,9 @@ var (
 
 func newConn(ctx context.Context, s *Server, l *listener, nc net.Conn, number int64) *conn {
 	c := &conn{server: s, listener: l, handler: s.handler, nc: nc, transport: nc, ip: ipOf(nc.RemoteAddr()), lastRead: time.Now()}
+	c.user.Store(&s.strangers)
 	if l.TLS != nil {
-		c.nc = tls.Server(nc, l.TLS)
+		c.nc = tls.Server(&handshakeReader{Conn: nc, heard: &c.heard, left: handshakeBytesMax}, l.TLS)
 	}
 	if l.Login != nil {
 		c.state, c.handler = stateAuthenticating, l.Login()
@@ -147,6 +161,9 @@ func (c *conn) serve() {
 	ended := c.throttleCreation()
 	if ended == nil {
 		ended = c.handshake()
+	}
+	if ended == nil {
+		ended = c.admitIfChanged()
 	}
 	if ended == nil {
 		ended = c.readRequests()
@@ -277,6 +294,12 @@ func (c *conn) report() {
 	}
 	if a := e.reason.advice(c.listener.Protocol); a != "" {
 		attrs = append(attrs, slog.String("advice", a))
+	}
+	if a := s.limitAdvice(e.reason); a != "" {
+		attrs = append(attrs, slog.String("advice", a))
+		if level == slog.LevelInfo {
+			level = slog.LevelWarn
+		}
 	}
 	if suppressed > 0 {
 		attrs = append(attrs, slog.Int64("suppressed", suppressed))

@@ -20,6 +20,15 @@
 // as that for requests. The response counts until its client has read it. If others wait for the memory, a client that
 // does not read is disconnected after some seconds.
 //
+// Decoded requests, fetched records and the work on batches are reserved too (memory.go). Where clients can log in, each
+// user has a share of every budget.
+//
+// # Connections
+//
+// A connection counts in up to three scopes: its address, its listener and the server (scopes.go). A full scope still
+// accepts a few connections to learn their users. One whose user has few then takes the place of a connection of the
+// user who has the most (users.go).
+//
 // # TLS
 //
 // The TLS handshake runs on the connection's reader before the first request, within Limits.HandshakeMax
@@ -33,6 +42,6 @@
 // # Locks
 //
 // Server.mu (the set of connections) → conn.end (why it ended). budget.mu is a leaf. conn.out (the responses not yet
-// written) → responseBudget.stalled → conn.end. Only conn.out is held across I/O, because its purpose is to order
+// written) → Server.stalled → conn.end. Only conn.out is held across I/O, because its purpose is to order
 // writes.
 package server

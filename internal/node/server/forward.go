@@ -4,6 +4,7 @@ import (
 	"errors"
 	"net"
 	"net/netip"
+	"time"
 )
 
 // Forward gives the connection the address of the client for which a trusted gateway has opened it. The limits by
@@ -27,15 +28,15 @@ func (r *Request) Forward(client netip.Addr) error {
 	return nil
 }
 
-// changeAddress counts a connection for another address, unless that one has too many.
+// changeAddress counts a connection for another address, unless that one has too many. It has to be admitted again.
 func (s *Server) changeAddress(c *conn, to netip.Addr) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.hasRoomLocked(to) {
+	if ok, _ := s.hasRoomLocked(scope{ip: to}); !ok || !c.counted {
 		return false
 	}
-	s.uncountLocked(c.ip)
-	c.ip = to
-	s.mu.perIP[to]++
+	s.uncountLocked(c)
+	c.ip, c.hasUser, c.registered = to, false, time.Now()
+	s.countLocked(c)
 	return true
 }

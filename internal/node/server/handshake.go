@@ -7,15 +7,43 @@ import (
 	"io"
 	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
+// handshakeBytesMax bounds what a client sends in a TLS handshake. Java takes messages of up to 32 KiB, and crypto/tls would
+// hold 256 KiB of certificates.
+const handshakeBytesMax = 64 << 10
+
+var errLargeHandshake = fmt.Errorf("a TLS handshake of more than %d KiB", handshakeBytesMax>>10)
+
+// handshakeReader is the transport below TLS. It watches what arrives during the handshake.
+type handshakeReader struct {
+	net.Conn
+	heard *atomic.Bool // nil after the handshake
+	left  int
+}
+
+func (r *handshakeReader) Read(p []byte) (int, error) {
+	if r.heard == nil {
+		return r.Conn.Read(p)
+	}
+	if r.left <= 0 {
+		return 0, errLargeHandshake
+	}
+	n, err := r.Conn.Read(p[:min(len(p), r.left)])
+	r.left -= n
+	if n > 0 {
+		r.heard.Store(true)
+	}
+	return n, err
+}
+
 // handshake performs the TLS handshake on the reader's goroutine, and takes the principal from the client's certificate
-// if there is one. It does nothing on a listener without TLS. crypto/tls bounds the memory that a client can take: 64
-// KiB per message, and 256 KiB of certificates.
+// if there is one. It does nothing on a listener without TLS.
 func (c *conn) handshake() *endError {
 	secured, ok := c.nc.(*tls.Conn)
 	if !ok {
@@ -35,6 +63,7 @@ func (c *conn) handshake() *endError {
 		return end
 	}
 	c.lastRead = time.Now()
+	secured.NetConn().(*handshakeReader).heard = nil
 	state := secured.ConnectionState()
 	// Only a verified certificate names the client, and only where SASL does not.
 	if len(state.VerifiedChains) == 0 || c.state == stateAuthenticating {

@@ -55,10 +55,6 @@ func (r *Request) Authenticate(p model.Principal, claim acl.Claim, mechanism str
 		timer.Stop()
 	}
 	r.conn.becomeAuthenticated(p, claim, mechanism, byToken)
-	s := r.conn.server
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.removeUnauthenticatedLocked(r.conn)
 }
 
 // Reject ends the connection after this request's response. The response is held back until
@@ -80,25 +76,47 @@ func (c *conn) becomeAuthenticated(p model.Principal, claim acl.Claim, mechanism
 	c.listener.logins.Add(1)
 }
 
-// evictUnauthenticatedLocked makes room for a new connection by closing the oldest one that has not authenticated yet.
-// It returns false if the listener, or with "" the server, has none.
-func (s *Server) evictUnauthenticatedLocked(listener string) bool {
-	oldest := s.mu.unauthenticated.Front()
-	for oldest != nil && listener != "" && oldest.Value.(*conn).listener.Name != listener {
-		oldest = oldest.Next()
-	}
-	if oldest == nil {
-		return false
-	}
-	c := oldest.Value.(*conn)
-	s.removeUnauthenticatedLocked(c)
-	c.fail(&endError{ClosedNoLogin, errors.New("a newer connection has taken its place")})
-	return true
-}
+// How long a connection is safe from newer ones before it has logged in: if nothing of it has arrived, and otherwise.
+const (
+	silentGrace = 100 * time.Millisecond
+	loginGrace  = time.Second
+	// roomCheckInterval is how often a connection that waits for the end of such a time looks again.
+	roomCheckInterval = 10 * time.Millisecond
+	// addressRoomFactor is how many times Server.roomForLogins an address may have of connections that are still safe.
+	addressRoomFactor = 16
+)
 
-func (s *Server) removeUnauthenticatedLocked(c *conn) {
-	if c.loginQueue != nil {
-		s.mu.unauthenticated.Remove(c.loginQueue)
-		c.loginQueue = nil
+// room says whether a new connection can be accepted.
+type room uint8
+
+const (
+	noRoom room = iota
+	roomLater
+	roomNow
+)
+
+// evictUnauthenticatedLocked makes room in a scope by closing the oldest connection that has had its time to log in. Without
+// that time, clients that connect in a loop would keep everybody from logging in. The listener must not wait for the sake of
+// one address, which gets more room instead.
+func (s *Server) evictUnauthenticatedLocked(in scope) room {
+	if s.countsLocked(in).unknown == 0 {
+		return noRoom
 	}
+	now := time.Now()
+	for e := s.mu.unauthenticated.Front(); e != nil; e = e.Next() {
+		c := e.Value.(*conn)
+		age := now.Sub(c.registered)
+		if in.has(c) && (age >= loginGrace || !c.heard.Load() && age >= silentGrace) {
+			s.uncountLocked(c)
+			c.fail(&endError{ClosedNoLogin, fmt.Errorf("%w: a newer connection has taken its place", ErrReset)})
+			return roomNow
+		}
+	}
+	switch {
+	case !in.ip.IsValid():
+		return roomLater
+	case s.countsLocked(in).unknown < addressRoomFactor*s.roomForLogins():
+		return roomNow
+	}
+	return noRoom
 }

@@ -83,20 +83,6 @@ func TestStalledLoginsDoNotBlockOthers(t *testing.T) {
 	})
 }
 
-func TestUnauthenticatedConnectionIsEvictedForANewOne(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := startPipe(t, handlerFunc(echo), func(o *Options) {
-			withLogin(o)
-			o.Limits.ConnectionsMax = 2
-		})
-		known, stranger := f.dial(t), f.dial(t)
-		say(t, known, "right")
-		say(t, f.dial(t), "right")
-		took(t, 0, 0, func() { awaitClose(t, stranger); awaitClose(t, f.dial(t)) })
-		say(t, known, "")
-	})
-}
-
 func TestAMutedConnectionIsAnsweredAtOnceAndReadLater(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const mute = 5 * time.Minute // longer than a frame may stall

@@ -56,6 +56,9 @@ type Listen struct {
 	Listener net.Listener
 }
 
+// hasLogin reports whether a connection's user is known only after a TLS handshake or a SASL exchange.
+func (l *Listen) hasLogin() bool { return l.TLS != nil || l.Login != nil }
+
 // Limits bounds the resources that clients can take. The comments name Kafka's setting where there is one.
 type Limits struct {
 	// FrameBytesMax bounds a request (socket.request.max.bytes).
@@ -66,6 +69,8 @@ type Limits struct {
 	// read or answered (queued.max.request.bytes). One frame at a time may
 	// exceed it, see budget.
 	RequestMemoryBytesMax int64
+	// MemoryBytes is all the memory of the node, or 0 if that is unknown. It bounds the connections, and what one request may take.
+	MemoryBytes int64
 	// RequestMemoryWaitMax is how long a frame may wait for memory before its connection is closed. It breaks the
 	// deadlock in which half-read frames wait for the memory of a request whose reply waits for one of them.
 	RequestMemoryWaitMax time.Duration
@@ -76,6 +81,8 @@ type Limits struct {
 	ConnectionsForFiles func() int
 	// FilesAdvice says how to raise the limit of open files. It is logged when a connection is refused.
 	FilesAdvice string
+	// IsAdministrator reports whether a client gets a connection before others. It may be nil, and must not block.
+	IsAdministrator func(*ConnInfo) bool
 	// ThrottleConnection returns how long a new connection of an address has to wait, or false if it is refused
 	// (connection_creation_rate). It may be nil, and must not block.
 	ThrottleConnection func(netip.Addr) (time.Duration, bool)

@@ -30,6 +30,7 @@ func (c *conn) readRequests() *endError {
 	for c.login.rejected == nil {
 		size, end := c.readSize()
 		if end == nil && c.state == stateAuthenticating {
+			c.heard.Store(true)
 			end = c.checkLoginFrame(size)
 		}
 		if end == nil {
@@ -43,8 +44,7 @@ func (c *conn) readRequests() *endError {
 			return end
 		}
 		if end := c.start(f, size); end != nil {
-			f.discard(c.server)
-			return end
+			return f.abandon(c.server, end)
 		}
 	}
 	return c.login.rejected
@@ -114,7 +114,7 @@ func (c *conn) idleDeadline() time.Time {
 // as the connection's last frame had, which saves a producer's requests from being copied at each doubling.
 func (c *conn) readFrame(size int) (*inflight, *endError) {
 	s := c.server
-	f := &inflight{claim: claim{budget: s.budgetFor(size, c.state)}}
+	f := &inflight{claim: c.claimFor(size)}
 	began, got := c.lastRead, 0
 	for {
 		waited, err := f.grow(c, nextBufferBytes(max(len(f.buf), c.lastFrameBytes/2), size))
@@ -189,8 +189,14 @@ func (c *conn) start(f *inflight, size int) *endError {
 		c.buffered = bufio.NewReaderSize(c.nc, readBufferBytes)
 	}
 	c.published.bytesRead.Add(int64(len(c.prefix) + size))
-	if f.reply, err = c.callStart(&f.req); err != nil {
+	c.starting = f
+	f.reply, err = c.callStart(&f.req)
+	c.starting = nil
+	if err != nil {
 		return handlerEnd(err)
+	}
+	if end := c.admitIfChanged(); end != nil {
+		c.fail(end) // the Reply is still called, and the next read ends the reader
 	}
 	c.publish(f.req.ClientID)
 	if c.login.rejected != nil {
@@ -293,11 +299,8 @@ func (l *Limits) frameDeadline(began, now time.Time, got int) time.Time {
 // there are two.
 func (f *inflight) grow(c *conn, n int) (waited time.Duration, end *endError) {
 	asked := time.Now()
-	switch err := f.claim.reserve(c.ctx, int64(n), c.server.limits.RequestMemoryWaitMax); {
-	case errors.Is(err, errMemoryWait):
-		return 0, &endError{ClosedMemoryWait, err}
-	case err != nil: // the connection has ended by itself
-		return 0, &endError{ClosedByPeer, err}
+	if end := c.awaitMemory(&f.claim, n); end != nil {
+		return 0, end
 	}
 	old := f.buf
 	f.buf = c.server.buffers.get(n)
@@ -307,6 +310,24 @@ func (f *inflight) grow(c *conn, n int) (waited time.Duration, end *endError) {
 		f.claim.release(int64(len(old)))
 	}
 	return time.Since(asked), nil
+}
+
+// awaitMemory reserves n more bytes for a request that has not been started.
+func (c *conn) awaitMemory(in *claim, n int) *endError {
+	switch err := in.reserve(c.ctx, int64(n), c.server.limits.RequestMemoryWaitMax); {
+	case errors.Is(err, errMemoryWait):
+		return &endError{ClosedMemoryWait, err}
+	case err != nil: // the connection has ended by itself
+		return &endError{ClosedByPeer, err}
+	}
+	return nil
+}
+
+// releaseDecoded gives back what the request still holds after discard.
+func (f *inflight) releaseDecoded() {
+	if f.decoded != nil {
+		f.decoded.release(f.decoded.held)
+	}
 }
 
 // discard gives back the frame's buffer. The Request may live on, without Body.
@@ -320,6 +341,7 @@ func (f *inflight) discard(s *Server) {
 // abandon discards a frame that will not be answered, and returns why.
 func (f *inflight) abandon(s *Server, end *endError) *endError {
 	f.discard(s)
+	f.releaseDecoded()
 	return end
 }
 

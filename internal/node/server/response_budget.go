@@ -19,25 +19,21 @@ const (
 
 var errResponseNotRead = errors.New("the client does not read its response, and others wait for the memory")
 
-// responseBudget limits the memory of large responses. A response counts from before it is built until its client has
-// read it. When the limit is reached, further requests wait.
+// stalledResponses are the large responses that their clients read too slowly. A response counts against its budget from before
+// it is built until its client has read it.
 //
-// A client that does not read would block all others. A timer finds such clients, and their connections are closed if a
+// A client that does not read would block others. A timer finds such clients, and their connections are closed if a
 // request waits for memory. Both events check for the other, so their order does not matter.
-type responseBudget struct {
-	budget
-	stalled struct {
-		sync.Mutex
-		all map[*largeResponse]struct{} // responses that their clients read too slowly
-	}
+type stalledResponses struct {
+	sync.Mutex
+	all map[*largeResponse]struct{}
 }
 
-// largeResponse is one response's reservation in the responseBudget.
+// largeResponse is one response's reservation in the budget for large responses.
 type largeResponse struct {
 	claim claim
-	conn  *conn
 	sent  atomic.Int64 // bytes sent since the last check
-	timer *time.Timer  // runs checkProgress; nil before the response is built and after release; guarded by stalled
+	timer *time.Timer  // runs checkProgress; nil before the response is built and after release; guarded by Server.stalled
 }
 
 // ReserveResponse reserves n more bytes for the response, and waits until they are available. A Reply calls it before
@@ -47,20 +43,27 @@ func (r *Request) ReserveResponse(ctx context.Context, n int64) error {
 	if a == nil {
 		return nil
 	}
+	if err := r.checkResponseFits(n); err != nil {
+		return err
+	}
 	return a.claim.reserve(ctx, n, -1)
 }
 
 // TryReserveResponse is ReserveResponse without waiting. It reports whether the memory was reserved.
 func (r *Request) TryReserveResponse(n int64) bool {
 	a := r.reservation()
-	return a == nil || a.claim.tryReserve(n)
+	return a == nil || r.checkResponseFits(n) == nil && a.claim.tryReserve(n)
+}
+
+func (r *Request) checkResponseFits(more int64) error {
+	return r.conn.server.limits.checkFits("the response", r.large.claim.held+more, responseDivisor)
 }
 
 // reservation returns the request's largeResponse, and creates it on first use. It is nil in a Request that a test
 // made.
 func (r *Request) reservation() *largeResponse {
 	if r.large == nil && r.conn != nil {
-		r.large = &largeResponse{claim: claim{budget: &r.conn.server.responses.budget}, conn: r.conn}
+		r.large = &largeResponse{claim: r.conn.newClaim(largeResponses)}
 	}
 	return r.large
 }
@@ -70,7 +73,7 @@ func (a *largeResponse) built(bytes int64) {
 	if spare := a.claim.held - bytes; spare > 0 {
 		a.claim.release(spare)
 	}
-	late := &a.conn.server.responses.stalled
+	late := &a.claim.conn.server.stalled
 	late.Lock()
 	defer late.Unlock()
 	a.timer = time.AfterFunc(responseCheckInterval, a.checkProgress)
@@ -78,43 +81,45 @@ func (a *largeResponse) built(bytes int64) {
 
 // checkProgress closes the connection of a client that reads its response too slowly, if a request waits for memory.
 func (a *largeResponse) checkProgress() {
-	s := &a.conn.server.responses
-	s.stalled.Lock()
-	defer s.stalled.Unlock()
+	s := &a.claim.conn.server.stalled
+	s.Lock()
+	defer s.Unlock()
 	if a.timer == nil {
 		return
 	}
 	a.timer.Reset(responseCheckInterval)
 	if a.sent.Swap(0) >= int64(responseCheckInterval/time.Second)*responseBytesPerSecondMin {
-		delete(s.stalled.all, a)
+		delete(s.all, a)
 		return
 	}
-	s.stalled.all[a] = struct{}{}
-	if s.usage().waiting > 0 {
+	s.all[a] = struct{}{}
+	if a.claim.budget.usage().waiting > 0 {
 		a.disconnect()
 	}
 }
 
-func (a *largeResponse) disconnect() { a.conn.fail(&endError{ClosedSlowReader, errResponseNotRead}) }
+func (a *largeResponse) disconnect() {
+	a.claim.conn.fail(&endError{ClosedSlowReader, errResponseNotRead})
+}
 
-// disconnectStalled closes the connections of all slow clients. It is called when a request begins to wait for memory.
-func (s *responseBudget) disconnectStalled() {
-	s.stalled.Lock()
-	defer s.stalled.Unlock()
-	for a := range s.stalled.all {
+// disconnect closes the connections of all slow clients. It is called while a request waits for memory.
+func (s *stalledResponses) disconnect(*claim) {
+	s.Lock()
+	defer s.Unlock()
+	for a := range s.all {
 		a.disconnect()
 	}
 }
 
 // release releases the whole reservation: the client has read the response, or there will be none.
 func (a *largeResponse) release() {
-	s := &a.conn.server.responses
-	s.stalled.Lock()
+	s := &a.claim.conn.server.stalled
+	s.Lock()
 	if a.timer != nil {
 		a.timer.Stop()
 		a.timer = nil
 	}
-	delete(s.stalled.all, a)
-	s.stalled.Unlock()
+	delete(s.all, a)
+	s.Unlock()
 	a.claim.release(a.claim.held)
 }

@@ -6,9 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math"
 	"net"
-	"net/netip"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -27,14 +25,14 @@ type Server struct {
 	began     time.Time
 
 	buffers buffers
-	small   budget // for frames of at most firstBufferBytesMax
-	large   budget // for all others
-	// Clients that have not authenticated use these budgets, and not the two above.
-	smallLogins, largeLogins budget
-	responses                responseBudget
-	counters                 counters
-	closeLogs                [closeReasonsEnd]logLimiter
-	acceptLog                logLimiter // errors of accept
+	budgets [usesEnd]budget
+	stalled stalledResponses
+	// hasLogins says that a listener can learn who its clients are.
+	hasLogins bool
+	strangers user // of the connections that have no user yet
+	counters  counters
+	closeLogs [closeReasonsEnd]logLimiter
+	acceptLog logLimiter // errors of accept
 
 	// draining is set once, before the readers' deadlines are moved to the past. A reader checks it after setting its
 	// own deadline, so it sees either the flag or the expired deadline.
@@ -43,10 +41,11 @@ type Server struct {
 
 	mu struct {
 		sync.Mutex
-		conns map[*conn]struct{}
-		perIP map[netip.Addr]int // of conns; no zero entries
-		gate  gate
-		// unauthenticated has the connections that have yet to authenticate by SASL, the oldest first.
+		conns  map[*conn]struct{}
+		scopes map[scope]counts  // of conns that are counted; no zero entries
+		users  map[userKey]*user // those that have such a connection
+		gate   gate
+		// unauthenticated has the connections that have no user yet, the oldest first.
 		unauthenticated list.List
 	}
 }
@@ -67,22 +66,15 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{handler: o.Handler, log: o.Logger, limits: o.Limits, began: time.Now(), drain: make(chan struct{})}
-	// Frames that carry no records (heartbeats, joins, metadata) never wait for
-	// the memory that producers fill: an eighth is theirs.
-	s.small.limit = max(o.Limits.RequestMemoryBytesMax/8, 1)
-	s.large.limit = max(o.Limits.RequestMemoryBytesMax-s.small.limit, 1)
-	// loginFramesMax bounds the small frames of a connection. With a common limit, clients that
-	// stall could keep all others from authenticating.
-	s.smallLogins.limit, s.largeLogins.limit = math.MaxInt64, s.small.limit
-	s.responses.limit = max(o.Limits.RequestMemoryBytesMax/responseBudgetDivisor, 1)
-	s.responses.onWait = s.responses.disconnectStalled
-	s.responses.stalled.all = make(map[*largeResponse]struct{})
+	s.stalled.all = make(map[*largeResponse]struct{})
 	s.mu.conns = make(map[*conn]struct{})
-	s.mu.perIP = make(map[netip.Addr]int)
+	s.mu.scopes, s.mu.users = make(map[scope]counts), make(map[userKey]*user)
 	s.mu.gate = newGate(o.Limits.Admission)
 	for _, l := range o.Listeners {
 		s.listeners = append(s.listeners, &listener{Listen: l})
+		s.hasLogins = s.hasLogins || l.hasLogin()
 	}
+	s.newBudgets(s.hasLogins)
 	return s, nil
 }
 
@@ -147,7 +139,6 @@ func (s *Server) Addr(name string) net.Addr {
 func (s *Server) Run(ctx context.Context) error {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	connCtx := context.WithoutCancel(ctx)
 
 	var accepting, serving sync.WaitGroup
 	acceptErrs := make([]error, len(s.listeners))
@@ -155,7 +146,7 @@ func (s *Server) Run(ctx context.Context) error {
 		accepting.Go(func() {
 			defer stop()
 			acceptErrs[i] = s.accept(ctx, l, func(nc net.Conn) {
-				if c := s.openConn(connCtx, l, nc); c != nil {
+				if c := s.openConn(ctx, l, nc); c != nil {
 					serving.Go(c.serve)
 				}
 			})
@@ -192,17 +183,4 @@ func (s *Server) abortAll() {
 	for c := range s.mu.conns {
 		c.fail(&endError{ClosedDrained, errDrainMax})
 	}
-}
-
-// budgetFor returns the budget for a frame of the given size.
-func (s *Server) budgetFor(frameBytes int, state connState) *budget {
-	switch {
-	case state == stateAuthenticating && frameBytes <= smallLoginBytesMax:
-		return &s.smallLogins
-	case state == stateAuthenticating:
-		return &s.largeLogins
-	case frameBytes <= firstBufferBytesMax:
-		return &s.small
-	}
-	return &s.large
 }

@@ -32,6 +32,9 @@ const (
 	ClosedLoginFailed                     // Request.Reject
 	ClosedNoLogin                         // ErrNoLogin, Limits.LoginMax
 	RefusedRate                           // Limits.ThrottleConnection
+	RefusedMemory                         // Limits.MemoryBytes
+	ClosedForOtherUser                    // conn.admitUser
+	ClosedForMemory                       // overdraftWaitMax
 	closeReasonsEnd
 )
 
@@ -42,6 +45,7 @@ var closeReasonNames = [closeReasonsEnd]string{
 	"max.connections reached", "max.connections.per.ip reached",
 	"too few open files allowed", "idle, and its file was needed",
 	"authentication failed", "not authenticated", "connection_creation_rate reached",
+	"too little memory for more connections", "another user needed a connection", "another user needed its memory",
 }
 
 func (r CloseReason) String() string { return closeReasonNames[r] }
@@ -62,8 +66,9 @@ type Stats struct {
 	RequestMemoryWaiting int   // frames that wait for memory now
 	RequestMemoryWaits   int64 // how often one had to
 
-	ResponseMemoryBytes   int64 // reserved now, for large responses
-	ResponseMemoryWaiting int   // answers that wait for memory now
+	ResponseMemoryBytes   int64 // reserved now, for large responses, fetched records and reading into batches
+	ResponseMemoryWaiting int   // requests that wait for that memory now
+	ResponseMemoryWaits   int64 // how often one had to
 }
 
 // ListenerStats has the counts of one listener, summed over its addresses.
@@ -93,14 +98,18 @@ func (s *Server) Stats() Stats {
 		st.Closed[r] = s.counters.closed[r].Load()
 	}
 	st.Listeners = s.listenerStats()
-	for _, b := range [...]*budget{&s.small, &s.large, &s.smallLogins, &s.largeLogins} {
-		u := b.usage()
+	for _, of := range [...]use{smallFrames, largeFrames, smallLogins, largeLogins} {
+		u := s.budgets[of].usage()
 		st.RequestMemoryBytes += u.used
 		st.RequestMemoryWaiting += u.waiting
 		st.RequestMemoryWaits += u.waits
 	}
-	u := s.responses.usage()
-	st.ResponseMemoryBytes, st.ResponseMemoryWaiting = u.used, u.waiting
+	for _, of := range [...]use{largeResponses, fetchedRecords, batchWork} {
+		u := s.budgets[of].usage()
+		st.ResponseMemoryBytes += u.used
+		st.ResponseMemoryWaiting += u.waiting
+		st.ResponseMemoryWaits += u.waits
+	}
 	s.mu.Lock()
 	st.Connections = len(s.mu.conns)
 	s.mu.Unlock()

@@ -34,6 +34,7 @@ func (c *conn) writeReplies() {
 			return
 		}
 		c.runReply(f)
+		f.releaseDecoded() // only now, because a large response has been written
 	}
 }
 
@@ -142,7 +143,11 @@ func checkResponse(result []byte, start int, correlationID int32) error {
 // writeLocked writes the buffered responses, and calls their OnWritten. After an error nothing more is written.
 func (c *conn) writeLocked() {
 	o := &c.out
+	holdsRecords := len(o.onWritten) > 0
 	defer func() {
+		if holdsRecords {
+			c.sendingRecords.Store(0)
+		}
 		for _, f := range o.onWritten {
 			f()
 		}
@@ -158,6 +163,9 @@ func (c *conn) writeLocked() {
 			o.yield()
 		}
 		now := time.Now()
+		if holdsRecords {
+			c.sendingRecords.Store(now.UnixNano())
+		}
 		var n int64
 		err := c.nc.SetWriteDeadline(now.Add(c.server.limits.WriteStallMax))
 		if err == nil {

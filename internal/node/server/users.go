@@ -1,0 +1,100 @@
+package server
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// administratorBonus is how many of an administrator's connections do not count when users are compared.
+const administratorBonus = 16
+
+// userKey identifies a user. ACLs can make a principal an administrator at some addresses only.
+type userKey struct {
+	principal     model.Principal
+	administrator bool
+}
+
+// user is what all connections of one user have in common.
+type user struct {
+	userKey
+	connections   int // guarded by Server.mu
+	accounts      [usesEnd]account
+	stallsChecked atomic.Int64 // by disconnectStalledConsumers; Unix nanoseconds
+}
+
+// admitIfChanged calls admitUser if the connection has learned its principal, or another address.
+func (c *conn) admitIfChanged() *endError {
+	if c.info == c.admitted || c.state == stateAuthenticating {
+		return nil
+	}
+	return c.admitUser()
+}
+
+// admitUser counts the connection for the principal and the address that it now has. At a limit it takes the place of a
+// connection of the user who has the most, and is refused if that is its own user. Only the reader calls it, or openConn
+// before there is one.
+func (c *conn) admitUser() *endError {
+	s := c.server
+	c.admitted = c.info
+	key := userKey{c.info.Principal, s.limits.IsAdministrator != nil && s.limits.IsAdministrator(c.info)}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !c.counted || c.hasUser && c.user.Load().userKey == key { // it was evicted, or has authenticated again
+		return nil
+	}
+	u := s.mu.users[key]
+	if u == nil {
+		u = &user{userKey: key}
+	}
+	s.uncountLocked(c)
+	for _, in := range scopesOf(c) {
+		if most, reason := s.limitLocked(in); s.countsLocked(in).admitted >= most && !s.evictForLocked(u, in) {
+			return &endError{reason, fmt.Errorf("%w: %s has too many connections", ErrReset, key.principal)}
+		}
+	}
+	c.user.Store(u)
+	c.hasUser = true
+	s.countLocked(c)
+	return nil
+}
+
+// evictForLocked closes a connection of the user who has the most in a scope, unless u would then have more than that one.
+// It prefers a connection without a request in flight, and then the least recently used.
+func (s *Server) evictForLocked(u *user, in scope) bool {
+	users := s.countsLocked(in).users
+	weight := func(of *user) int {
+		if of.administrator {
+			return users[of] - administratorBonus
+		}
+		return users[of]
+	}
+	var largest *user
+	for other := range users {
+		if largest == nil || weight(other) > weight(largest) {
+			largest = other
+		}
+	}
+	if largest == nil || weight(largest) <= weight(u)+1 {
+		return false
+	}
+	var victim *conn
+	for c := range s.mu.conns {
+		if c.counted && c.hasUser && c.user.Load() == largest && in.has(c) && (victim == nil || c.isIdlerThan(victim)) {
+			victim = c
+		}
+	}
+	s.uncountLocked(victim)
+	victim.fail(&endError{ClosedForOtherUser, errors.New(largest.principal.String() + " has the most connections, and " +
+		u.principal.String() + " needs one")})
+	return true
+}
+
+func (c *conn) isIdlerThan(other *conn) bool {
+	if idle := c.unanswered.Load() == 0; idle != (other.unanswered.Load() == 0) {
+		return idle
+	}
+	return c.lastWrite.Load() < other.lastWrite.Load()
+}
