@@ -91,8 +91,6 @@ type Services struct {
 	TelemetryBytesMax     int
 	// RackAware makes Fetch send consumers to a replica in their own rack (KIP-392).
 	RackAware bool
-	// ResponseBytesMax bounds the records held for responses at one time.
-	ResponseBytesMax int64
 }
 
 // Others is what this node knows of the other nodes of its cluster at this moment.

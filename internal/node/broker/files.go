@@ -92,7 +92,7 @@ func (b *Broker) logFilesMax() int {
 	}
 	connections := 0
 	if b.server != nil {
-		connections = b.server.Stats().Connections
+		connections = b.server.OpenConnections()
 	}
 	return b.sharedFiles().logs(connections)
 }

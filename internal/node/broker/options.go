@@ -122,7 +122,8 @@ func (b *Broker) allocateProducerIDs(ctx context.Context) (controller.ProducerID
 
 func (b *Broker) serverOptions() server.Options {
 	limits := b.config.Limits
-	limits.ThrottleConnection = b.handler.ThrottleConnection
+	limits.MemoryBytes = b.config.Memory.AvailableBytes
+	limits.ThrottleConnection, limits.IsAdministrator = b.handler.ThrottleConnection, b.handler.IsAdministrator
 	limits.FilesAdvice = b.files.advice()
 	limits.ConnectionsForFiles = func() int { return b.sharedFiles().clients(b.disk.WriteFiles().Open()) }
 	return server.Options{Listeners: b.bound, Handler: b.handlerWithoutSASL(), Limits: limits, Logger: b.logger}
@@ -169,6 +170,5 @@ func (b *Broker) apiServices() api.Services {
 		DescribePartitionsMax: c.Topics.DescribePartitionsMax,
 		FetchBytesMax:         c.Fetch.BytesMax, FetchSessionsMax: c.Fetch.SessionsMax, RackAware: c.Fetch.RackAware,
 		TelemetryBytesMax: c.TelemetryBytesMax,
-		ResponseBytesMax:  c.Limits.RequestMemoryBytesMax,
 	}
 }
