@@ -17,9 +17,22 @@ const decompressedBytesMax = 512 << 20
 
 type abortedTxn = kmsg.FetchResponseTopicPartitionAbortedTransaction
 
+// limits are Reader.BatchBytesMax and Reader.Reserve.
+type limits struct {
+	bytesMax int
+	reserve  func(bytes int) error
+}
+
+func (l limits) open(batch record.Batch) (*record.Reader, error) {
+	if l.reserve == nil {
+		return batch.Records(record.Limits{DecompressedBytesMax: l.bytesMax})
+	}
+	return batch.RecordsWithin(record.Limits{DecompressedBytesMax: l.bytesMax}, l.reserve)
+}
+
 // decode visits the records of a fetch response that lie in the range, except for markers and aborted transactions. It
 // advances From past each complete batch.
-func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, bytesMax int, v Visitor) error {
+func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, l limits, v Visitor) error {
 	marks := kgo.FetchPartition{
 		Partition: r.Partition, HighWatermark: answer.HighWatermark, LastStableOffset: answer.LastStableOffset,
 		LogStartOffset: answer.LogStartOffset,
@@ -30,7 +43,7 @@ func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, bytesMax int, v
 	})
 	aborted := map[int64]bool{} // by producer: its open transaction will be aborted
 	for rest := answer.RecordBatches; len(rest) > 0 && r.From < r.To; {
-		batch, behind, err := record.SplitUpgrading(rest, record.Limits{DecompressedBytesMax: bytesMax})
+		batch, behind, err := record.SplitUpgrading(rest, record.Limits{DecompressedBytesMax: l.bytesMax})
 		if errors.Is(err, record.ErrTruncated) { // a broker may truncate its response at any byte
 			return nil
 		}
@@ -53,7 +66,7 @@ func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, bytesMax int, v
 		case a.Control():
 			delete(aborted, producer)
 		case v.Record != nil && (!a.Transactional() || !aborted[producer]):
-			if err := r.decodeBatch(batch, bytesMax, visit); v.Oversized != nil && errors.Is(err, record.ErrTooLarge) {
+			if err := r.decodeBatch(batch, l, visit); v.Oversized != nil && errors.Is(err, record.ErrTooLarge) {
 				v.Oversized(Range{r.Topic, r.Partition, min(max(r.From, int64(batch.BaseOffset())), next), next})
 			} else if err != nil {
 				return err
@@ -64,8 +77,11 @@ func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, bytesMax int, v
 	return nil
 }
 
-func (r *Range) decodeBatch(batch record.Batch, bytesMax int, visit func(*kgo.Record) error) error {
-	records, err := batch.Records(record.Limits{DecompressedBytesMax: bytesMax})
+func (r *Range) decodeBatch(batch record.Batch, l limits, visit func(*kgo.Record) error) error {
+	if l.reserve != nil {
+		defer l.reserve(0) //nolint:errcheck // giving back cannot fail
+	}
+	records, err := l.open(batch)
 	if err != nil {
 		return r.failure(err)
 	}

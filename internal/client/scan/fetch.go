@@ -145,7 +145,7 @@ func (r *Reader) watermark(answer *kmsg.FetchResponseTopicPartition) int64 {
 // advance moves a cursor past a successful response. silent means that the response had room, but no data at all.
 func (s *readState) advance(c *cursor, answer *kmsg.FetchResponseTopicPartition, silent bool) error {
 	from, began := c.From, time.Now()
-	err := c.decode(answer, cmp.Or(s.BatchBytesMax, decompressedBytesMax), s.visitor)
+	err := c.decode(answer, limits{cmp.Or(s.BatchBytesMax, decompressedBytesMax), s.Reserve}, s.visitor)
 	s.pace.work += time.Since(began)
 	if err != nil {
 		return err

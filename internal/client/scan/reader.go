@@ -22,6 +22,12 @@ const retryPause = 50 * time.Millisecond
 // ErrFetchedMax means that a Reader has reached FetchedMax.
 var ErrFetchedMax = errors.New("the limit of fetched bytes is reached")
 
+// RefusedError is the error of a connection that does not take a response. Read does not try again.
+type RefusedError struct{ Err error }
+
+func (e RefusedError) Error() string { return e.Err.Error() }
+func (e RefusedError) Unwrap() error { return e.Err }
+
 // Reader reads records from a cluster. It serves one Read at a time, and its rate limit spans all of them.
 type Reader struct {
 	Cluster        *client.Cluster
@@ -34,6 +40,8 @@ type Reader struct {
 	PartitionBytes int32
 	// BatchBytesMax bounds a decompressed batch; 0 is decompressedBytesMax.
 	BatchBytesMax int
+	// Reserve, if set, is told how much memory the decoding of a batch is about to hold, and 0 afterwards. Its error ends Read.
+	Reserve func(bytes int) error
 	// FetchedMax, if set, ends Read with ErrFetchedMax after so many bytes. Unlike a Visitor's error, this waits for the
 	// requests in flight, so that their connections stay open.
 	FetchedMax int64
@@ -190,7 +198,7 @@ func (s *readState) fail(c *cursor, err error) error {
 	}
 	refusal, refused := errors.AsType[*kerr.Error](err)
 	waits := c.To == Endless && !errors.Is(err, kerr.UnknownTopicOrPartition) && !errors.Is(err, kerr.CorruptMessage)
-	if refused && !refusal.Retriable || !waits && time.Since(c.failingSince) > s.RetryTimeout {
+	if refused && !refusal.Retriable || errors.As(err, new(RefusedError)) || !waits && time.Since(c.failingSince) > s.RetryTimeout {
 		return c.failure(err)
 	}
 	if s.visitor.Stalled != nil && !c.reported && time.Since(c.failingSince) > s.RetryTimeout {

@@ -41,7 +41,7 @@ func TestDecodingPassesOffsetsWithoutRecords(t *testing.T) {
 		var got []int64
 		err := r.decode(&kmsg.FetchResponseTopicPartition{
 			RecordBatches: data, AbortedTransactions: []abortedTxn{{ProducerID: 7, FirstOffset: 8}, {ProducerID: 7}},
-		}, decompressedBytesMax, Visitor{
+		}, limits{bytesMax: decompressedBytesMax}, Visitor{
 			Record: func(_ *kgo.FetchPartition, r *kgo.Record) error { got = append(got, r.Offset); return nil },
 		})
 		if !errors.Is(err, failure) || r.From != next || !slices.Equal(got, want) {

@@ -36,7 +36,8 @@ type Reader struct {
 	next    int32 // index of the next record
 	last    int32 // offset delta of the last one; they grow
 	headers []Header
-	skips   bool // Limits.SkipHeaders
+	skips   bool  // Limits.SkipHeaders
+	room    *room // nil: nobody accounts for its memory
 	err     error
 }
 
@@ -115,6 +116,8 @@ func (r *Reader) finish() error {
 
 func (r *Reader) fail(p problem) error {
 	switch err := r.cursor.failure(); {
+	case p == problemRoom:
+		r.err = r.room.err
 	case p == problemHeaders:
 		r.err = fmt.Errorf("record %d: %s: %w", r.next, p, ErrTooLarge)
 	case err == nil:
@@ -138,6 +141,9 @@ func (r *Reader) read() (Record, problem) {
 	}
 	if length < 0 {
 		return Record{}, "its length is negative"
+	}
+	if r.room != nil && !r.makeWindow(int(length)) {
+		return Record{}, problemRoom
 	}
 	if !r.cursor.ensure(int(length)) {
 		return Record{}, problemTruncated
@@ -183,6 +189,10 @@ func (r *Reader) parse(f *fields) Record {
 	n := f.varint32()
 	if n < 0 && f.p == "" {
 		f.p = "its number of headers is negative"
+	}
+	if n > 0 && r.room != nil && !r.makeHeaders(n, len(f.b)) {
+		f.fail(problemRoom)
+		return Record{}
 	}
 	r.headers = r.headers[:0]
 	for range n {
