@@ -38,8 +38,10 @@ type parsed struct {
 
 func (p *parsed) text(form schema.Form) string { return p.prints[form]() }
 
-func newParser(parse func(context.Context, schema.Source) (schema.Schema, error)) *parser {
-	return &parser{parse: parse, turns: turns.New[model.Principal](max(4, runtime.GOMAXPROCS(0)/2)), seed: maphash.MakeSeed()}
+func newParser(parse func(context.Context, schema.Source) (schema.Schema, error), textBytes int) *parser {
+	p := &parser{parse: parse, turns: turns.New[model.Principal](max(4, runtime.GOMAXPROCS(0)/2)), seed: maphash.MakeSeed()}
+	p.cache.WeightMax = min(int(forms+1)*textBytes, serde.CacheWeightMax)
+	return p
 }
 
 type callerKey struct{}

@@ -31,6 +31,8 @@ type Options struct {
 	Budget *coordinator.Budget
 	Logger *slog.Logger
 	Parse  func(context.Context, schema.Source) (schema.Schema, error)
+	// SchemaTextBytes bounds the text that the cache of parsed schemas stands for; 0 is as much as a cache takes.
+	SchemaTextBytes int
 	// Restores returns a number that grows with each restore from a bucket, and is 0 before the first. It may be nil.
 	Restores func() int32
 	// Seed returns a large random number once the cluster has had a mirror, and 0 before. It may be nil. A new value makes
@@ -59,7 +61,7 @@ func New(o Options) *Registry {
 		o.Seed = func() uint64 { return 0 }
 	}
 	past := func() history { return history{restores: o.Restores(), seed: o.Seed()} }
-	return &Registry{parser: newParser(o.Parse), history: past, runtime: coordinator.New(coordinator.Options[*state]{
+	return &Registry{parser: newParser(o.Parse, o.SchemaTextBytes), history: past, runtime: coordinator.New(coordinator.Options[*state]{
 		Logger: o.Logger.With("component", "registry"), Open: o.Open, Gate: o.Gate, Budget: o.Budget,
 		New: func(model.Partition, model.LeaderEpoch) *state { return newState(rand.Text()) },
 		// Budget is charged one byte for each byte of a record's value, instead of coordinator.UsualWeight: the state is

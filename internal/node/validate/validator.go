@@ -37,6 +37,12 @@ func New(registry rest.Transport, logger *slog.Logger) *Validator {
 	return &Validator{registry: registry, logger: logger, turns: make(chan struct{}, runtime.GOMAXPROCS(0))}
 }
 
+// KeepingSchemas bounds the text that the validator's parsed schemas stand for, before its first use. It returns the validator.
+func (v *Validator) KeepingSchemas(textBytes int) *Validator {
+	v.known.WeightMax = textBytes
+	return v
+}
+
 // Batch is a batch that a producer has sent.
 type Batch struct {
 	record.Batch

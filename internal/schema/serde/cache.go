@@ -1,10 +1,16 @@
 package serde
 
-import "sync"
+import (
+	"cmp"
+	"sync"
+)
 
 // Cache is a map whose values' weights are bounded. When it is full, it drops entries at random: that needs no write
 // when an entry is read. The zero value is empty, and may be used concurrently.
 type Cache[K comparable, V any] struct {
+	// WeightMax replaces CacheWeightMax, unless it is 0.
+	WeightMax int
+
 	mu      sync.RWMutex
 	entries map[K]weighted[V]
 	weight  int
@@ -16,8 +22,8 @@ type weighted[V any] struct {
 }
 
 const (
-	// cacheWeightMax bounds the bytes of text that a Cache's entries stand for. Parsed, they take some tens of times that.
-	cacheWeightMax = 8 << 20
+	// CacheWeightMax bounds the bytes of text that a Cache's entries stand for. Parsed, they take some tens of times that.
+	CacheWeightMax = 8 << 20
 	// entryWeight is added to each entry's weight, and so bounds their number.
 	entryWeight = 256
 )
@@ -41,7 +47,7 @@ func (c *Cache[K, V]) Put(key K, value V, weight int) {
 	c.weight += weight - c.entries[key].weight
 	delete(c.entries, key)
 	for other, e := range c.entries {
-		if c.weight <= cacheWeightMax {
+		if c.weight <= cmp.Or(c.WeightMax, CacheWeightMax) {
 			break
 		}
 		c.weight -= e.weight

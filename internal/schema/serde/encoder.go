@@ -28,10 +28,12 @@ type Choice struct {
 type Encoder struct {
 	// Schema is the one that was chosen. Its subject and version are set if the choice had no id.
 	Schema rest.Schema
-	parsed schema.Schema
-	typ    schema.Type
-	named  bool // the choice has named the type
-	prefix []byte
+	// SourceBytes is the length of its text and that of its imports.
+	SourceBytes int
+	parsed      schema.Schema
+	typ         schema.Type
+	named       bool // the choice has named the type
+	prefix      []byte
 }
 
 // Encoder returns the encoder for a schema. A subject is looked up anew each time.
@@ -44,18 +46,20 @@ func (r *Resolver) Encoder(ctx context.Context, c Choice) (*Encoder, error) {
 	if err != nil {
 		return nil, &InvalidError{err}
 	}
-	return &Encoder{Schema: s.Entity, parsed: s.Schema, typ: t, named: c.Message != "", prefix: prefix(s.Entity.ID, s.Format(), t)}, nil
+	return &Encoder{
+		Schema: s.Entity, SourceBytes: s.SourceBytes, parsed: s.Schema, typ: t, named: c.Message != "", prefix: prefix(s.Entity.ID, s.Format(), t),
+	}, nil
 }
 
 func (r *Resolver) choose(ctx context.Context, c Choice) (*Registered, error) {
-	key := lookup{c.Subject, ID{Number: c.ID}}
+	key := lookup{r.number, c.Subject, ID{Number: c.ID}}
 	if c.ID != 0 {
-		if known, _ := r.schemas.Get(key); known.schema != nil && time.Now().Before(known.until) {
+		if known, _ := r.shared.schemas.Get(key); known.schema != nil && time.Now().Before(known.until) {
 			return known.schema, nil
 		}
-		s, err := Load(ctx, r.transport, key.id, c.Subject) // not find: the schema may be newer than a failure
+		s, err := load(ctx, r.transport, r.work, key.id, c.Subject) // not find: the schema may be newer than a failure
 		if err == nil {
-			r.schemas.Put(key, result{schema: s, until: time.Now().Add(keepFound)}, s.SourceBytes)
+			r.remember(key, s)
 		}
 		return s, err
 	}
@@ -68,14 +72,14 @@ func (r *Resolver) choose(ctx context.Context, c Choice) (*Registered, error) {
 		return nil, err
 	}
 	key.id.Number = entity.ID
-	if known, _ := r.schemas.Get(key); known.schema != nil && known.schema.Entity.Text == entity.Text && time.Now().Before(known.until) {
+	if known, _ := r.shared.schemas.Get(key); known.schema != nil && known.schema.Entity.Text == entity.Text && time.Now().Before(known.until) {
 		s := *known.schema
 		s.Entity = entity
 		return &s, nil
 	}
-	s, err := parse(ctx, r.transport, &entity)
+	s, err := parse(ctx, r.transport, r.work, &entity)
 	if err == nil {
-		r.schemas.Put(key, result{schema: s, until: time.Now().Add(keepFound)}, s.SourceBytes)
+		r.remember(key, s)
 	}
 	return s, err
 }
@@ -90,7 +94,7 @@ func (r *Resolver) IDIn(ctx context.Context, subject string, id int32, guid stri
 			return 0, &InvalidError{err}
 		}
 	}
-	s, err := r.find(ctx, lookup{subject, given})
+	s, err := r.find(ctx, lookup{r.number, subject, given})
 	if err != nil {
 		return 0, err
 	}
@@ -130,7 +134,9 @@ func (e *Encoder) For(name string) (*Encoder, error) {
 }
 
 func (e *Encoder) withMessage(t schema.Type) *Encoder {
-	return &Encoder{Schema: e.Schema, parsed: e.parsed, typ: t, named: true, prefix: prefix(e.Schema.ID, schema.Protobuf, t)}
+	other := *e
+	other.typ, other.named, other.prefix = t, true, prefix(e.Schema.ID, schema.Protobuf, t)
+	return &other
 }
 
 // Append appends the schema's id and the payload for a value in JSON. A value that does not fit is a *schema.FieldError.

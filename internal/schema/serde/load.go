@@ -30,11 +30,15 @@ func (e *InvalidError) Unwrap() error { return e.Err }
 
 // Load asks a registry for a schema, and parses it. The subject is a hint for the id's context.
 func Load(ctx context.Context, t rest.Transport, id ID, subject string) (*Registered, error) {
+	return load(ctx, t, atOnce, id, subject)
+}
+
+func load(ctx context.Context, t rest.Transport, work Work, id ID, subject string) (*Registered, error) {
 	entity, err := Fetch(ctx, t, id, subject)
 	if err != nil {
 		return nil, err
 	}
-	return parse(ctx, t, &entity)
+	return parse(ctx, t, work, &entity)
 }
 
 // Fetch is Load without parsing.
@@ -51,12 +55,17 @@ func Fetch(ctx context.Context, t rest.Transport, id ID, subject string) (rest.S
 }
 
 // parse parses a schema with its references.
-func parse(ctx context.Context, t rest.Transport, entity *rest.Schema) (*Registered, error) {
+func parse(ctx context.Context, t rest.Transport, work Work, entity *rest.Schema) (*Registered, error) {
 	imports := importer{transport: t, seen: map[string]bool{}, bytes: len(entity.Text)}
 	if err := imports.add(ctx, entity); err != nil {
 		return nil, err
 	}
-	parsed, err := formats.Parse(ctx, schema.Source{Format: entity.Format(), Text: entity.Text, Imports: imports.found})
+	var parsed schema.Schema
+	var err error
+	source := schema.Source{Format: entity.Format(), Text: entity.Text, Imports: imports.found}
+	if late := work(ctx, func() { parsed, err = formats.Parse(ctx, source) }); late != nil {
+		return nil, late
+	}
 	if err != nil && ctx.Err() != nil {
 		return nil, ctx.Err()
 	} else if err != nil {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/schema"
@@ -26,13 +27,42 @@ const (
 // It may be used concurrently.
 type Resolver struct {
 	transport rest.Transport
+	work      Work
+	shared    *Shared
+	number    uint64 // tells its entries from those of other resolvers
+}
+
+// Work calls a function that parses a schema or decodes a value, unless ctx ends first. It can bound how many run at a time.
+type Work func(ctx context.Context, work func()) error
+
+func atOnce(_ context.Context, work func()) error {
+	work()
+	return nil
+}
+
+// Shared is the memory of several resolvers. None of them sees what another remembers. It may be used concurrently.
+type Shared struct {
+	resolvers atomic.Uint64
 	schemas   Cache[lookup, result]
-	failures  Cache[string, failures] // by subject
+	failures  Cache[lookup, failures] // without an id
+}
+
+// NewShared returns a Shared whose caches have that Cache.WeightMax.
+func NewShared(weightMax int) *Shared {
+	s := new(Shared)
+	s.schemas.WeightMax, s.failures.WeightMax = weightMax, weightMax
+	return s
+}
+
+// Resolver returns a resolver that knows no schema yet.
+func (s *Shared) Resolver(t rest.Transport, work Work) *Resolver {
+	return &Resolver{transport: t, work: work, shared: s, number: s.resolvers.Add(1)}
 }
 
 type lookup struct {
-	subject string
-	id      ID
+	resolver uint64
+	subject  string
+	id       ID
 }
 
 type result struct {
@@ -48,8 +78,8 @@ type failures struct {
 	until time.Time
 }
 
-// New returns a resolver that knows no schema yet.
-func New(t rest.Transport) *Resolver { return &Resolver{transport: t} }
+// New returns a resolver with a memory of its own.
+func New(t rest.Transport) *Resolver { return new(Shared).Resolver(t, atOnce) }
 
 // Decoded is a key or a value as JSON.
 type Decoded struct {
@@ -75,7 +105,7 @@ func (r *Resolver) Decode(ctx context.Context, dst []byte, f Field) (Decoded, er
 	if frame.ID.IsGUID() {
 		d.GUID = frame.ID.String()
 	}
-	s, err := r.find(ctx, lookup{f.Subject(), frame.ID})
+	s, err := r.find(ctx, lookup{r.number, f.Subject(), frame.ID})
 	if err != nil {
 		return d, fmt.Errorf("schema %s: %w", frame.ID, err)
 	}
@@ -83,7 +113,9 @@ func (r *Resolver) Decode(ctx context.Context, dst []byte, f Field) (Decoded, er
 	t, payload, err := frame.Open(s)
 	if err == nil {
 		d.Type = t.Name()
-		d.JSON, err = t.AppendJSON(dst, payload)
+		if late := r.work(ctx, func() { d.JSON, err = t.AppendJSON(dst, payload) }); late != nil {
+			return d, late
+		}
 	}
 	if err != nil {
 		d.JSON, err = nil, fmt.Errorf("it does not fit schema %s: %w", frame.ID, err)
@@ -95,11 +127,12 @@ func (r *Resolver) Decode(ctx context.Context, dst []byte, f Field) (Decoded, er
 
 func (r *Resolver) find(ctx context.Context, key lookup) (*Registered, error) {
 	now := time.Now()
-	known, _ := r.schemas.Get(key)
+	known, _ := r.shared.schemas.Get(key)
 	if now.Before(known.until) {
 		return known.schema, known.err
 	}
-	failed, _ := r.failures.Get(key.subject)
+	subject := lookup{resolver: r.number, subject: key.subject}
+	failed, _ := r.shared.failures.Get(subject)
 	if !now.Before(failed.until) {
 		failed = failures{}
 	}
@@ -108,18 +141,18 @@ func (r *Resolver) find(ctx context.Context, key lookup) (*Registered, error) {
 	}
 	bounded, cancel := context.WithTimeout(ctx, 2*schema.WorkMax)
 	defer cancel()
-	s, err := Load(bounded, r.transport, key.id, key.subject)
+	s, err := load(bounded, r.transport, r.work, key.id, key.subject)
 	now = time.Now()
 	switch {
 	case err == nil:
-		r.schemas.Put(key, result{schema: s, until: now.Add(keepFound)}, s.SourceBytes)
+		r.remember(key, s)
 		return s, nil
 	case ctx.Err() != nil:
 		return nil, err
 	case IsFinal(err):
 		failed.count++
 	case known.schema != nil: // the registry is away, and has answered before
-		r.schemas.Put(key, result{schema: known.schema, until: now.Add(keepFound)}, known.schema.SourceBytes)
+		r.remember(key, known.schema)
 		return known.schema, nil
 	default:
 		failed.count = unknownMax
@@ -128,9 +161,14 @@ func (r *Resolver) find(ctx context.Context, key lookup) (*Registered, error) {
 	if failed.until.IsZero() {
 		failed.until = now.Add(keepFailed)
 	}
-	r.failures.Put(key.subject, failed, 0)
-	r.schemas.Put(key, result{err: err, until: now.Add(keepFailed)}, 0)
+	r.shared.failures.Put(subject, failed, len(key.subject))
+	r.shared.schemas.Put(key, result{err: err, until: now.Add(keepFailed)}, len(key.subject))
 	return nil, err
+}
+
+func (r *Resolver) remember(key lookup, s *Registered) {
+	weight := len(key.subject) + s.SourceBytes + len(s.Entity.Metadata) + len(s.Entity.RuleSet)
+	r.shared.schemas.Put(key, result{schema: s, until: time.Now().Add(keepFound)}, weight)
 }
 
 // IsFinal reports whether an error is the registry's answer about a schema, rather than the lack of an answer.
@@ -142,7 +180,7 @@ func IsFinal(err error) bool {
 
 // Parse parses a schema, and asks the registry for its references.
 func (r *Resolver) Parse(ctx context.Context, entity *rest.Schema) (schema.Schema, error) {
-	s, err := parse(ctx, r.transport, entity)
+	s, err := parse(ctx, r.transport, r.work, entity)
 	if err != nil {
 		return nil, err
 	}

@@ -180,8 +180,8 @@ func TestFailuresCauseFewRequestsAndPass(t *testing.T) {
 func TestACacheKeepsToItsWeight(t *testing.T) {
 	var c Cache[int, int]
 	for i := range 100 {
-		c.Put(i%50, i, cacheWeightMax/10)
-		if v, _ := c.Get(i % 50); v != i || len(c.entries) > 10 || c.weight != len(c.entries)*(cacheWeightMax/10+entryWeight) {
+		c.Put(i%50, i, CacheWeightMax/10)
+		if v, _ := c.Get(i % 50); v != i || len(c.entries) > 10 || c.weight != len(c.entries)*(CacheWeightMax/10+entryWeight) {
 			t.Fatalf("after %d: value %d, %d entries, weight %d", i, v, len(c.entries), c.weight)
 		}
 	}
