@@ -140,10 +140,31 @@ func decode[T any](q *request) (body T, _ error) {
 	if !utf8.Valid(q.Body) { // package json would store U+FFFD in a schema's names and defaults
 		return body, rest.Errorf(statusBadRequest, "The body is not UTF-8: save the file as that, or register it with chronik schema register.")
 	}
+	if q.route.pattern != importPattern && countValues(q.Body) > valuesMax {
+		return body, rest.Errorf(rest.TooLarge, "The body has more than %d values. Send fewer references, rules or metadata.", valuesMax)
+	}
 	if err := json.Unmarshal(bytes.TrimPrefix(q.Body, []byte("\ufeff")), &body); err != nil {
 		return body, rest.Errorf(statusBadRequest, "The body is not the JSON that this route takes: %.300s", err.Error())
 	}
 	return body, nil
+}
+
+// valuesMax bounds what decoding allocates: three bytes of JSON can make a whole struct. The largest metadata have fewer.
+const valuesMax = 100_000
+
+// countValues counts the commas between the values of a JSON text.
+func countValues(text []byte) (n int) {
+	for i, inString := 0, false; i < len(text); i++ {
+		switch b := text[i]; {
+		case b == '\\':
+			i++
+		case b == '"':
+			inString = !inString
+		case b == ',' && !inString:
+			n++
+		}
+	}
+	return n
 }
 
 // page returns the part of a list that offset and limit select, unless there is an error. A negative limit is none.
@@ -172,8 +193,8 @@ func page[T any](q *request, list []T, err error) ([]T, error) {
 // verbatim is a result that is not encoded. An empty one is no content.
 type verbatim string
 
-func errResponseTooLarge() error {
-	return rest.Errorf(rest.TooLarge, "The response would have more than %d MiB. Ask for a part, with offset and limit.", rest.ResponseBytesMax>>20)
+func errResponseTooLarge(bytesMax int) error {
+	return rest.Errorf(rest.TooLarge, "The response would have more than %d MiB. Ask for a part, with offset and limit.", bytesMax>>20)
 }
 
 // respond returns the response for what a route's handler has returned.
@@ -193,7 +214,7 @@ func respond(result any, err error) rest.Response {
 		return refusal(err)
 	}
 	if body.Len() > rest.ResponseBytesMax {
-		return refusal(errResponseTooLarge())
+		return refusal(errResponseTooLarge(rest.ResponseBytesMax))
 	}
 	return rest.Response{Status: statusOK, Body: bytes.TrimSuffix(body.Bytes(), []byte("\n"))}
 }

@@ -26,6 +26,9 @@ const (
 	needsWrite
 )
 
+// importPattern is the only route whose body may have many schemas. It is for administrators.
+const importPattern = "/chronik/import"
+
 // routes lists the API. The first match counts, and the look-ups of deserializers come first.
 func routes() []route {
 	return []route{
@@ -79,7 +82,7 @@ func routes() []route {
 		{"GET", "/v1/metadata/version", needsNoState, getRelease},
 
 		{"GET", "/chronik/export", needsList, (*call).exportPage},
-		{"POST", "/chronik/import", needsWrite, (*call).importPage},
+		{"POST", importPattern, needsWrite, (*call).importPage},
 		{"GET", "/chronik/usage", needsRead, (*call).getUsage},
 	}
 }

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -123,13 +124,30 @@ func (c *call) filter(fallback string) store.Filter {
 func (c *call) listSchemas() (any, error) {
 	list, err := c.store.Schemas(c.ctx, c.filter(""))
 	list, err = page(c.request, slices.DeleteFunc(list, func(s rest.Schema) bool { return !c.mayRead(s.Subject) }), err)
-	size := 0
+	size, sizeMax := 0, cmp.Or(c.s.ListBytesMax, rest.ResponseBytesMax)
 	for i := 0; i < len(list) && err == nil; i++ {
 		list[i], err = c.present(list[i], nil)
-		size += len(list[i].Text) + len(list[i].Metadata) + len(list[i].RuleSet)
-		if size > rest.ResponseBytesMax {
-			err = errResponseTooLarge() // before it is encoded: many versions may share one text
+		size += len(list[i].Subject) + escapedBytes(list[i].Text) + len(list[i].Metadata) + len(list[i].RuleSet)
+		for _, r := range list[i].References {
+			size += escapedBytes(r.Name) + len(r.Subject)
+		}
+		if size > sizeMax {
+			err = errResponseTooLarge(sizeMax) // before it is encoded: many versions may share one text
 		}
 	}
 	return list, err
+}
+
+// escapedBytes returns about the length of a text in JSON.
+func escapedBytes(text string) int {
+	n := len(text)
+	for i := range len(text) {
+		switch b := text[i]; {
+		case b == '"', b == '\\', b == '\n', b == '\r', b == '\t':
+			n++
+		case b < ' ':
+			n += len(`\u0000`) - 1
+		}
+	}
+	return n
 }
