@@ -1,5 +1,4 @@
-// Package body bounds the memory that the bodies of HTTP requests and responses take: each has a limit, and only a few at
-// a time may be large. It keeps no goroutine.
+// Package body reads the bodies of HTTP requests within a limit, and within the memory of their user. It keeps no goroutine.
 package body
 
 import (
@@ -8,64 +7,39 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"time"
 
-	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/platform/turns"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
 const (
 	// BytesMax bounds a body.
 	BytesMax = rest.RequestBytesMax
-	// SmallBytesMax is how much of a body is read without taking one of the largeMax turns.
-	SmallBytesMax = 64 << 10
-	largeMax      = 16
-	turnWaitMax   = 10 * time.Second
-	// responsesBytesMax bounds the large responses that clients have yet to read.
-	responsesBytesMax = 256 << 20
+	// copies is how often a body is in memory on its way: as text, in decoders, as records, and in a request.
+	copies = 5
 )
-
-// Budget is shared by the requests of a listener. One user may take half of it, so that slow clients keep nobody else out.
-// It may be used concurrently.
-type Budget struct{ requests, responses *turns.Limit[model.Principal] }
-
-// NewBudget returns a Budget of which nothing is taken.
-func NewBudget() *Budget {
-	return &Budget{requests: turns.New[model.Principal](largeMax), responses: turns.New[model.Principal](responsesBytesMax)}
-}
-
-// Hold counts a response until release is called. It does not wait for room, since the response is in memory already.
-func (b *Budget) Hold(user model.Principal, bytes int) (release func(), _ error) {
-	if bytes <= SmallBytesMax {
-		return func() {}, nil
-	}
-	if release = b.responses.TryTake(user, bytes); release == nil {
-		return nil, rest.Errorf(http.StatusServiceUnavailable, "This node is busy with large responses that clients have yet to read. Try again.")
-	}
-	return release, nil
-}
 
 // Reader reads a body within the limits. Its errors, except io.EOF, are *rest.Error.
 type Reader struct {
 	ctx     context.Context
-	budget  *Budget
+	account *memory.Account
 	source  io.Reader
+	length  int64 // negative: unknown
 	read    int
-	user    model.Principal
-	endTurn func() // nil unless it has a turn
 }
 
-// Open returns the Reader of a request's body. The caller must call Release.
-func (b *Budget) Open(r *http.Request, user model.Principal) *Reader {
-	return &Reader{ctx: r.Context(), budget: b, source: r.Body, user: user}
+// Open returns the Reader of a request's body, which counts for an account.
+func Open(r *http.Request, account *memory.Account) *Reader {
+	return &Reader{ctx: r.Context(), account: account, source: r.Body, length: r.ContentLength}
 }
 
 // Read implements io.Reader.
 func (r *Reader) Read(p []byte) (int, error) {
-	if r.read > SmallBytesMax && r.endTurn == nil {
-		if err := r.takeTurn(); err != nil {
+	if r.read > memory.SmallBytesMax {
+		if err := r.account.Grow(r.ctx, r, copies*r.expected()); rest.StatusOf(err) != 0 {
 			return 0, err
+		} else if err != nil {
+			return 0, rest.Errorf(http.StatusServiceUnavailable, "The node is stopping. Try another.")
 		}
 	}
 	n, err := r.source.Read(p)
@@ -81,23 +55,23 @@ func (r *Reader) Read(p []byte) (int, error) {
 	return n, rest.Errorf(http.StatusBadRequest, "The body cannot be read: %v.", err)
 }
 
-func (r *Reader) takeTurn() (err error) {
-	ctx, cancel := context.WithTimeout(r.ctx, turnWaitMax)
-	defer cancel()
-	switch r.endTurn, err = r.budget.requests.Take(ctx, r.user); {
-	case err == nil:
-		return nil
-	case r.ctx.Err() != nil:
-		return rest.Errorf(http.StatusServiceUnavailable, "The node is stopping. Try another.")
+// expected returns the size of a large body. If that is unknown, it grows in two steps, since each may have to wait.
+func (r *Reader) expected() int {
+	switch {
+	case r.length >= 0:
+		return int(min(r.length, BytesMax))
+	case r.read <= BytesMax/8:
+		return BytesMax / 8
 	}
-	return rest.Errorf(http.StatusServiceUnavailable, "This node takes %d requests of more than %d KiB at a time, and %d of one user. Try again.",
-		largeMax, SmallBytesMax>>10, largeMax/2)
+	return BytesMax
 }
 
-// Release says that what has been read is no longer in memory. The limits then count anew, which a stream needs.
+// Bytes returns how much has been read.
+func (r *Reader) Bytes() int { return r.read }
+
+// Release says that what has been read, and all else of the account, is no longer in memory. The limits then count anew,
+// which a stream needs.
 func (r *Reader) Release() {
-	if r.endTurn != nil {
-		r.endTurn()
-	}
-	r.read, r.endTurn = 0, nil
+	r.account.Release()
+	r.read = 0
 }

@@ -8,28 +8,25 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
 func TestOneUsersSlowClientsKeepNobodyElseOut(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		b, large := NewBudget(), strings.Repeat("x", 2*SmallBytesMax)
-		// Neither releases what it takes.
-		send := func(user model.Principal) error {
-			_, err := io.ReadAll(b.Open(httptest.NewRequest(http.MethodPost, "/", strings.NewReader(large)), user))
+		b, large := memory.NewBudget(32<<20), strings.Repeat("x", 1<<20)
+		send := func(user string, length int64) error { // it does not release what it takes
+			r := httptest.NewRequest(http.MethodPost, "/", strings.NewReader(large))
+			r.ContentLength = length
+			_, err := io.ReadAll(Open(r, b.Account(user)))
 			return err
 		}
-		receive := func(user model.Principal) error {
-			_, err := b.Hold(user, rest.ResponseBytesMax)
-			return err
-		}
-		for _, hold := range []func(model.Principal) error{send, receive} {
+		for _, length := range []int64{int64(len(large)), -1} {
 			var last error
-			for range largeMax {
-				last = hold(model.Principal{Name: "ann"})
+			for range 10 {
+				last = send("ann", length)
 			}
-			if other := hold(model.Principal{Name: "bob"}); rest.StatusOf(last) != 503 || other != nil {
+			if other := send("bob", length); rest.StatusOf(last) != 503 || other != nil {
 				t.Errorf("ann: %v; bob: %v", last, other)
 			}
 		}

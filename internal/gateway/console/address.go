@@ -5,8 +5,6 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"slices"
-	"strings"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
@@ -15,52 +13,17 @@ import (
 	"github.com/chronik/chronik/internal/gateway/login"
 )
 
-// browserOf returns the address that a request comes from. It follows X-Forwarded-For from its end, for as long as a
-// trusted proxy has written the entry. known is false if that ends at a proxy, whose address it then returns.
+// browserOf returns the address that a request comes from. known is false if it is that of a proxy.
 func (c *Console) browserOf(r *http.Request) (browser netip.Addr, known bool) {
-	browser = peerOf(r)
-	if !c.trusts(browser) {
-		return browser, !isForwarded(r)
-	}
-	for _, hop := range slices.Backward(hopsOf(r)) {
-		if !hop.IsValid() {
-			return browser, false
-		}
-		browser = hop
-		if !c.trusts(hop) {
-			break
-		}
-	}
-	return browser, true
-}
-
-func (c *Console) trusts(proxy netip.Addr) bool {
-	return slices.ContainsFunc(c.options.Proxies, func(network netip.Prefix) bool { return network.Contains(proxy) })
-}
-
-// hopsOf returns the entries of X-Forwarded-For. One that cannot be read is invalid, as is the only one of a proxy that sends none.
-func hopsOf(r *http.Request) (hops []netip.Addr) {
-	values := r.Header.Values("X-Forwarded-For")
-	if len(values) == 0 && !isForwarded(r) {
-		return nil
-	}
-	for text := range strings.SplitSeq(strings.Join(values, ","), ",") {
-		hop, err := netip.ParseAddr(strings.TrimSpace(text))
-		if err != nil { // some proxies add the port
-			withPort, _ := netip.ParseAddrPort(strings.TrimSpace(text))
-			hop = withPort.Addr()
-		}
-		hops = append(hops, hop.Unmap().WithZone(""))
-	}
-	return hops
+	return c.options.Proxies.ClientOf(r)
 }
 
 // visitorOf returns the address by which logins are limited. It also believes the proxy of console.url, so that one
 // user's failures do not lock out all others. That grants no right.
 func (c *Console) visitorOf(r *http.Request) netip.Addr {
 	browser, known := c.browserOf(r)
-	if hops := hopsOf(r); !known && c.isProxied(r) && len(hops) > 0 && hops[len(hops)-1].IsValid() {
-		return hops[len(hops)-1]
+	if !known && c.isProxied(r) {
+		browser, _ = append(login.Proxies{netip.PrefixFrom(browser, browser.BitLen())}, c.options.Proxies...).ClientOf(r)
 	}
 	return browser
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/gateway/console/session"
 )
@@ -21,6 +22,8 @@ const (
 	bodyBytesMax = 4 << 20
 	// questionBytesMax bounds the body of a request that changes nothing. It has room for two pasted schemas.
 	questionBytesMax = 2 << 20
+	// bodyTimes is about how much larger a body becomes when it is decoded, and its schemas are parsed.
+	bodyTimes = 30
 	// changesMax bounds the decoded bodies in memory. Further changes wait.
 	changesMax, changesPerUserMax = 4, 2
 	// requestsPerUserMax is half of what the admin listener lets the console answer at once. It also bounds the logins
@@ -102,9 +105,16 @@ func (c *Console) serveRoute(w http.ResponseWriter, r *http.Request, name string
 	}
 	defer free()
 	q := request{Request: r, route: c.routes()[at], session: s, call: call, browser: browser}
-	q.call.External = c.external
+	q.call.External, q.call.Memory = c.external, c.options.Memory.Account(s.Principal)
+	if !q.route.Streams {
+		responses, done := s.Use(c.options.Memory)
+		defer done()
+		q.shared, q.call.Memory = responses.Counting(call.Options), responses.Fork()
+	}
+	defer q.call.Memory.Release()
+	q.call.Options = q.call.Memory.Counting(call.Options)
 	if r.Method == http.MethodPost && !q.route.Changes {
-		if q.call.Body, err = readBody(w, r, questionBytesMax); err != nil {
+		if q.call.Body, err = q.readBody(w, questionBytesMax); err != nil {
 			return err
 		}
 	}
@@ -119,8 +129,21 @@ type request struct {
 	*http.Request
 	route   endpoint.Route
 	session *session.Session
-	call    endpoint.Call // without a client
+	call    endpoint.Call  // without a client
+	shared  client.Options // for the session's client
 	browser netip.Addr
+}
+
+// readBody reads the body once there is memory for it.
+func (q request) readBody(w http.ResponseWriter, bytesMax int64) ([]byte, error) {
+	expected := bytesMax
+	if q.ContentLength >= 0 {
+		expected = min(q.ContentLength, bytesMax)
+	}
+	if err := q.call.Memory.Set(q.Context(), q.Request, q.call.Memory.Estimate(int(expected), bodyTimes)); err != nil {
+		return nil, err
+	}
+	return readBody(w, q.Request, bytesMax)
 }
 
 // answer serves a route that does not stream.
@@ -134,7 +157,7 @@ func (c *Console) answer(w http.ResponseWriter, q request) (err error) {
 		if reason := c.whyReadOnly(); reason != "" {
 			return endpoint.Forbidden("%s", reason)
 		}
-		if body, err = readBody(w, q.Request, bodyBytesMax); err != nil {
+		if body, err = q.readBody(w, bodyBytesMax); err != nil {
 			return err
 		}
 		free := c.changes.Take(ctx, q.call.User(), callTimeout)
@@ -143,7 +166,7 @@ func (c *Console) answer(w http.ResponseWriter, q request) (err error) {
 		}
 		defer free()
 	}
-	if q.call.Cluster, err = q.session.Cluster(q.browser, q.call.Options); err != nil {
+	if q.call.Cluster, err = q.session.Cluster(q.browser, q.shared); err != nil {
 		return err
 	}
 	return q.route.Serve(ctx, q.call, body, func(answer any) error { return writeJSON(w, q.Request, http.StatusOK, answer) })

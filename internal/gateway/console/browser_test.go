@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/gateway/forward"
 	"github.com/chronik/chronik/internal/gateway/login"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -38,6 +39,7 @@ func open(t *testing.T, config consoleconfig.Config, broker string) *browser {
 	close(ready)
 	config.Sessions = consoleconfig.Lifetime{Idle: time.Hour, Max: time.Hour}
 	c, err := console.New(consoleconfig.Options{
+		Memory: memory.NewBudget(1 << 30),
 		Config: config, Node: 1, Self: login.Self{Advertised: broker, Bound: broker}, Ready: ready,
 		Tickets: new(forward.Tickets), HasHostACLs: func(principal string) bool { return principal == boundToHosts },
 		ClusterID: func() string { return "test" },

@@ -26,6 +26,7 @@ type Console struct {
 	options  consoleconfig.Options
 	gate     *login.Gate
 	attempts login.Attempts
+	claimed  login.Attempts // by the proxy of console.url, unless it is trusted
 	provider *oidc.Provider // nil: none
 	external rest.Transport // nil: none
 	sessions *session.Store
@@ -43,7 +44,8 @@ func New(o consoleconfig.Options) (*Console, error) {
 		options: o, gate: login.NewGate(o.Listener, o.Self), sessions: session.NewStore(session.Lifetime(o.Sessions)),
 		requests: endpoint.NewSlots(math.MaxInt32, requestsPerUserMax), // the admin listener bounds their sum
 		streams:  endpoint.NewSlots(streamsMax, streamsPerUserMax), changes: endpoint.NewSlots(changesMax, changesPerUserMax),
-		routes: sync.OnceValue(routes), files: sync.OnceValue(listFiles),
+		claimed: login.Attempts{FailuresMax: claimedFailuresMax},
+		routes:  sync.OnceValue(routes), files: sync.OnceValue(listFiles),
 	}
 	if o.Registry != nil {
 		var err error

@@ -16,3 +16,5 @@ func (c *Console) SetRoutes(all ...endpoint.Route) {
 func (c *Console) SetHasHostACLs(has func(string) bool) { c.options.HasHostACLs = has }
 
 func (c *Console) BrowserOf(r *http.Request) (netip.Addr, bool) { return c.browserOf(r) }
+
+func (c *Console) SetClaimedFailuresMax(n int) { c.claimed.FailuresMax = n }

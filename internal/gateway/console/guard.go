@@ -4,10 +4,10 @@ import (
 	"net/http"
 	"net/netip"
 	"net/url"
-	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/gateway/login"
 	"github.com/chronik/chronik/internal/platform/loopback"
 )
 
@@ -74,31 +74,18 @@ func (c *Console) knowsHost(host string) bool {
 
 // isLocal reports whether the request comes directly from a browser on this machine, under a loopback host name.
 func isLocal(r *http.Request) bool {
-	return peerOf(r).IsLoopback() && loopback.Is(hostOf(r.Host)) && !isForwarded(r)
-}
-
-// isForwarded detects a proxy by its headers, or by HTTP/1.0, which nginx uses and browsers do not.
-func isForwarded(r *http.Request) bool {
-	return !r.ProtoAtLeast(1, 1) || slices.ContainsFunc([]string{
-		"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip",
-	},
-		func(name string) bool { return len(r.Header[name]) > 0 })
+	return login.PeerOf(r).IsLoopback() && loopback.Is(hostOf(r.Host)) && !login.IsForwarded(r)
 }
 
 // isProxied reports whether a request comes through the proxy of console.url, on this machine.
 func (c *Console) isProxied(r *http.Request) bool {
 	host := hostOf(r.Host)
-	return c.options.URL != nil && peerOf(r).IsLoopback() && (host == hostOf(c.options.URL.Host) || loopback.Is(host) && isForwarded(r))
+	return c.options.URL != nil && login.PeerOf(r).IsLoopback() && (host == hostOf(c.options.URL.Host) || loopback.Is(host) && login.IsForwarded(r))
 }
 
 // isEncrypted reports whether a request has had TLS all the way to this machine.
 func (c *Console) isEncrypted(r *http.Request) bool {
 	return r.TLS != nil || c.isProxied(r) && c.options.URL.Scheme == "https" && r.Header.Get("X-Forwarded-Proto") != "http"
-}
-
-func peerOf(r *http.Request) netip.Addr {
-	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value is not on loopback
-	return peer.Addr().Unmap().WithZone("")
 }
 
 func hostOf(address string) string { return strings.ToLower((&url.URL{Host: address}).Hostname()) }

@@ -23,6 +23,8 @@ const (
 	placeBytesMax = 2 << 10
 	// loginBytesMax bounds the body of an unauthenticated request.
 	loginBytesMax = 16 << 10
+	// claimedFailuresMax bounds the failed logins through a proxy that is not trusted, which may pass on a forged address.
+	claimedFailuresMax = 100
 )
 
 var errTooManyLogins = endpoint.Errorf(http.StatusTooManyRequests, "Too many logins from your address have failed. Wait a minute.")
@@ -38,7 +40,8 @@ func readLogin[B any](w http.ResponseWriter, r *http.Request) (asked B, err erro
 // attempt rate-limits and logs a login, and begins the session.
 func (c *Console) attempt(w http.ResponseWriter, r *http.Request, user string, try func() (login.Identity, error)) error {
 	browser := c.visitorOf(r)
-	if !c.attempts.Take(browser) {
+	proxy, _ := c.browserOf(r)
+	if !c.attempts.Take(browser) || proxy != browser && !c.claimed.Take(proxy) {
 		return errTooManyLogins
 	}
 	who, err := try()
@@ -48,6 +51,9 @@ func (c *Console) attempt(w http.ResponseWriter, r *http.Request, user string, t
 		return err
 	}
 	c.attempts.GiveBack(browser)
+	if proxy != browser {
+		c.claimed.GiveBack(proxy)
+	}
 	c.options.Logger.Info("logged in to the console", "principal", who.Principal, "remote", browser.String(), "mechanism",
 		who.Options.SASL.Name())
 	return c.beginSession(w, r, who)

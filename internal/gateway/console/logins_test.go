@@ -107,3 +107,15 @@ func TestFailedLoginsAreLimitedAndLoggedByTheBrowsersAddress(t *testing.T) {
 		t.Errorf("logged:\n%s", log)
 	}
 }
+
+func TestForgedAddressesBehindAnUntrustedProxyAreLimitedTogether(t *testing.T) {
+	address, _ := securedBroker(t)
+	config := at("https://kafka.example/", withPasswords())
+	config.Listener.Passwords = []string{"PLAIN"}
+	b := open(t, config, address)
+	b.console.SetClaimedFailuresMax(3)
+	for i := range 3 {
+		b.expect(b.logIn("root", "guess", header("X-Forwarded-For", fmt.Sprint("198.51.100.", i))), 403, "is wrong")
+	}
+	b.expect(b.logIn("root", "guess", header("X-Forwarded-For", "198.51.100.9")), 429, "Wait a minute")
+}

@@ -1,6 +1,7 @@
 package login
 
 import (
+	"cmp"
 	"net/netip"
 	"sync"
 	"time"
@@ -10,13 +11,16 @@ const (
 	// failuresMax is how many logins from one address may fail within a window.
 	failuresMax = 10
 	window      = time.Minute
-	// addressesMax bounds the addresses of a window. Further ones wait for the next.
+	// addressesMax bounds the addresses with failures in a window. Further ones wait for the next.
 	addressesMax = 4096
 )
 
 // Attempts limits failed logins by address. It does not count by user, or anybody could lock an
 // administrator out. The zero value is ready, and may be used concurrently.
 type Attempts struct {
+	// FailuresMax replaces failuresMax, unless it is 0.
+	FailuresMax int
+
 	mu    sync.Mutex
 	since time.Time
 	taken map[netip.Prefix]int
@@ -30,7 +34,7 @@ func (a *Attempts) Take(from netip.Addr) bool {
 		a.since, a.taken = time.Now(), make(map[netip.Prefix]int)
 	}
 	n, known := a.taken[networkOf(from)]
-	if n >= failuresMax || !known && len(a.taken) >= addressesMax {
+	if n >= cmp.Or(a.FailuresMax, failuresMax) || !known && len(a.taken) >= addressesMax {
 		return false
 	}
 	a.taken[networkOf(from)]++
@@ -41,8 +45,10 @@ func (a *Attempts) Take(from netip.Addr) bool {
 func (a *Attempts) GiveBack(from netip.Addr) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if a.taken[networkOf(from)] > 0 {
-		a.taken[networkOf(from)]--
+	if network := networkOf(from); a.taken[network] > 1 {
+		a.taken[network]--
+	} else {
+		delete(a.taken, network) // or many clients with right passwords would fill the window
 	}
 }
 

@@ -95,6 +95,13 @@ func TestAttemptsCountFailuresOfANetworkForAMinute(t *testing.T) {
 			t.Error("there is no limit")
 		}
 		for i := range 2 * addressesMax {
+			if succeeds := netip.AddrFrom4([4]byte{10, 1, byte(i >> 8), byte(i)}); a.Take(succeeds) {
+				a.GiveBack(succeeds)
+			} else {
+				t.Fatal("successes fill the window")
+			}
+		}
+		for i := range 2 * addressesMax {
 			a.Take(netip.AddrFrom4([4]byte{10, 0, byte(i >> 8), byte(i)}))
 		}
 		if len(a.taken) != addressesMax {

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -8,12 +9,14 @@ import (
 	"net/http"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/gateway/forward"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
@@ -28,6 +31,12 @@ const (
 	// turnWaitMax is how long a request waits for a client, and throttleWaitMax how long for its quota.
 	turnWaitMax     = 10 * time.Second
 	throttleWaitMax = time.Second
+	// clientBytes is about what a client holds besides its account: connections at both ends, buffers and a decompressor.
+	clientBytes = 1 << 20
+	// keptPartitionsMax is how many partitions' metadata fit into that.
+	keptPartitionsMax = 2000
+	// clientsMin leaves a client to others while one user reads and polls.
+	clientsMin = 8
 )
 
 // purpose tells apart the clients of a caller, because reading and writing have their own quotas.
@@ -50,21 +59,30 @@ type quota struct {
 	purpose   purpose
 }
 
+// String returns the name under which the quota's requests take turns.
+func (q quota) String() string { return fmt.Sprint(q.purpose, q.principal) }
+
 // lease is a Kafka client that one request has at a time.
 type lease struct {
 	*client.Cluster
 	owner owner
+	// account has the client's responses, and the records that are read from them.
+	account *memory.Account
 	// schemas is shared by the clients of an owner.
 	schemas  *serde.Resolver
 	producer producer
-	unused   *time.Timer // nil while it is in use
+	// partitions is how many the last metadata have described. kgo keeps those until it asks again.
+	partitions atomic.Int64
+	unused     *time.Timer // nil while it is in use
 }
 
-// clients lends Kafka clients. Reads may have three quarters of them, so that long polls cannot keep producers out.
+// clients lends Kafka clients. A user's reads and writes count as two users, so that neither can keep the other out.
 type clients struct {
 	*Options
-	turns, readTurns chan struct{}  // semaphores
-	unclosed         sync.WaitGroup // of the leases
+	most int
+	// turns has one for each client in use. polls has those of them that wait for a record: less than half.
+	turns, polls memory.Turns
+	unclosed     sync.WaitGroup // of the leases
 
 	mu        sync.Mutex
 	open      []*lease // by their last release, the latest last
@@ -72,10 +90,8 @@ type clients struct {
 }
 
 func newClients(o *Options) *clients {
-	return &clients{
-		Options: o, turns: make(chan struct{}, o.ClientsMax), readTurns: make(chan struct{}, o.ClientsMax*3/4),
-		throttled: map[quota]time.Time{},
-	}
+	most := max(min(o.ClientsMax, o.Memory.Count(clientBytes)), clientsMin)
+	return &clients{Options: o, most: most, turns: memory.NewTurns(most / 2), polls: memory.NewTurns(most / 4), throttled: map[quota]time.Time{}}
 }
 
 // with lends a client of the caller to a function.
@@ -83,21 +99,14 @@ func (cs *clients) with(c *call, p purpose, use func(*lease) error) error {
 	if err := cs.awaitQuota(c.Context(), quota{c.Principal, p}); err != nil {
 		return err
 	}
-	needed := []chan struct{}{cs.readTurns, cs.turns}
-	if p == forWriting {
-		needed = needed[1:]
+	waiting, cancel := context.WithTimeout(c.Context(), turnWaitMax)
+	defer cancel()
+	endTurn, err := cs.turns.Take(waiting, quota{c.Principal, p}.String())
+	if err != nil {
+		return cmp.Or(c.Context().Err(), rest.Errorf(http.StatusServiceUnavailable,
+			"This node serves %d such requests of one user at a time, and fewer while others use it. Try again, or another node.", cs.most/2))
 	}
-	late := time.After(turnWaitMax)
-	for _, turns := range needed {
-		select {
-		case turns <- struct{}{}:
-			defer func() { <-turns }()
-		case <-late:
-			return rest.Errorf(http.StatusServiceUnavailable, "This node is busy with %d such requests. Try again, or another node.", cap(turns))
-		case <-c.Context().Done():
-			return c.Context().Err()
-		}
-	}
+	defer endTurn()
 	l, err := cs.take(owner{forward.User{Address: c.Address, Principal: c.Principal, Claim: c.Claim}, p}, c.Registry)
 	if err != nil {
 		return err
@@ -122,18 +131,19 @@ func (cs *clients) take(o owner, registry rest.Transport) (*lease, error) {
 		}
 	}
 	for _, l := range cs.open {
-		if len(cs.open) < cs.ClientsMax || l.expire() {
+		if len(cs.open) < cs.most || l.expire() {
 			break
 		}
 	}
+	account := cs.Memory.Account(o.user.Principal.String())
 	if schemas == nil {
-		schemas = serde.New(registry)
+		schemas = account.Resolver(registry)
 	}
-	cluster, err := client.New(cs.optionsFor(o))
+	cluster, err := client.New(account.Counting(cs.optionsFor(o)))
 	if err != nil {
 		return nil, err
 	}
-	l := &lease{Cluster: cluster, owner: o, schemas: schemas}
+	l := &lease{Cluster: cluster, owner: o, account: account, schemas: schemas}
 	cs.open = append(cs.open, l)
 	cs.unclosed.Add(1)
 	return l, nil
@@ -150,12 +160,17 @@ func (l *lease) expire() bool {
 }
 
 func (cs *clients) release(l *lease) {
+	l.account.Release()
 	remove := func() { cs.open = slices.DeleteFunc(cs.open, func(other *lease) bool { return other == l }) }
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	remove()
 	cs.open = append(cs.open, l)
-	l.unused = time.AfterFunc(idleMax, func() {
+	idle := idleMax
+	if l.owner.purpose == forReading && l.partitions.Load() > keptPartitionsMax { // a new writer would need a new producer id
+		idle = 0
+	}
+	l.unused = time.AfterFunc(idle, func() {
 		defer cs.unclosed.Done()
 		cs.mu.Lock()
 		remove()

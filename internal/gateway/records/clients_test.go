@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/gateway/login"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -16,7 +17,8 @@ import (
 // No client of this test connects.
 func TestClientsAreBoundedAndEndWhenIdle(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		cs := newClients(&Options{Gate: login.NewGate(login.Listener{}, login.Self{Advertised: "127.0.0.1:1"}), ClientsMax: 2})
+		cs := newClients(&Options{Gate: login.NewGate(login.Listener{}, login.Self{Advertised: "127.0.0.1:1"}), ClientsMax: 100,
+			Memory: memory.NewBudget(8 * clientBytes)})
 		with := func(user string, p purpose, use func(*lease) error) error {
 			c := &call{Request: httptest.NewRequest(http.MethodGet, "/", nil)}
 			c.Principal = model.Principal{Type: "User", Name: user}
@@ -33,18 +35,24 @@ func TestClientsAreBoundedAndEndWhenIdle(t *testing.T) {
 		}
 		seen := map[*lease]bool{}
 		note := func(l *lease) error { seen[l] = true; return nil }
-		require.NoError(t, with("ann", forReading, func(*lease) error {
-			if err := with("bo", forReading, note); rest.StatusOf(err) != 503 {
-				t.Errorf("reads have taken all clients: %v", err)
+		var hold func(more int) error
+		hold = func(more int) error {
+			if more > 0 {
+				return with("ann", forReading, func(*lease) error { return hold(more - 1) })
 			}
-			return with("bo", forWriting, note)
-		}))
-		for _, user := range []string{"bo", "cy", "di"} {
-			require.NoError(t, with(user, forWriting, note))
-			open(2)
+			if err := with("ann", forReading, note); rest.StatusOf(err) != 503 {
+				t.Errorf("one user's reads have more than half of the clients: %v", err)
+			}
+			require.NoError(t, with("ann", forWriting, note))
+			return with("bo", forReading, note)
 		}
-		if len(seen) != 3 {
-			t.Errorf("three users have had %d clients", len(seen))
+		require.NoError(t, hold(4))
+		for i, user := range []string{"cy", "cy", "di", "ed", "flo"} {
+			require.NoError(t, with(user, forWriting, note))
+			open(min(6+max(i, 1), 8))
+		}
+		if len(seen) != 6 {
+			t.Errorf("six owners have had %d clients", len(seen))
 		}
 		time.Sleep(idleMax)
 		open(0)

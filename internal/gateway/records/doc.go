@@ -10,6 +10,6 @@
 //  2. One request writes a record at most once, through any change of leader, and keeps the order within a partition.
 //  3. A connection that a node has not accepted as the caller's is never used.
 //
-// A request has a Kafka client to itself, so that a long poll holds up nobody. Clients are closed a minute after their
-// last use, and then nothing runs.
+// A request has a Kafka client to itself. Users share the clients and the memory by package memory. Clients are closed a
+// minute after their last use, and then nothing runs.
 package records

@@ -2,6 +2,7 @@ package records
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -10,14 +11,29 @@ import (
 	"net/http"
 
 	"github.com/chronik/chronik/internal/gateway/body"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/platform/plaintext"
 	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/serde"
 )
 
-// encodedBytesMax bounds the records of a request. A schema's defaults can make them much larger than their JSON.
-const encodedBytesMax = 4 * body.BytesMax
+const (
+	// encodedBytesMax bounds the records of a request. A schema's defaults can make them much larger than their JSON.
+	encodedBytesMax = 4 * body.BytesMax
+	// What a record and a header take in memory besides their data, until their reports are sent.
+	entryBytes, entryHeaderBytes = 1 << 10, 80
+	// parsedTimes is about how much larger a schema is than its text.
+	parsedTimes = 30
+)
+
+// The parts of a request's memory, besides its body.
+type (
+	entriesPart struct{}
+	headersPart struct{}
+	schemasPart struct{}
+	encodedPart struct{}
+)
 
 // dataType is the form of a key or a value, by its name in v3.
 type dataType string
@@ -69,7 +85,12 @@ type encoder struct {
 	registry rest.Transport
 	schemas  *serde.Resolver
 	chosen   map[choice]chosen
-	bytes    int
+	account  *memory.Account
+	// bytes counts what has been encoded. The memory for bodyBytes of that comes with the body.
+	bytes, bodyBytes           int
+	headers                    int
+	sourceBytes, largestSource int   // of the chosen schemas
+	refusal                    error // see note
 }
 
 type choice struct {
@@ -84,13 +105,57 @@ type chosen struct {
 }
 
 func newEncoder(c *call, l *lease) *encoder {
-	return &encoder{topic: c.PathValue("topic"), registry: c.Registry, schemas: l.schemas, chosen: map[choice]chosen{}}
+	return &encoder{
+		topic: c.PathValue("topic"), registry: c.Registry, schemas: l.schemas, chosen: map[choice]chosen{},
+		account: c.Memory, bodyBytes: c.content.Bytes(),
+	}
+}
+
+// reserveEntries waits for the memory of a number of records.
+func (c *call) reserveEntries(n int) error {
+	return c.Memory.Set(c.Context(), entriesPart{}, min(n, recordsMax)*entryBytes)
+}
+
+// keepHeaders waits for the memory of a record's headers.
+func (e *encoder) keepHeaders(ctx context.Context, n int) error {
+	if n == 0 {
+		return nil
+	}
+	err := e.account.Set(ctx, headersPart{}, (e.headers+n)*entryHeaderBytes)
+	if err == nil {
+		e.headers += n
+	}
+	return e.note(err)
+}
+
+// note remembers that memory was refused. The remaining records then fail at once, where each would wait again.
+func (e *encoder) note(refusal error) error {
+	e.refusal = cmp.Or(e.refusal, refusal)
+	return refusal
+}
+
+// bySchema encodes data, within the memory of the request.
+func (e *encoder) bySchema(ctx context.Context, by chosen, side string, data json.RawMessage) ([]byte, error) {
+	var err error
+	encoded, refusal := memory.Build(ctx, e.account, encodedPart{}, func() (encoded []byte, bytes int) {
+		late := e.account.Work(ctx, func() { encoded, err = by.Append(nil, data) })
+		if late != nil {
+			err = late
+		} else if err != nil {
+			encoded, err = nil, rest.Errorf(doesNotFitSchema, "The %s does not fit schema %d: %v", side, by.Schema.ID, err)
+		}
+		return encoded, 3 * (e.bytes + len(encoded) - e.bodyBytes) // also in a batch and a request
+	})
+	return encoded, cmp.Or(e.note(refusal), err)
 }
 
 func isNull(data json.RawMessage) bool { return len(data) == 0 || string(data) == "null" }
 
 // encode returns the bytes of a key or value, and the schema if there is one.
 func (e *encoder) encode(ctx context.Context, how choice, data json.RawMessage) (encoded []byte, by chosen, err error) {
+	if e.refusal != nil {
+		return nil, by, e.refusal
+	}
 	switch how.Type {
 	case typeBinary, typeString, typeJSON:
 		if how.encoding != (encoding{Type: how.Type}) {
@@ -109,9 +174,7 @@ func (e *encoder) encode(ctx context.Context, how choice, data json.RawMessage) 
 		if ctx.Err() != nil { // a schema can make each small record take long
 			return nil, by, rest.Errorf(http.StatusRequestEntityTooLarge, "Encoding the records takes more than %v. Send fewer at a time.", answerMax)
 		}
-		if encoded, err = by.Append(nil, data); err != nil {
-			err = rest.Errorf(doesNotFitSchema, "The %s does not fit schema %d: %v", how.side, by.Schema.ID, err)
-		}
+		encoded, err = e.bySchema(ctx, by, how.side, data)
 	default:
 		err = badRequest("The type of the %s is %.50q. Use BINARY, STRING, JSON, AVRO, PROTOBUF or JSONSCHEMA.", how.side, how.Type)
 	}
@@ -175,7 +238,20 @@ func (e *encoder) choose(ctx context.Context, how choice) (c chosen) {
 	case how.Text != "":
 		c.Schema.Version = how.Version
 	}
+	if c.err == nil {
+		c.err = e.keepSchema(ctx, c.Encoder)
+	}
+	if c.err != nil {
+		c.Encoder = nil
+	}
 	return c
+}
+
+// keepSchema waits for the memory of a schema, which the request holds even if the cache drops it.
+func (e *encoder) keepSchema(ctx context.Context, by *serde.Encoder) error {
+	largest := max(e.largestSource, by.SourceBytes)
+	e.sourceBytes, e.largestSource = e.sourceBytes+by.SourceBytes, largest
+	return e.note(e.account.Set(ctx, schemasPart{}, e.account.Estimate(largest, parsedTimes)+(e.sourceBytes-largest)*parsedTimes))
 }
 
 func (e encoding) entity() *rest.Schema { return &rest.Schema{Type: e.Type.format(), Text: e.Text} }

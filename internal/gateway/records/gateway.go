@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/gateway/body"
 	"github.com/chronik/chronik/internal/gateway/forward"
 	"github.com/chronik/chronik/internal/gateway/login"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/schema/rest"
@@ -28,8 +29,9 @@ type Options struct {
 	Node model.NodeID
 	// Tickets is nil if the cluster has no security, so that it does not matter who a client is.
 	Tickets *forward.Tickets
-	// ClientsMax bounds the Kafka clients, and so the requests that are served at a time. It is at least 2.
+	// ClientsMax bounds the Kafka clients, and so the requests that are served at a time. Memory may allow fewer.
 	ClientsMax int
+	Memory     *memory.Budget
 	ClusterID  func() string
 	// Stopping ends long polls and streams.
 	Stopping context.Context
@@ -44,6 +46,8 @@ type Caller struct {
 	LoggedIn func() bool
 	// Registry has the caller's rights.
 	Registry rest.Transport
+	// Memory has the request's body, and what is made of it.
+	Memory *memory.Account
 }
 
 // Gateway serves the routes. Its methods may be called concurrently.

@@ -8,6 +8,9 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -50,7 +53,6 @@ func TestOpenAPIDescribesWhatIsServed(t *testing.T) {
 	for name, value := range map[string]any{
 		"Header": header{}, "V2Request": requestV2{}, "V2Record": recordV2{}, "V2Response": responseV2{}, "V2Offset": offsetV2{},
 		"V3Record": requestV3{}, "V3Data": dataV3{}, "V3Report": report{}, "V3ReportData": reportData{},
-		"Page": page{}, "PageRecord": pageRecord{}, "PageData": pageData{},
 	} {
 		var fields []string
 		for _, f := range reflect.VisibleFields(reflect.TypeOf(value)) {
@@ -59,6 +61,17 @@ func TestOpenAPIDescribesWhatIsServed(t *testing.T) {
 			}
 		}
 		same(name, slices.Collect(maps.Keys(doc.Components.Schemas[name].Properties)), fields)
+	}
+	var sent strings.Builder
+	p := page{to: &sent}
+	all := &pageData{typ: typeAvro, id: 1, guid: "g", message: "m", data: []byte("null"), problem: "p"}
+	require.NoError(t, p.add(&kgo.Record{Timestamp: time.Now()}, nil, all))
+	p.finish()
+	var whole map[string]any
+	require.NoError(t, json.Unmarshal([]byte(sent.String()), &whole))
+	first := whole["records"].([]any)[0].(map[string]any)
+	for name, value := range map[string]map[string]any{"Page": whole, "PageRecord": first, "PageData": first["value"].(map[string]any)} {
+		same(name, slices.Collect(maps.Keys(doc.Components.Schemas[name].Properties)), slices.Collect(maps.Keys(value)))
 	}
 	for _, reference := range regexp.MustCompile(`#/components/schemas/(\w+)`).FindAllStringSubmatch(openAPI, -1) {
 		if _, ok := doc.Components.Schemas[reference[1]]; !ok {

@@ -15,6 +15,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/gateway/memory"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
@@ -26,6 +28,7 @@ const (
 	countDefault, pageBytesDefault = 100, 1 << 20
 	pageBytesMax                   = 4 << 20
 	waitMax                        = time.Minute
+	pollPause                      = 500 * time.Millisecond
 	// batchReadBytesMax bounds a decompressed batch.
 	batchReadBytesMax = 64 << 20
 )
@@ -90,25 +93,19 @@ func parseQuery(raw string) (query, error) {
 	return q, err
 }
 
-// page is the answer to a read.
-type page struct {
-	Records []pageRecord `json:"records"`
-	// Next is the offset for the next read. Below it, every record from the first offset on is in Records or is gone.
-	Next  int64 `json:"next_offset"`
-	Start int64 `json:"start_offset"`
-	End   int64 `json:"end_offset"`
-}
-
 // reading is a read in progress.
 type reading struct {
 	*lease
 	query
+	call      *call
 	topic     string
 	partition int32
 	page      page
 	pageBytes int64
 }
 
+// read answers with a page. A long poll waits at the leader if its user may keep another client for that. Otherwise it
+// holds nothing, and looks again after each pollPause.
 func (g *Gateway) read(c *call) error {
 	q, err := parseQuery(c.URL.RawQuery)
 	if err != nil {
@@ -118,48 +115,72 @@ func (g *Gateway) read(c *call) error {
 	if err != nil {
 		return err
 	}
-	r := &reading{query: q, topic: c.PathValue("topic"), partition: *partition, page: page{Records: []pageRecord{}}}
-	return g.clients.with(c, forReading, func(l *lease) error {
-		r.lease = l
-		err := r.run(c.Context(), g.options.Stopping)
-		switch {
-		case !c.LoggedIn():
-			return errLoggedOut
-		case err != nil:
-			return blameQuota(err, g.clients.throttle(quota{c.Principal, forReading}))
+	r := &reading{query: q, call: c, topic: c.PathValue("topic"), partition: *partition, page: page{to: c.w}}
+	waiting, cancel := context.WithTimeout(c.Context(), time.Duration(q.waitMillis)*time.Millisecond)
+	defer cancel()
+	defer context.AfterFunc(g.options.Stopping, cancel)()
+	for {
+		err = g.clients.with(c, forReading, func(l *lease) error {
+			r.lease = l
+			return blameQuota(r.run(waiting, g.clients.polls), g.clients.throttle(quota{c.Principal, forReading}))
+		})
+		if err != nil || !r.isAtEnd() || retry.Sleep(waiting, pollPause) != nil {
+			break
 		}
-		WriteJSON(c.w, http.StatusOK, r.page) // still with the client, so that their number bounds the pages in memory
-		return nil
-	})
+		r.offset = r.page.next
+	}
+	switch {
+	case r.page.records > 0: // the next read meets the error
+	case !c.LoggedIn():
+		return errLoggedOut
+	case err != nil:
+		return err
+	}
+	r.page.finish()
+	return nil
+}
+
+// isAtEnd reports whether the read has found no record up to the end of the partition.
+func (r *reading) isAtEnd() bool { return r.page.records == 0 && r.page.next >= r.page.end }
+
+// patience returns the context for a wait for memory. A page that has records ends instead.
+func (r *reading) patience(ctx context.Context) context.Context {
+	if r.page.records > 0 {
+		return memory.Now()
+	}
+	return ctx
 }
 
 // blameQuota returns a throttledError in place of a read's error, if the caller is throttled and that can be the cause.
 func blameQuota(err error, throttle time.Duration) error {
-	if throttle > scan.StoreThrottle && isRetriable(err) && !errors.As(err, new(scan.StoreError)) {
+	if err != nil && throttle > scan.StoreThrottle && rest.StatusOf(err) != http.StatusRequestEntityTooLarge && isRetriable(err) &&
+		!errors.As(err, new(scan.StoreError)) {
 		return throttledError(throttle)
 	}
 	return err
 }
 
-// run reads what is there, and if that has no record, waits for one.
-func (r *reading) run(request, stopping context.Context) error {
-	waitEnds := time.Now().Add(time.Duration(r.waitMillis) * time.Millisecond)
-	ctx, cancel := context.WithTimeout(request, answerMax)
+// run reads what is there. If that has no record and there is a turn among the polls, it waits for one.
+func (r *reading) run(waiting context.Context, polls memory.Turns) error {
+	ctx, cancel := context.WithTimeout(r.call.Context(), answerMax)
 	defer cancel()
 	if err := r.locate(ctx); err != nil {
 		return err
 	}
-	from := r.page.Next
-	if err := r.scan(request, ctx, r.page.End); err != nil && r.page.Next == from {
+	from := r.page.next
+	if err := r.scan(ctx, r.page.end); err != nil && r.page.next == from {
 		return err // otherwise the next read meets it
 	}
-	if len(r.page.Records) > 0 || r.page.Next < r.page.End || !time.Now().Before(waitEnds) {
+	if !r.isAtEnd() || waiting.Err() != nil {
 		return nil
 	}
-	waiting, cancel := context.WithDeadline(request, waitEnds)
-	defer cancel()
-	defer context.AfterFunc(stopping, cancel)()
-	if err := r.scan(request, waiting, scan.Endless); err != nil && waiting.Err() == nil && len(r.page.Records) == 0 {
+	endTurn := polls.TryTake(r.call.Principal.String())
+	if endTurn == nil {
+		return nil
+	}
+	defer endTurn()
+	r.account.Release()
+	if err := r.scan(waiting, scan.Endless); waiting.Err() == nil {
 		return err
 	}
 	return nil
@@ -175,23 +196,23 @@ func (r *reading) locate(ctx context.Context) error {
 		return err
 	}
 	p := &r.page
-	if p.Start, err = r.listOffset(ctx, earliest, r.uncommitted); err != nil {
+	if p.start, err = r.listOffset(ctx, earliest, r.uncommitted); err != nil {
 		return err
 	}
-	if p.End, err = r.listOffset(ctx, latest, r.uncommitted); err != nil {
+	if p.end, err = r.listOffset(ctx, latest, r.uncommitted); err != nil {
 		return err
 	}
-	p.Next = max(r.offset, p.Start)
+	p.next = max(r.offset, p.start)
 	if r.offset == latest {
-		p.Next = p.End
+		p.next = p.end
 	}
-	if p.Next <= p.End {
+	if p.next <= p.end {
 		return nil
 	}
 	end, err := r.listOffset(ctx, latest, true) // it may be within an open transaction
-	if err == nil && p.Next > end {
+	if err == nil && p.next > end {
 		return rest.Errorf(http.StatusRequestedRangeNotSatisfiable, "The partition ends at offset %d, before offset %d. "+
-			"Read from there, or from earliest.", end, p.Next)
+			"Read from there, or from earliest.", end, p.next)
 	}
 	return err
 }
@@ -217,36 +238,38 @@ func (r *reading) listOffset(ctx context.Context, which int64, uncommitted bool)
 }
 
 // scan adds records to the page until it is full, until an offset, or until reading ends. Without an end, the first
-// response that has records completes the page. Schemas are looked up within request.
-func (r *reading) scan(request, reading context.Context, end int64) error {
+// response that has records completes the page.
+func (r *reading) scan(reading context.Context, end int64) error {
 	p := &r.page
 	reader := scan.Reader{Cluster: r.Cluster, Uncommitted: r.uncommitted, RetryTimeout: answerMax / 2, BatchBytesMax: batchReadBytesMax}
-	err := reader.Read(reading, []scan.Range{{Topic: r.topic, Partition: r.partition, From: p.Next, To: end}}, scan.Visitor{
+	reader.Reserve = func(bytes int) error { return r.account.Set(r.patience(reading), &reader, bytes) }
+	err := reader.Read(reading, []scan.Range{{Topic: r.topic, Partition: r.partition, From: p.next, To: end}}, scan.Visitor{
 		Record: func(marks *kgo.FetchPartition, in *kgo.Record) error {
-			out, size, err := r.decode(request, in)
+			key, value, size, err := r.decode(r.call.Context(), in)
 			if err != nil {
 				return err
 			}
 			r.pageBytes += int64(size)
-			if r.pageBytes > r.bytes && len(p.Records) > 0 {
+			if r.pageBytes > r.bytes && p.records > 0 {
 				return errPageEnds
+			} else if p.records == 0 && !r.call.LoggedIn() {
+				return errLoggedOut
 			}
-			p.End = marks.LastStableOffset
+			p.end = marks.LastStableOffset
 			if r.uncommitted {
-				p.End = marks.HighWatermark
+				p.end = marks.HighWatermark
 			}
-			p.Records, p.Next = append(p.Records, out), in.Offset+1
-			if int64(len(p.Records)) == r.count {
+			if p.add(in, key, value) != nil || p.records == r.count {
 				return errPageEnds
 			}
 			return nil
 		},
 		Step: func(s scan.Step) error {
-			p.Next, p.End = s.To, max(p.End, s.To)
+			p.next, p.end = s.To, max(p.end, s.To)
 			if s.Deleted {
-				p.Start = s.To
+				p.start = s.To
 			}
-			if end == scan.Endless && len(p.Records) > 0 {
+			if end == scan.Endless && p.records > 0 {
 				return errPageEnds
 			}
 			return nil

@@ -12,7 +12,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/gateway/body"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
@@ -66,7 +66,7 @@ func (g *Gateway) stream(c *call) {
 func (s *stream) interrupt() { _ = s.control.SetReadDeadline(time.Unix(1, 0)) }
 
 func (s *stream) run() error {
-	source := s.text(bufio.NewReaderSize(s, body.SmallBytesMax/2))
+	source := s.text(bufio.NewReaderSize(s, memory.SmallBytesMax/2))
 	for d := json.NewDecoder(source); ; {
 		var text json.RawMessage
 		if err := d.Decode(&text); err != nil {
@@ -78,7 +78,7 @@ func (s *stream) run() error {
 				return err
 			}
 		}
-		if len(text) > body.SmallBytesMax { // a decoder keeps its largest buffer
+		if len(text) > memory.SmallBytesMax { // a decoder keeps its largest buffer
 			ahead, _ := io.ReadAll(d.Buffered())
 			source = io.MultiReader(bytes.NewReader(ahead), source)
 			d = json.NewDecoder(source)

@@ -63,6 +63,7 @@ func (l *lease) findTopic(ctx context.Context, name string, create bool) (found 
 	if err != nil {
 		return nil, err
 	}
+	l.partitions.Store(int64(len(found.Partitions)))
 	slices.SortFunc(found.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
 	return found, nil
 }
@@ -91,6 +92,10 @@ func (c *call) partition() (*int32, error) {
 func (g *Gateway) listTopics(c *call) error {
 	return g.clients.with(c, forReading, func(l *lease) error {
 		topics, err := l.ListTopics(c.Context())
+		l.partitions.Store(0)
+		for _, t := range topics {
+			l.partitions.Add(int64(len(t.Partitions)))
+		}
 		if err == nil {
 			WriteJSON(c.w, http.StatusOK, append([]string{}, topics.Names()...))
 		}

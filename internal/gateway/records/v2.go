@@ -2,6 +2,7 @@ package records
 
 import (
 	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -78,12 +79,18 @@ func (g *Gateway) produceV2(c *call) error {
 	if err != nil {
 		return explainBody(err)
 	}
+	if err := c.reserveEntries(bytes.Count(text, []byte(",")) + 1); err != nil { // there are no more records
+		return err
+	}
 	var request requestV2
 	if err := c.decodeStrictly(text, &request, "key", "value"); err != nil {
 		return err
 	}
 	if len(request.Records) == 0 {
 		return rest.Errorf(http.StatusUnprocessableEntity, `There is no record. Send {"records":[{"value":...}]}.`)
+	}
+	if err := c.reserveEntries(len(request.Records)); err != nil {
+		return err
 	}
 	var response responseV2
 	var entries []*entry

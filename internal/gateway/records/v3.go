@@ -124,6 +124,9 @@ func explainBody(err error) error {
 
 // produceEach returns a *report or a *rest.Error for each record. If it fails, nothing is written.
 func (g *Gateway) produceEach(c *call, texts []json.RawMessage, spread int) ([]any, error) {
+	if err := c.reserveEntries(len(texts)); err != nil {
+		return nil, err
+	}
 	entries, reports, topic := make([]*entry, len(texts)), make([]report, len(texts)), c.PathValue("topic")
 	if err := g.clients.with(c, forWriting, func(l *lease) error {
 		ctx, cancel := context.WithTimeout(c.Context(), answerMax)
@@ -160,6 +163,9 @@ func (c *call) encodeV3(ctx context.Context, e *encoder, text []byte, out *entry
 	if err := c.decodeStrictly(text, &in, "data"); err != nil {
 		return err
 	}
+	if e.refusal != nil {
+		return e.refusal
+	}
 	if in.Key == nil && in.Value == nil && len(in.Headers) == 0 && in.Offset == nil {
 		return badRequest("The record has no key, value or header.")
 	}
@@ -177,13 +183,19 @@ func (c *call) encodeV3(ctx context.Context, e *encoder, text []byte, out *entry
 	if out.key, r.Key, err = in.Key.encode(ctx, e, "key"); err == nil {
 		out.value, r.Value, err = in.Value.encode(ctx, e, "value")
 	}
+	if err == nil {
+		err = e.keepHeaders(ctx, len(in.Headers))
+	}
+	if err != nil {
+		return err
+	}
 	for _, h := range in.Headers {
 		// A schema id in a header, as from a record that was read, would overrule the one that encoding has put into the payload.
 		if (!r.Key.hasSchema() || h.Name != serde.HeaderName(true)) && (!r.Value.hasSchema() || h.Name != serde.HeaderName(false)) {
 			out.headers = append(out.headers, record.Header{Key: h.Name, Value: h.Value})
 		}
 	}
-	return err
+	return nil
 }
 
 func (r *reportData) hasSchema() bool { return r != nil && r.ID != 0 }

@@ -95,7 +95,7 @@ func (s *Server) requireAuthorization(pages http.Handler) http.Handler {
 		}
 		w.Header().Set("Connection", "close") // the number of connections is limited
 		switch {
-		case r.URL.Path == "/healthz" || r.URL.Path == "/readyz":
+		case isProbe(r):
 			pages.ServeHTTP(statusOnly{w}, r)
 		case s.options.TokenFile != "":
 			w.Header().Set("WWW-Authenticate", `Bearer realm="chronik"`)
@@ -105,6 +105,8 @@ func (s *Server) requireAuthorization(pages http.Handler) http.Handler {
 		}
 	})
 }
+
+func isProbe(r *http.Request) bool { return r.URL.Path == "/healthz" || r.URL.Path == "/readyz" }
 
 // statusOnly drops the body of a response.
 type statusOnly struct{ http.ResponseWriter }

@@ -20,7 +20,7 @@ func TestContentionIsRecordedOnlyOnRequest(t *testing.T) {
 			asking.Go(func() {
 				w := httptest.NewRecorder()
 				s.http.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), http.MethodGet,
-					"/debug/pprof/mutex?seconds="+seconds, nil))
+					"http://localhost/debug/pprof/mutex?seconds="+seconds, nil))
 				if w.Code != http.StatusOK || w.Body.Len() == 0 {
 					t.Errorf("%d, %d bytes", w.Code, w.Body.Len())
 				}

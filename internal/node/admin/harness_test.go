@@ -132,7 +132,7 @@ func newServer(t testing.TB, o Options) *Server {
 func ask(t testing.TB, o Options, method, target string) *httptest.ResponseRecorder {
 	t.Helper()
 	w := httptest.NewRecorder()
-	newServer(t, o).http.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, target, nil))
+	newServer(t, o).http.ServeHTTP(w, httptest.NewRequestWithContext(t.Context(), method, "http://localhost"+target, nil))
 	return w
 }
 

@@ -32,20 +32,20 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("GET /metrics", s.limitConcurrency(s.metrics))
 	mux.HandleFunc("GET /healthz", s.healthz)
 	mux.HandleFunc("GET /readyz", s.readyz)
-	mux.HandleFunc("GET /groups", s.groups)
+	mux.HandleFunc("GET /groups", s.limitConcurrency(s.groups))
 	mux.HandleFunc("GET /debug/partitions", s.limitConcurrency(s.partitions))
 	mux.HandleFunc("GET /debug/raft", s.raft)
 	mux.HandleFunc("GET /debug/changes", s.changes)
 	mux.HandleFunc("GET "+host.Path, s.limitConcurrency(s.host))
 	// Not pprof.Cmdline: a command line may have secrets in it.
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)
-	mux.HandleFunc("GET /debug/pprof/goroutine", goroutines)
+	mux.HandleFunc("GET /debug/pprof/goroutine", s.limitConcurrency(goroutines))
 	mux.HandleFunc("GET /debug/pprof/profile", pprof.Profile)
 	mux.HandleFunc("GET /debug/pprof/block", s.blocked.page)
 	mux.HandleFunc("GET /debug/pprof/mutex", s.contended.page)
 	mux.HandleFunc("GET /debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("GET /debug/pprof/trace", pprof.Trace)
-	return s.withConsole(s.requireAuthorization(mux))
+	return s.withConsole(s.refuseForeignHosts(s.requireAuthorization(mux)))
 }
 
 // limitConcurrency makes a costly page wait while pagesAtOnce such pages are being built.

@@ -70,6 +70,8 @@ type Options struct {
 	// TokenFile, if not empty, has a bearer token that the pages require. If a certificate is accepted too, either will
 	// do.
 	TokenFile string
+	// Hosts are further names, in lower case, under which browsers may read the pages on loopback; * stands for all.
+	Hosts []string
 	// Console is nil where none is served. Run closes it.
 	Console Console
 }

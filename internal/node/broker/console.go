@@ -5,6 +5,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/gateway/login"
@@ -27,7 +28,7 @@ func (b *Broker) newConsole() (admin.Console, error) {
 		b.logger.Warn("console.enable has no effect: this program does not include the web console")
 		return nil, nil
 	}
-	o := consoleconfig.Options{Config: *c, Node: b.config.NodeID, Ready: b.ready, Logger: b.logger}
+	o := consoleconfig.Options{Config: *c, Node: b.config.NodeID, Ready: b.ready, Logger: b.logger, Memory: b.httpMemory()}
 	o.Tickets, o.HasHostACLs = &b.browsers.tickets, b.hasHostACLs
 	o.ClusterID = func() string { return b.quorum.Image().ClusterID }
 	if name := c.Listener.Name; name != "" {
@@ -38,6 +39,15 @@ func (b *Broker) newConsole() (admin.Console, error) {
 		trust.LogDropped(b.logger)
 	}
 	return b.consoleFactory(o)
+}
+
+// adminHosts returns the names under which a browser may read the admin pages on loopback.
+func (b *Broker) adminHosts() []string {
+	hosts := slices.Clone(b.config.Admin.Hosts)
+	for _, l := range b.config.Listeners {
+		hosts = append(hosts, strings.ToLower(l.AdvertisedHost))
+	}
+	return hosts
 }
 
 // selfAt returns how a gateway reaches a listener of this node.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/gateway/login"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/gateway/records"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/httpapi"
@@ -36,20 +37,28 @@ func (b *Broker) buildHTTP(ctx context.Context) (err error) {
 	}
 	gateway := records.Options{
 		Gate: login.NewGate(c.Listener, b.selfAt(c.Listener.Name)), Node: b.config.NodeID, ClientsMax: b.files.httpClients(),
-		ClusterID: func() string { return b.quorum.Image().ClusterID }, Stopping: b.stopping,
+		ClusterID: func() string { return b.quorum.Image().ClusterID }, Stopping: b.stopping, Memory: b.httpMemory(),
 	}
 	if b.config.HasSecurity() {
 		gateway.Tickets = &b.browsers.tickets
 	}
 	o := httpapi.Options{
 		Access: c.Access, Listeners: slices.Clone(b.httpListeners), TLS: secured, ConnectionsMax: b.files.http(),
-		Registry: b.registryFor, Records: records.New(gateway), Audit: b.audit, Logger: b.logger,
+		Registry: b.registryFor, Records: records.New(gateway), Audit: b.audit, Logger: b.logger, Memory: b.httpMemory(),
 	}
 	if c.TakesLogins {
 		o.Authenticator = b.authenticators[c.Listener.Name]
 	}
 	b.http = httpapi.New(o)
 	return nil
+}
+
+// httpMemory returns the memory that http.addr and the console share. It is called while the node is built.
+func (b *Broker) httpMemory() *memory.Budget {
+	if b.browsers.memory == nil {
+		b.browsers.memory = memory.NewBudget(b.config.HTTPUserBytesMax)
+	}
+	return b.browsers.memory
 }
 
 // registryFor returns the registry as a caller at http.addr sees it.

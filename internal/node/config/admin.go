@@ -4,6 +4,7 @@ import (
 	"crypto/tls"
 	"fmt"
 	"math"
+	"net/url"
 	"slices"
 	"strings"
 
@@ -28,6 +29,8 @@ type Admin struct {
 	TLS *certificate.Options
 	// TokenFile names the file with the token that the pages require, or is "".
 	TokenFile string
+	// Hosts are the names under which a browser may read the pages on loopback, besides those that no site can have.
+	Hosts []string
 }
 
 // decideAdmin chooses the admin listener's address. It warns if the default port had to be moved.
@@ -89,16 +92,40 @@ func defaultAdmin(bound []endpoint, c *Cluster) (Admin, []string) {
 		by, usual.port, e.binds()[0], adminSetting)}
 }
 
-// protectAdmin configures the admin listener's TLS and token.
+// protectAdmin configures the admin listener's hosts, TLS and token.
 func (s *security) protectAdmin(a *Admin) (err error) {
 	if a.Addr == "" {
 		return nil
+	}
+	if a.Hosts, err = adminHosts(s.given); err != nil {
+		return err
 	}
 	const token = "admin.token.file"
 	a.TokenFile = s.given.text(token)
 	s.addSecretFile(token, a.TokenFile)
 	a.TLS, err = s.httpsOptions("admin")
 	return err
+}
+
+// adminHosts returns the names in admin.allowed.hosts, and those that other settings give the admin listener.
+func adminHosts(g given) (hosts []string, _ error) {
+	const setting = "admin.allowed.hosts"
+	v, _ := g.get(setting)
+	for _, host := range strings.Fields(strings.ReplaceAll(v.Text, ",", " ")) {
+		if host != "*" && strings.ContainsAny(host, ":/*") {
+			return nil, fmt.Errorf("%s: %s: %q is neither a host name such as metrics.example.org, without a port, nor *", v.Origin, setting, host)
+		}
+		hosts = append(hosts, host)
+	}
+	for _, address := range []string{"//" + g.text(adminSetting), g.text("console.url"), g.text("advertised.admin.url")} {
+		if u, err := url.Parse(address); err == nil {
+			hosts = append(hosts, u.Hostname())
+		}
+	}
+	for i := range hosts {
+		hosts[i] = strings.ToLower(hosts[i])
+	}
+	return slices.DeleteFunc(hosts, func(host string) bool { return host == "" }), nil
 }
 
 // httpsOptions returns the TLS of the listener at admin.addr or http.addr, or nil if it has none.

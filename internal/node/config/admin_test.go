@@ -2,6 +2,7 @@ package config
 
 import (
 	"crypto/tls"
+	"reflect"
 	"strings"
 	"testing"
 )
@@ -9,7 +10,7 @@ import (
 func TestAdminPagesAreOnLoopbackAboveThePortOfClients(t *testing.T) {
 	f := func(want Admin, u user) {
 		t.Helper()
-		if c := mustLoad(t, u); c.Admin != want {
+		if c := mustLoad(t, u); !hasAddress(c.Admin, want) {
 			t.Errorf("%+v: %+v, want %+v", u, c.Admin, want)
 		}
 	}
@@ -37,7 +38,7 @@ func TestAdminPagesMakeWayForListeners(t *testing.T) {
 	f := func(want, by, file string) {
 		t.Helper()
 		c := mustLoad(t, user{file: file})
-		if c.Admin != (Admin{Addr: want}) || len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "listener "+by) ||
+		if !hasAddress(c.Admin, Admin{Addr: want}) || len(c.Warnings) != 1 || !strings.Contains(c.Warnings[0], "listener "+by) ||
 			!strings.Contains(c.Warnings[0], want) {
 			t.Errorf("%q: %+v, warnings %q; want %s", file, c.Admin, c.Warnings, want)
 		}
@@ -58,4 +59,10 @@ func TestAdminPagesAskForACertificateOrAToken(t *testing.T) {
 		t.Errorf("%+v, TLS %+v", a, a.TLS)
 	}
 	stops(t, user{file: "admin.ssl.truststore.location=/t\n"}, "protects nothing without admin.ssl.keystore.location")
+}
+
+// hasAddress compares all but the hosts.
+func hasAddress(got, want Admin) bool {
+	got.Hosts = nil
+	return reflect.DeepEqual(got, want)
 }

@@ -56,7 +56,7 @@ func (s *security) decideConsole(c *Config) (*consoleconfig.Config, error) {
 	if decided.URL, err = parseConsoleURL(g); err != nil {
 		return nil, err
 	}
-	if decided.Proxies, err = parseConsoleProxies(g); err != nil {
+	if decided.Proxies, err = parseProxies(g, consoleProxies); err != nil {
 		return nil, err
 	}
 	if decided.Registry, err = parseConsoleRegistry(g); err != nil {

@@ -61,6 +61,14 @@ func (s *security) decideHTTP(c *Config) (_ *HTTP, err error) {
 			return nil, err
 		}
 	}
+	if h.Proxies, err = parseProxies(g, httpProxies); err != nil {
+		return nil, err
+	}
+	if h.LoginProxies = h.Proxies; len(h.Proxies) == 0 {
+		if h.LoginProxies, err = parseProxies(g, consoleProxies); err != nil {
+			return nil, err
+		}
+	}
 	h.PlaintextLogins = boolean(g, httpPlaintext)
 	h.Anonymous = !takesCertificates && !slices.ContainsFunc(c.Listeners, authenticates)
 	if g.hasAny(httpAnonymous) {
@@ -72,6 +80,16 @@ func (s *security) decideHTTP(c *Config) (_ *HTTP, err error) {
 			v.Origin, httpSetting, l.Name, httpListener)
 	}
 	return h, nil
+}
+
+// httpUserBytesMax returns http.max.bytes.per.user. By default it follows the memory for Kafka's requests.
+func httpUserBytesMax(g given, memory Memory) int64 {
+	const least = 32 << 20 // a body of the greatest size fits
+	set := integer(g, "http.max.bytes.per.user")
+	if set < 0 {
+		set = limits(g, memory).RequestMemoryBytesMax / 2
+	}
+	return max(set, least)
 }
 
 // ownerOf names the listener that is bound to an endpoint's port, or returns "".

@@ -35,10 +35,29 @@ func TestHTTPMistakesAreExplained(t *testing.T) {
 			t.Errorf("%q: %v, want %s", file, err, want)
 		}
 	}
+	f(withHTTP+"http.trusted.proxies=proxy", `http.trusted.proxies: "proxy" is not an address`)
+	f("admin.allowed.hosts=a.example:19092", "without a port")
 	f("http.addr=8081", "host:port")
 	f("http.addr=:9092", "http.addr and listener PLAINTEXT share port 9092")
 	f("http.addr=:19092", "http.addr and admin.addr share port 19092")
 	f(withHTTP+"http.listener.name=b\n", "no listener for clients is called b")
 	f(withHTTP+listenersAB("PLAINTEXT", "SASL_SSL")+"listener.name.b.ssl.client.auth=required\nhttp.listener.name=B", "nobody could log in")
 	warns(t, user{file: "http.addr=:8081\n"}, "without a login")
+}
+
+func TestHTTPMemoryFollowsThatOfRequests(t *testing.T) {
+	for file, mib := range map[string]int64{
+		"queued.max.request.bytes=134217728": 64, "queued.max.request.bytes=33554432": 32, "http.max.bytes.per.user=104857600": 100,
+	} {
+		if got := mustLoad(t, user{file: file}).HTTPUserBytesMax; got != mib<<20 {
+			t.Errorf("%s: %d", file, got)
+		}
+	}
+}
+
+func TestTheAdminListenersHosts(t *testing.T) {
+	c := mustLoad(t, user{file: "admin.allowed.hosts=A.example, b.example\nconsole.url=https://c.example/kafka\n"})
+	if got := strings.Join(c.Admin.Hosts, " "); !strings.HasPrefix(got, "a.example b.example") || !strings.Contains(got, " c.example") {
+		t.Error(got)
+	}
 }

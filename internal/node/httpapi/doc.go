@@ -5,7 +5,7 @@
 //
 //  1. No web page has sent it (guard.go).
 //  2. It has a password, a token or a certificate that is valid, or needs none (logins.go).
-//  3. Its body is within the limits of package body.
+//  3. Its body is within the limits of package body, and all that it holds within its user's share of package memory.
 //
 // It has no goroutines but those of package httpserver, and nothing runs while it is idle.
 package httpapi

@@ -2,10 +2,8 @@ package httpapi
 
 import (
 	"net/http"
-	"net/netip"
-	"net/url"
-	"strings"
 
+	"github.com/chronik/chronik/internal/node/httpserver"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
@@ -21,14 +19,10 @@ func refuseWebPages(r *http.Request) error {
 	return nil
 }
 
-// refuseForeignHost keeps a page from reading through DNS rebinding, at a port on loopback that needs no login. It passes
-// the names that no other site can have.
+// refuseForeignHost keeps a page from reading through DNS rebinding, at a port on loopback that needs no login.
 func refuseForeignHost(r *http.Request) error {
-	host := strings.ToLower((&url.URL{Host: r.Host}).Hostname())
-	if !strings.Contains(host, ".") || strings.HasSuffix(host, ".localhost") || strings.HasSuffix(host, ".internal") {
-		return nil
-	}
-	if _, err := netip.ParseAddr(host); err == nil {
+	host := httpserver.ForeignHost(r, nil)
+	if host == "" {
 		return nil
 	}
 	return rest.Errorf(rest.Forbidden, "http.addr is on loopback, so it does not answer for the host %.100q without a login. "+

@@ -8,7 +8,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -16,13 +15,14 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/schema/serde"
 	"github.com/chronik/chronik/internal/security/certificate"
 	"github.com/chronik/chronik/internal/security/sasl"
 )
 
 const (
-	// verdictsMax bounds the remembered verdicts. A new one then replaces any other.
-	verdictsMax = 8192
+	// verdictsShare is a user's memory divided by that for remembered verdicts. Each counts as the credentials that it is for.
+	verdictsShare = 16
 	// passwordsAtOnce bounds the CPUs that salt passwords. A token waits for the provider's keys instead. Together they
 	// stay within what login.Attempts allows an address, which counts in advance.
 	passwordsAtOnce = 2
@@ -39,9 +39,7 @@ type logins struct {
 	passwords, tokens chan struct{} // semaphores
 	attempts          login.Attempts
 	accepted, refused atomic.Int64
-
-	mu       sync.RWMutex
-	verdicts map[credentials]sasl.Verdict
+	verdicts          serde.Cache[credentials, sasl.Verdict]
 }
 
 // credentials is what a client has shown, without the secret.
@@ -52,7 +50,7 @@ type credentials struct {
 
 func newLogins(o *Options) *logins {
 	return &logins{
-		Options: o, salt: rand.Text(), verdicts: map[credentials]sasl.Verdict{},
+		Options: o, salt: rand.Text(), verdicts: serde.Cache[credentials, sasl.Verdict]{WeightMax: o.Memory.Count(verdictsShare)},
 		passwords: make(chan struct{}, passwordsAtOnce), tokens: make(chan struct{}, tokensAtOnce),
 	}
 }
@@ -96,11 +94,12 @@ func (l *logins) challenge(h http.Header) {
 }
 
 func (l *logins) byHeader(w http.ResponseWriter, r *http.Request, header string, from netip.AddrPort) (sasl.Verdict, error) {
-	if r.TLS == nil && !from.Addr().IsLoopback() && !l.PlaintextLogins {
+	if r.TLS == nil && !login.PeerOf(r).IsLoopback() && !l.PlaintextLogins {
 		return sasl.Verdict{}, rest.Errorf(rest.Forbidden, "Passwords and tokens are not taken from other machines without TLS. "+
 			"Set http.ssl.keystore.location, or http.plaintext.logins.enable=true if a proxy has the TLS.")
 	}
-	shown := credentials{sha256.Sum256([]byte(l.salt + header)), from.Addr()}
+	client, _ := l.LoginProxies.ClientOf(r)
+	shown := credentials{sha256.Sum256([]byte(l.salt + header)), client}
 	if v, ok := l.recall(shown); ok {
 		return v, nil
 	}
@@ -120,7 +119,7 @@ func (l *logins) byHeader(w http.ResponseWriter, r *http.Request, header string,
 	if v, ok := l.recall(shown); ok { // another request has had the same
 		return v, nil
 	}
-	if !l.attempts.Take(from.Addr()) {
+	if !l.attempts.Take(client) {
 		l.refused.Add(1)
 		w.Header().Set("Retry-After", "60")
 		return sasl.Verdict{}, rest.Errorf(http.StatusTooManyRequests, "Too many logins from your address have failed. Wait a minute.")
@@ -133,11 +132,12 @@ func (l *logins) byHeader(w http.ResponseWriter, r *http.Request, header string,
 		v, mechanism = l.Authenticator.CheckPassword(r.Context(), user, password), "Basic"
 	}
 	if v.Failure == nil {
-		l.attempts.GiveBack(from.Addr())
+		l.attempts.GiveBack(client)
 	} else if err := r.Context().Err(); err != nil && isToken { // the check may have been cut short
 		return v, err
 	}
-	l.record(shown, v, mechanism, from)
+	l.record(v, mechanism, from)
+	l.verdicts.Put(shown, v, len(header))
 	return v, nil
 }
 
@@ -154,19 +154,18 @@ func (l *logins) byCertificate(c *x509.Certificate, from netip.AddrPort) sasl.Ve
 	if err != nil {
 		v.Failure = &sasl.Failure{Reason: err.Error()}
 	}
-	l.record(shown, v, "SSL", from)
+	l.record(v, "SSL", from)
+	l.verdicts.Put(shown, v, len(c.RawSubject))
 	return v
 }
 
 func (l *logins) recall(shown credentials) (sasl.Verdict, bool) {
-	l.mu.RLock()
-	v, known := l.verdicts[shown]
-	l.mu.RUnlock()
+	v, known := l.verdicts.Get(shown)
 	return v, known && v.Holds()
 }
 
-// record counts, audits and remembers a new verdict.
-func (l *logins) record(shown credentials, v sasl.Verdict, mechanism string, from netip.AddrPort) {
+// record counts and audits a new verdict.
+func (l *logins) record(v sasl.Verdict, mechanism string, from netip.AddrPort) {
 	e := audit.Event{Kind: audit.Authentication, Address: from.String(), Listener: Listener, Operation: mechanism}
 	if f := v.Failure; f == nil {
 		l.accepted.Add(1)
@@ -181,14 +180,4 @@ func (l *logins) record(shown credentials, v sasl.Verdict, mechanism string, fro
 		}
 	}
 	l.Audit.Record(e)
-
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	for other := range l.verdicts {
-		if len(l.verdicts) < verdictsMax {
-			break
-		}
-		delete(l.verdicts, other)
-	}
-	l.verdicts[shown] = v
 }

@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"testing"
 
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/security/sasl"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -19,7 +20,8 @@ func TestPasswordsOfOtherMachinesNeedTLS(t *testing.T) {
 		t.Helper()
 		r := httptest.NewRequest(http.MethodGet, url, nil)
 		r.SetBasicAuth("ann", "secret")
-		l := newLogins(&Options{Access: access, Authenticator: sasl.NewReplaceable(a), Logger: slog.New(slog.DiscardHandler)})
+		l := newLogins(&Options{Access: access, Memory: memory.NewBudget(32 << 20),
+			Authenticator: sasl.NewReplaceable(a), Logger: slog.New(slog.DiscardHandler)})
 		if _, err := l.identify(httptest.NewRecorder(), r, netip.MustParseAddrPort("192.0.2.1:1")); rest.StatusOf(err) != refusal {
 			t.Errorf("%s, %+v: %v", url, access, err)
 		}

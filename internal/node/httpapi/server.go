@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"errors"
@@ -14,6 +15,8 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/gateway/body"
+	"github.com/chronik/chronik/internal/gateway/login"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/gateway/records"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/audit"
@@ -34,6 +37,10 @@ const (
 	writeTimeout = 90 * time.Second
 	// grace is how long requests in progress may take when the node stops.
 	grace = 3 * time.Second
+	// connectionBytes is what a connection holds besides its account: buffers, a header, and a small body.
+	connectionBytes = 128 << 10
+	// registryCallBytes is what a request to the registry holds before the size of its response is known.
+	registryCallBytes = 4 << 20
 )
 
 // Access says who may use the listener.
@@ -44,6 +51,19 @@ type Access struct {
 	PlaintextLogins bool
 	// MappingRules make users of certificates; nil means the whole subject.
 	MappingRules *certificate.MappingRules
+	// Proxies name the client for ACLs, the limits by address and the audit log. LoginProxies name it for the count of
+	// failed logins, which grants no right.
+	Proxies, LoginProxies login.Proxies
+}
+
+// addressOf returns the address of a request's client. Behind a proxy, the port is 0.
+func (a *Access) addressOf(r *http.Request) netip.AddrPort {
+	client, _ := a.Proxies.ClientOf(r)
+	if client != login.PeerOf(r) {
+		return netip.AddrPortFrom(client, 0)
+	}
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the listeners are TCP
+	return netip.AddrPortFrom(client, peer.Port())
 }
 
 // Options is what a Server needs.
@@ -52,8 +72,10 @@ type Options struct {
 	// Listeners are bound; Run closes them.
 	Listeners []net.Listener
 	// TLS is nil for plain HTTP.
-	TLS            *tls.Config
+	TLS *tls.Config
+	// ConnectionsMax bounds the connections. Memory may allow fewer.
 	ConnectionsMax int
+	Memory         *memory.Budget
 	// Authenticator checks passwords and tokens. It is nil if none are taken.
 	Authenticator *sasl.Replaceable
 	// Registry returns the Schema Registry as a caller sees it.
@@ -69,8 +91,9 @@ type Options struct {
 type Server struct {
 	options Options
 	http    *httpserver.Server
-	bodies  *body.Budget
-	logins  *logins
+	// registryCalls bounds the requests that are at the registry.
+	registryCalls memory.Turns
+	logins        *logins
 	// local says that only this machine can connect.
 	local    bool
 	requests [len(services)]counters
@@ -78,13 +101,13 @@ type Server struct {
 
 // New returns a Server. It starts nothing.
 func New(o Options) *Server {
-	s := &Server{options: o, bodies: body.NewBudget()}
+	s := &Server{options: o, registryCalls: memory.NewTurns(o.Memory.Count(registryCallBytes))}
 	s.logins = newLogins(&s.options)
-	bound, _ := netip.ParseAddrPort(o.Listeners[0].Addr().String())
-	s.local = bound.Addr().IsLoopback()
+	s.local = httpserver.IsOnLoopback(o.Listeners[0])
 	s.http = httpserver.New(httpserver.Options{
 		Name: "http.addr", Listeners: o.Listeners, TLS: o.TLS, Handler: http.HandlerFunc(s.serve), Logger: o.Logger,
-		ConnectionsMax: o.ConnectionsMax, HeaderBytesMax: headerBytesMax, ReadTimeout: readTimeout, WriteTimeout: writeTimeout, Grace: grace,
+		ConnectionsMax: min(o.ConnectionsMax, o.Memory.Count(connectionBytes)), HeaderBytesMax: headerBytesMax,
+		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, Grace: grace,
 	})
 	return s
 }
@@ -121,8 +144,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, service int) e
 	if err := refuseWebPages(r); err != nil {
 		return err
 	}
-	from, _ := netip.ParseAddrPort(r.RemoteAddr) // the listeners are TCP
-	from = netip.AddrPortFrom(from.Addr().Unmap().WithZone(""), from.Port())
+	from := s.options.addressOf(r)
 	who, err := s.logins.identify(w, r, from)
 	if err != nil {
 		return err
@@ -132,12 +154,13 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, service int) e
 			return err
 		}
 	}
-	content := s.bodies.Open(r, who.Principal)
-	defer content.Release()
-	registry := s.options.Registry(who.Principal, who.Claim, from)
+	s.http.Attribute(r, who.Principal.String())
+	account := s.options.Memory.Account(who.Principal.String())
+	defer account.Release()
+	content, registry := body.Open(r, account), s.registryFor(who, from)
 	if service == forRecords {
 		return s.options.Records.Serve(w, r, content, records.Caller{
-			Principal: who.Principal, Claim: who.Claim, Address: from.Addr(), LoggedIn: who.Holds, Registry: registry,
+			Principal: who.Principal, Claim: who.Claim, Address: from.Addr(), LoggedIn: who.Holds, Registry: registry, Memory: account,
 		})
 	}
 	request := rest.Request{Method: r.Method, Target: r.URL.RequestURI(), NewFields: takesNewFields(r)}
@@ -149,21 +172,35 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, service int) e
 			return err
 		}
 	}
-	response, err := registry(r.Context(), request)
-	if err != nil {
-		return err
-	}
-	if r.Method != http.MethodDelete { // which could not be repeated
-		release, err := s.bodies.Hold(who.Principal, len(response.Body))
-		if err != nil {
-			return err
+	response, refusal := memory.Build(r.Context(), account, &request, func() (response rest.Response, bytes int) {
+		response, err = registry(r.Context(), request)
+		if r.Method == http.MethodDelete { // which could not be repeated
+			return response, 0
 		}
-		defer release()
+		return response, len(response.Body)
+	})
+	if err = cmp.Or(refusal, err); err != nil {
+		return err
 	}
 	w.Header().Set("Content-Length", strconv.Itoa(len(response.Body)))
 	w.WriteHeader(response.Status)
 	_, _ = w.Write(response.Body) // an error means that the client has gone
 	return nil
+}
+
+// registryFor returns the registry as a caller sees it, who has to take turns.
+func (s *Server) registryFor(who sasl.Verdict, from netip.AddrPort) rest.Transport {
+	registry := s.options.Registry(who.Principal, who.Claim, from)
+	return func(ctx context.Context, r rest.Request) (rest.Response, error) {
+		waiting, cancel := context.WithTimeout(ctx, turnWaitMax)
+		defer cancel()
+		release, err := s.registryCalls.Take(waiting, who.Principal.String())
+		if err != nil {
+			return rest.Response{}, rest.Errorf(http.StatusServiceUnavailable, "This node is busy with your other requests to the registry. Try again.")
+		}
+		defer release()
+		return registry(ctx, r)
+	}
 }
 
 // takesNewFields reports whether a client ignores the fields that it does not know. Python's says so only in requests with a

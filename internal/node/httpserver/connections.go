@@ -1,7 +1,6 @@
 package httpserver
 
 import (
-	"crypto/tls"
 	"log/slog"
 	"net"
 	"net/http"
@@ -31,7 +30,8 @@ type connections struct {
 
 // connection is the state of an open connection.
 type connection struct {
-	busy  bool // it has a request in progress
+	busy  bool   // it has a request in progress
+	user  string // of that request, once it is known
 	since time.Time
 }
 
@@ -55,6 +55,9 @@ func (c *connections) changed(conn net.Conn, state http.ConnState) {
 		}
 		return
 	}
+	if own, ok := conn.(accepted); ok {
+		own.base().setBusy(state == http.StateActive)
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if state == http.StateClosed || state == http.StateHijacked {
@@ -62,6 +65,15 @@ func (c *connections) changed(conn net.Conn, state http.ConnState) {
 		c.served.Done()
 	} else if _, open := c.open[conn]; open {
 		c.open[conn] = connection{busy: state == http.StateActive, since: time.Now()}
+	}
+}
+
+func (c *connections) attribute(conn net.Conn, user string) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if state, open := c.open[conn]; open {
+		state.user = user
+		c.open[conn] = state
 	}
 }
 
@@ -81,16 +93,22 @@ func (c *connections) admit(conn net.Conn) (wait time.Duration) {
 }
 
 // oldestLocked returns the connection that has been idle the longest. If nearly all are busy, as with clients that send
-// or read slowly, it returns the one with the oldest request.
+// or read slowly, it returns the oldest request of the user who has the most.
 func (c *connections) oldestLocked() (oldest net.Conn) {
-	idle := 0
+	idle, requests, most := 0, map[string]int{}, 0
 	for _, state := range c.open {
 		if !state.busy {
 			idle++
+			continue
 		}
+		requests[state.user]++
+		most = max(most, requests[state.user])
 	}
 	busy := idle*4 < len(c.open)
 	for conn, state := range c.open {
+		if busy && requests[state.user] < most {
+			continue
+		}
 		if state.busy == busy && (oldest == nil || state.since.Before(c.open[oldest].since)) {
 			oldest = conn
 		}
@@ -104,10 +122,10 @@ func (c *connections) evictLocked(conn net.Conn) {
 		c.logged = time.Now()
 		c.logger.Warn("closed the oldest connection to an HTTP listener: there are too many", "remote", conn.RemoteAddr().String(),
 			"max", c.limit,
-			"advice", "find out who keeps connections open; the limit is a share of the process's open files (ulimit -n)")
+			"advice", "find out who keeps connections open; the limit follows the process's open files (ulimit -n) and its memory")
 	}
-	if secured, ok := conn.(*tls.Conn); ok {
-		conn = secured.NetConn() // sending close_notify could block
+	if own, ok := conn.(accepted); ok {
+		conn = own.base().socket // sending close_notify could block
 	}
 	_ = conn.Close() // its goroutine notices, and reports StateClosed
 }

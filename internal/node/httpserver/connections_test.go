@@ -47,3 +47,23 @@ func TestANewConnectionEvictsAnOldOne(t *testing.T) {
 		})
 	}
 }
+
+func TestTheUserWithTheMostRequestsMakesRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		all := newConnections(3, slog.New(slog.DiscardHandler))
+		var conns []net.Conn
+		for _, user := range []string{"bob", "ann", "ann", "cy"} {
+			_, conn := net.Pipe()
+			conns = append(conns, conn)
+			all.changed(conn, http.StateNew)
+			all.changed(conn, http.StateActive)
+			all.attribute(conn, user)
+			time.Sleep(time.Millisecond)
+		}
+		for i, conn := range conns {
+			if closed := conn.SetDeadline(time.Time{}) != nil; closed != (i == 1) {
+				t.Errorf("connection %d: closed is %v", i, closed)
+			}
+		}
+	})
+}

@@ -57,6 +57,15 @@ func New(o Options) *Server {
 // Connections returns how many connections are open.
 func (s *Server) Connections() int { return s.connections.count() }
 
+// connKey finds the connection in a request's context.
+type connKey struct{}
+
+// Attribute says whose request it is. If a request must make room for a new connection, it is one of the user who has the most.
+func (s *Server) Attribute(r *http.Request, user string) {
+	conn, _ := r.Context().Value(connKey{}).(net.Conn)
+	s.connections.attribute(conn, user)
+}
+
 // ServeHTTP passes a request to the handler, and turns its panic into a 500 response and a log line.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	defer func() {
@@ -76,6 +85,7 @@ func (s *Server) Run(ctx context.Context) error {
 	defer endRequests()
 	server := http.Server{
 		Handler: s, ConnState: s.connections.changed, BaseContext: func(net.Listener) context.Context { return requests },
+		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: o.ReadTimeout, WriteTimeout: o.WriteTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: o.HeaderBytesMax,
 		// Anybody can send bad requests, so they are logged at debug level.
@@ -87,12 +97,9 @@ func (s *Server) Run(ctx context.Context) error {
 	var serving sync.WaitGroup
 	errs := make([]error, len(o.Listeners))
 	for i, l := range o.Listeners {
-		if o.TLS != nil {
-			l = tls.NewListener(l, o.TLS)
-		}
 		serving.Go(func() {
 			defer stop()
-			if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) {
+			if err := server.Serve(listener{l, o.TLS, o.Logger}); !errors.Is(err, http.ErrServerClosed) {
 				errs[i] = err
 			}
 		})

@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// httpFamilies are the metrics of the listener at http.addr.
+// httpFamilies are the metrics of the listener at http.addr, and of the memory that it shares with the console.
 func httpFamilies() []family {
 	return []family{
 		{
@@ -31,6 +31,14 @@ func httpFamilies() []family {
 		},
 		scalar("chronik_http_connections", gauge, "Open connections to http.addr.",
 			func(s *scrape) float64 { return float64(s.http.Connections) }),
+		scalar("chronik_http_memory_bytes", gauge, "Memory that requests to http.addr and to the console hold now.",
+			func(s *scrape) float64 { return float64(s.httpMemory.Bytes) }),
+		scalar("chronik_http_memory_user_limit_bytes", gauge, "What one user may hold of it (http.max.bytes.per.user); all get twice as much.",
+			func(s *scrape) float64 { return float64(s.httpMemory.UserBytesMax) }),
+		scalar("chronik_http_memory_waiting_requests", gauge, "Requests that wait for that memory.",
+			func(s *scrape) float64 { return float64(s.httpMemory.Waiting) }),
+		scalar("chronik_http_memory_refusals_total", counter, "Requests that have not got that memory.",
+			func(s *scrape) float64 { return float64(s.httpMemory.Refused) }),
 		{
 			name: "chronik_http_logins_total", kind: counter, labels: []string{"result"},
 			help: "Checks of a password, token or certificate at http.addr. Requests that repeat one do not count.",

@@ -4,13 +4,13 @@ package consoleconfig
 
 import (
 	"log/slog"
-	"net/netip"
 	"net/url"
 	"time"
 
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/gateway/forward"
 	"github.com/chronik/chronik/internal/gateway/login"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/gateway/oidc"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -20,7 +20,7 @@ type Config struct {
 	// URL is console.url, the address that users open, with a trailing slash; nil if not set.
 	URL *url.URL
 	// Proxies is console.trusted.proxies.
-	Proxies []netip.Prefix
+	Proxies login.Proxies
 	// Anonymous is nil if the cluster has authentication.
 	Anonymous *Anonymous
 	// Listener is the zero value if users have to log in, but no listener supports that.
@@ -44,6 +44,8 @@ type Options struct {
 	Self login.Self
 	// Tickets is where this node redeems the console's tickets.
 	Tickets *forward.Tickets
+	// Memory is shared with http.addr.
+	Memory *memory.Budget
 	// HasHostACLs reports whether a principal's rights may depend on its address.
 	HasHostACLs func(principal string) bool
 	// ClusterID is called once the node is ready.

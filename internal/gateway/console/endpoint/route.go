@@ -10,6 +10,7 @@ import (
 	"net/url"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
@@ -20,6 +21,8 @@ type Call struct {
 	// Options can create another client with the same credentials. The route must close that one before it returns.
 	Options client.Options
 	Query   url.Values
+	// Memory counts what the request holds. The responses that its clients get count without the route's doing.
+	Memory *memory.Account
 	// Body is that of a POST that changes nothing.
 	Body []byte
 	// External is the registry that the operator has named, or nil.

@@ -1,6 +1,7 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/gateway/console/pasted"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/serde"
@@ -49,9 +51,12 @@ type reading struct {
 // decoder decodes the records of one request. Nothing is cached beyond it, so each request is subject to the user's rights.
 // A nil decoder decodes nothing. It is not for concurrent use.
 type decoder struct {
-	ctx        context.Context // of the request
-	topic      string
-	registry   *serde.Resolver
+	ctx      context.Context // of the request
+	topic    string
+	registry *serde.Resolver
+	account  *memory.Account
+	// copies is how often the JSON of a key or value is in memory at a time.
+	copies     int
 	key, value part
 }
 
@@ -76,8 +81,8 @@ func (s *service) openDecoding(ctx context.Context, c endpoint.Call) (*source, e
 		return nil, err
 	}
 	registry := c.Registry()
-	d := &decoder{ctx: ctx, topic: from.topic.Topic, key: part{key: true}}
-	d.registry = serde.New(func(ctx context.Context, r rest.Request) (rest.Response, error) {
+	d := &decoder{ctx: ctx, topic: from.topic.Topic, key: part{key: true}, account: c.Memory, copies: 1}
+	d.registry = c.Memory.Resolver(func(ctx context.Context, r rest.Request) (rest.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, lookUpTimeMax)
 		defer cancel()
 		return registry(ctx, r)
@@ -139,24 +144,36 @@ func (d *decoder) applies(r *kgo.Record) bool {
 
 // decode returns a part of a record as JSON, which is valid until the next call for that part. It returns serde.ErrNoID if
 // there is nothing to decode.
-func (d *decoder) decode(p *part, r *kgo.Record) (out pasted.Decoded, err error) {
+func (d *decoder) decode(p *part, r *kgo.Record) (pasted.Decoded, error) {
+	var err error
+	buffer := p.buffer
+	p.buffer = nil
+	out, refusal := memory.Build(d.ctx, d.account, p, func() (out pasted.Decoded, bytes int) {
+		out, err = d.decodeInto(buffer[:0], p, r)
+		buffer = nil
+		return out, d.copies * cap(out.JSON)
+	})
+	p.buffer = out.JSON
+	return out, cmp.Or(refusal, err)
+}
+
+func (d *decoder) decodeInto(buffer []byte, p *part, r *kgo.Record) (out pasted.Decoded, err error) {
 	switch f := d.field(p, r); {
 	case f.Data == nil:
 		return out, serde.ErrNoID
 	case p.mistake != nil:
 		return out, p.mistake
 	case p.pasted != nil:
-		if out, err = p.pasted.Decode(p.buffer[:0], f); err != nil {
+		if late := d.account.Work(d.ctx, func() { out, err = p.pasted.Decode(buffer, f) }); late != nil {
+			return out, late
+		} else if err != nil {
 			err = fmt.Errorf("it does not fit the schema that you gave: %w", err)
 		}
 	default:
-		out.Decoded, err = d.registry.Decode(d.ctx, p.buffer[:0], f)
+		out.Decoded, err = d.registry.Decode(d.ctx, buffer, f)
 		if p.key && len(f.Data) == 8 && f.Header == nil && err != nil { // more likely a number than a schema id
 			return pasted.Decoded{}, serde.ErrNoID
 		}
-	}
-	if err == nil {
-		p.buffer = out.JSON
 	}
 	return out, err
 }

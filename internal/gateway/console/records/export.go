@@ -19,6 +19,8 @@ const (
 	exportBatchBytesMax = 128 << 20
 	// exportHeadersMax bounds a record's first line. An empty header has two bytes in a batch, and takes about a hundred here.
 	exportHeadersMax = 10_000
+	// exportCopies is how often a decoded value is in memory until its line is sent.
+	exportCopies = 6
 	// placesMax keeps the URL of an export short.
 	placesMax = 100
 	// pieceBytes bounds a line, so that a large record is not held in memory a second time.
@@ -63,6 +65,9 @@ func (s *service) export(ctx context.Context, c endpoint.Call, send func(any) er
 		return err
 	}
 	from.Uncommitted, from.PartitionBytes, from.BatchBytesMax = true, smallFetchBytes, exportBatchBytesMax
+	if from.decoder != nil {
+		from.decoder.copies = exportCopies
+	}
 	from.Hurry(hurriedBytes)
 	passes, err := from.passesOver(wanted)
 	visitor := scan.Visitor{Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {

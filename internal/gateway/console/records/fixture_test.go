@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/gateway/console/records"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -87,7 +88,8 @@ func reversed(positions []string) []string {
 func (s *fixture) call(query string) endpoint.Call {
 	values, err := url.ParseQuery(query + "&topic=t")
 	require.NoError(s, err)
-	return endpoint.Call{Cluster: s.cluster, Options: client.Options{Servers: []string{s.broker.Addr}}, Query: values, Node: 1}
+	return endpoint.Call{Cluster: s.cluster, Options: client.Options{Servers: []string{s.broker.Addr}}, Query: values, Node: 1,
+		Memory: memory.NewBudget(1 << 30).Account("")}
 }
 
 func route(path string) endpoint.Route {

@@ -95,16 +95,18 @@ func encode(ctx context.Context, c endpoint.Call, name string, by *serde.Choice,
 	if by.Subject == "" {
 		return nil, endpoint.Invalid("Name the subject of the %s's schema.", name)
 	}
-	encoder, err := serde.New(c.Registry()).Encoder(ctx, *by)
+	encoder, err := c.Memory.Resolver(c.Registry()).Encoder(ctx, *by)
 	if errors.As(err, new(*serde.InvalidError)) {
 		return nil, endpoint.Invalid("The %s's schema cannot be used: %w", name, err)
 	} else if err != nil {
 		return nil, fmt.Errorf("find the %s's schema: %w", name, err)
 	}
-	if data, err = encoder.AppendText(nil, data); err != nil {
+	if late := c.Memory.Work(ctx, func() { data, err = encoder.AppendText(nil, data) }); late != nil {
+		return nil, late
+	} else if err != nil {
 		return nil, endpoint.Invalid("The %s does not fit schema %d: %w", name, encoder.Schema.ID, err)
 	}
-	return data, nil
+	return data, c.Memory.Set(ctx, name, 2*len(data)) // also in a request
 }
 
 // explainProduce turns a producer error into a message for the user. reason is the broker's text, or "".

@@ -73,6 +73,7 @@ func (s *service) open(ctx context.Context, c endpoint.Call) (*source, error) {
 		Known:        kadm.TopicDetails{topic.Topic: topic}, BatchBytesMax: batchBytesMax,
 	}}
 	from.Share(&s.budget)
+	from.Reserve = func(bytes int) error { return c.Memory.Set(ctx, from, bytes) }
 	for _, p := range topic.Partitions.Sorted() {
 		if only == absent || only == int64(p.Partition) {
 			from.logs = append(from.logs, log{partition: p.Partition, leader: p.Leader, unavailable: p.Leader < 0})

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/gateway/login"
+	"github.com/chronik/chronik/internal/gateway/memory"
 )
 
 const (
@@ -45,6 +46,8 @@ type Session struct {
 	began, touched time.Time
 	expiry         *time.Timer // nil: the session does not expire
 	byAddress      map[netip.Addr]idleClient
+	responses      *memory.Account // of those clients
+	requests       int             // that use them
 }
 
 func newSession(who login.Identity) *Session {
@@ -90,6 +93,24 @@ func (s *Session) Check() (err error) {
 		}
 	}
 	return cmp.Or(context.Cause(s.ctx), err)
+}
+
+// Use returns the account that has the responses of the session's clients. They count until no request uses the session.
+func (s *Session) Use(b *memory.Budget) (responses *memory.Account, done func()) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.responses == nil {
+		s.responses = b.Account(s.Principal)
+	}
+	s.requests++
+	return s.responses, func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		s.requests--
+		if s.requests == 0 {
+			s.responses.Release()
+		}
+	}
 }
 
 // Cluster returns the session's client for a browser's address, and creates it from o if there is none. It stays open

@@ -4,13 +4,15 @@ import (
 	"fmt"
 	"net/netip"
 	"strings"
+
+	"github.com/chronik/chronik/internal/gateway/login"
 )
 
-const consoleProxies = "console.trusted.proxies"
+const consoleProxies, httpProxies = "console.trusted.proxies", "http.trusted.proxies"
 
-// parseConsoleProxies returns the networks of the trusted proxies. An address is a network of one.
-func parseConsoleProxies(g given) (proxies []netip.Prefix, _ error) {
-	v, _ := g.get(consoleProxies)
+// parseProxies returns the networks of the trusted proxies. An address is a network of one.
+func parseProxies(g given, setting string) (proxies login.Proxies, _ error) {
+	v, _ := g.get(setting)
 	for _, text := range strings.Fields(strings.ReplaceAll(v.Text, ",", " ")) {
 		network, err := netip.ParsePrefix(text)
 		if address, notOne := netip.ParseAddr(text); notOne == nil {
@@ -18,7 +20,7 @@ func parseConsoleProxies(g given) (proxies []netip.Prefix, _ error) {
 		}
 		if err != nil {
 			return nil, fmt.Errorf("%s: %s: %q is not an address such as 127.0.0.1, or a network such as 10.0.0.0/24",
-				v.Origin, consoleProxies, text)
+				v.Origin, setting, text)
 		}
 		proxies = append(proxies, network)
 	}

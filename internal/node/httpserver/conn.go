@@ -1,0 +1,98 @@
+package httpserver
+
+import (
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"io"
+	"log/slog"
+	"net"
+	"sync/atomic"
+	"time"
+)
+
+// headerLinesMax bounds the lines of a request's header, give or take one read. Parsed, a short line takes twenty times its bytes.
+const headerLinesMax = 200
+
+var errHeaderLines = errors.New("the header has too many lines")
+
+// listener accepts connections of the type conn, or tlsConn if it has a config.
+type listener struct {
+	net.Listener
+	config *tls.Config
+	logger *slog.Logger
+}
+
+// Accept implements net.Listener.
+func (l listener) Accept() (net.Conn, error) {
+	socket, err := l.Listener.Accept()
+	if err != nil {
+		return nil, err
+	}
+	limitUnsent(socket)
+	if l.config == nil {
+		return &conn{Conn: socket, socket: socket}, nil
+	}
+	secured := tls.Server(socket, l.config)
+	return &tlsConn{conn{Conn: secured, socket: socket}, secured, l.logger}, nil
+}
+
+// conn is a connection that counts the lines of headers, which package http does not limit.
+type conn struct {
+	net.Conn
+	socket net.Conn // below TLS
+	busy   atomic.Bool
+	lines  atomic.Int64 // that have been read while it was not busy
+}
+
+// accepted is what a listener returns.
+type accepted interface{ base() *conn }
+
+func (c *conn) base() *conn { return c }
+
+// setBusy says whether the header of a request has been read, and its response is not complete.
+func (c *conn) setBusy(busy bool) {
+	c.busy.Store(busy)
+	c.lines.Store(0)
+}
+
+// Read implements net.Conn.
+func (c *conn) Read(p []byte) (int, error) {
+	if c.lines.Load() > headerLinesMax {
+		return 0, errHeaderLines
+	}
+	n, err := c.Conn.Read(p)
+	if !c.busy.Load() {
+		c.lines.Add(int64(bytes.Count(p[:n], []byte("\n"))))
+	}
+	return n, err
+}
+
+// CloseWrite lets package http deliver a refusal to a client that is still sending.
+func (c *conn) CloseWrite() error {
+	if half, ok := c.Conn.(interface{ CloseWrite() error }); ok {
+		return half.CloseWrite()
+	}
+	return nil
+}
+
+// tlsConn is a conn with TLS. It offers no HTTP/2, so a connection has one request at a time.
+type tlsConn struct {
+	conn
+	secured *tls.Conn
+	logger  *slog.Logger
+}
+
+// ConnectionState makes the handshake. Package http calls it once, before it reads. If the handshake fails, so does that read.
+func (c *tlsConn) ConnectionState() tls.ConnectionState {
+	_ = c.SetDeadline(time.Now().Add(headerTimeout)) // if it fails, so does the handshake
+	if err := c.secured.Handshake(); err != nil {
+		c.logger.Debug("a TLS handshake has failed", "remote", c.RemoteAddr().String(), "error", err)
+		if first, ok := errors.AsType[tls.RecordHeaderError](err); ok && first.Conn != nil {
+			_, _ = io.WriteString(first.Conn, "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n")
+		}
+		_ = c.socket.Close()
+	}
+	_ = c.SetDeadline(time.Time{})
+	return c.secured.ConnectionState()
+}
