@@ -6,6 +6,9 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "The admin listener, as host:port, which serves metrics, health checks and debug pages; none disables it. " +
 			"By default it is on loopback, 10000 above the port of the first listener. It is open to all who reach it, " +
 			"unless admin.token.file or admin.ssl.truststore.location is set. It also serves the console, which has its own access rules."},
+	{Name: "admin.allowed.hosts", Type: List, Default: "",
+		Doc: "Further host names under which browsers may read metrics and debug pages, if admin.addr is on loopback and has neither " +
+			"TLS nor a token; * allows all. The node's advertised names and that of console.url need not be listed."},
 	{Name: "admin.ssl.keystore.location", Type: String, Null: true,
 		Doc: "A file (PEM, JKS or PKCS#12) with a certificate and its private key, or a directory with tls.crt and tls.key. " +
 			"If set, the admin listener uses HTTPS."},
@@ -113,6 +116,10 @@ var processTable = inScope(ProcessScope, []Definition{
 	{Name: "http.listener.name", Type: String, Null: true,
 		Doc: "The listener whose passwords, tokens and ssl.principal.mapping.rules apply at http.addr, and through which records reach " +
 			"the nodes. If unset, one that needs no certificate, preferring SASL, then TLS, then SCRAM."},
+	{Name: "http.max.bytes.per.user", Type: Long, Default: "-1", rule: orMinusOne(),
+		Doc: "The memory that one user's requests to http.addr and to the console may take on a node. All users together get twice " +
+			"as much. The numbers of connections and of requests at a time follow it. -1 means half of queued.max.request.bytes. " +
+			"It is at least 32 MiB."},
 	{Name: "http.plaintext.logins.enable", Type: Boolean, Default: "false",
 		Doc: "Whether http.addr takes passwords and tokens from other machines without TLS, as it must behind a proxy that has the TLS."},
 	{Name: "http.ssl.keystore.location", Type: String, Null: true,
@@ -124,6 +131,10 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "A file (PEM, JKS or PKCS#12) with CA certificates. A client certificate signed by one of them is a login at http.addr."},
 	{Name: "http.ssl.truststore.password", Type: Password, Null: true, Sensitive: true,
 		Doc: "The password of http.ssl.truststore.location."},
+	{Name: "http.trusted.proxies", Type: List, Default: "",
+		Doc: "The addresses or networks of the reverse proxies in front of http.addr. Each must append to X-Forwarded-For. " +
+			"Failed logins, host ACLs and the audit log then go by the address that it gives. If empty, only failed logins do, " +
+			"for the proxies of console.trusted.proxies."},
 	{Name: "initial.scram.credentials", Type: Password, Null: true, Sensitive: true,
 		Doc: "The first users of a cluster that has never had any, as SCRAM-SHA-512=[name=NAME,password=PASSWORD], " +
 			"with semicolons between several. It is the counterpart of kafka-storage format --add-scram."},

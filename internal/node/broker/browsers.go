@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/gateway/forward"
+	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/node/server"
@@ -21,9 +22,10 @@ import (
 // ticketRequestBytesMax bounds the requests that are decoded to look for a ticket, which is before authentication.
 const ticketRequestBytesMax = 128
 
-// browsers is what the node keeps so that ACLs see the users of the gateways (package forward).
+// browsers is what the node keeps for the users of the gateways, so that ACLs see them (package forward).
 type browsers struct {
 	tickets forward.Tickets
+	memory  *memory.Budget // see httpMemory
 
 	mu     sync.Mutex
 	acls   acl.Set

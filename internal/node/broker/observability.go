@@ -63,8 +63,8 @@ func (b *Broker) buildAdmin() error {
 		Commits: b.disk.CommitStats, Partitions: b.describePartitions, Groups: b.groups.Stats, Shares: b.shares.queues.Stats,
 		Audit: b.audit, Budget: b.budget, Certificates: b.certificates.inUse, CommitStall: b.commitStall, Store: b.storeMetrics(),
 		Producers:         b.producers,
-		UnappliedSettings: b.dynamic.unapplied,
-		Mirrors:           b.mirrorMetrics, Registry: b.registryMetrics, HTTP: b.http, Clients: b.handler.Telemetry.Stats,
+		UnappliedSettings: b.dynamic.unapplied, HTTPMemory: b.httpMemory(),
+		Mirrors: b.mirrorMetrics, Registry: b.registryMetrics, HTTP: b.http, Clients: b.handler.Telemetry.Stats,
 		Disk:    metrics.Disk{Usage: func() (vfs.Usage, error) { return b.fs.Usage(b.dir.Path) }, Err: b.diskErr},
 		LogDirs: b.logDirUsages(), LogFiles: b.disk.WriteFiles(), UserReplicasMax: b.replicasMax(),
 		Elections: b.observability.elections, Replication: &b.observability.replication, Transactions: b.observability.transactions,
@@ -95,7 +95,7 @@ func (b *Broker) buildAdmin() error {
 		Changes:        b.handler.Changes,
 		Console:        console,
 		Host:           b.hostPage,
-		TLS:            secured, TokenFile: b.config.Admin.TokenFile,
+		TLS:            secured, TokenFile: b.config.Admin.TokenFile, Hosts: b.adminHosts(),
 	})
 	return err
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/chronik/chronik/internal/node/api"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/server"
-	"github.com/chronik/chronik/internal/node/validate"
 )
 
 func (b *Broker) partitionOptions() partition.Options {
@@ -157,7 +156,7 @@ func (b *Broker) apiServices() api.Services {
 		Transactions: b.transactions, ShareStates: b.shares.states, Shares: b.shares.queues, BucketJobs: b.restores,
 		MirrorJobs:     b.mirrors,
 		Registry:       b.registry,
-		Validator:      validate.New(b.registry.Transport, b.logger),
+		Validator:      b.newValidator(),
 		InternalTopics: b.internal, CreateInternalTopic: b.createInternalTopic,
 		Authorizer: b.authorizer(), Tokens: c.Tokens, Quotas: c.Quotas,
 		Audit: b.audit, AuditsToTopic: c.Audit.Destination == audit.Topic,

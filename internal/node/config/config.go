@@ -79,6 +79,8 @@ type Config struct {
 	Storage      Storage
 	Remote       Remote
 	Memory       Memory
+	// HTTPUserBytesMax is http.max.bytes.per.user, for http.addr and the console.
+	HTTPUserBytesMax int64
 
 	CoordinatorUserBytesMax int64 // coordinator.max.bytes.per.user
 	UserReplicasMax         int32 // max.replicas.per.user; -1 depends on the machine

@@ -191,6 +191,7 @@ func build(g given, memory Memory) *Config {
 		Audit:  auditing(g),
 		Memory: memory,
 
+		HTTPUserBytesMax:        httpUserBytesMax(g, memory),
 		CoordinatorUserBytesMax: memory.forCoordinators(integer(g, "coordinator.max.bytes.per.user")),
 		UserReplicasMax:         int32(integer(g, "max.replicas.per.user")),
 		Log:                     logging(g),

@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/share"
+	httpmemory "github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -47,6 +48,7 @@ type Sources struct {
 	Transactions *Transactions
 	Audit        *audit.Log                // may be nil
 	HTTP         *httpapi.Server           // may be nil
+	HTTPMemory   *httpmemory.Budget        // may be nil
 	Budget       *coordinator.Budget       // may be nil
 	Producers    *storage.ProducerBudget   // may be nil
 	Certificates func() []host.Certificate // may be nil

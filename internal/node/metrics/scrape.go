@@ -7,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/share"
+	httpmemory "github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -27,20 +28,21 @@ type scrape struct {
 	now     time.Time
 	started time.Time
 
-	cluster  cluster
-	quorum   quorum.Status
-	server   server.Stats
-	requests []requests
-	topics   api.Stats
-	commits  storage.CommitStats
-	disk     disk
-	logDirs  []logDirUsage
-	process  process
-	audit    audit.Stats
-	http     httpapi.Stats
-	groups   group.Stats
-	shares   share.Stats
-	budget   coordinator.BudgetStats
+	cluster    cluster
+	quorum     quorum.Status
+	server     server.Stats
+	requests   []requests
+	topics     api.Stats
+	commits    storage.CommitStats
+	disk       disk
+	logDirs    []logDirUsage
+	process    process
+	audit      audit.Stats
+	http       httpapi.Stats
+	httpMemory httpmemory.Stats
+	groups     group.Stats
+	shares     share.Stats
+	budget     coordinator.BudgetStats
 
 	logFilesOpen, logFilesReopened, userReplicasMax int64
 
@@ -148,8 +150,8 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	if from.Alarms != nil {
 		s.alarms = from.Alarms()
 	}
-	s.http = from.HTTP.Stats()
 	s.producers = from.Producers.Stats()
+	s.http, s.httpMemory = from.HTTP.Stats(), from.HTTPMemory.Stats()
 	s.audit, s.budget, s.replication = from.Audit.Stats(), from.Budget.Stats(), from.Replication
 	s.userReplicasMax = int64(from.UserReplicasMax)
 	if f := from.LogFiles; f != nil {

@@ -33,6 +33,8 @@ const (
 	attemptsInDoubtMax = 3
 	// listsMax bounds the lists that are built at a time. Each holds up all other requests while it reads the state.
 	listsMax = 2
+	// delayedBytesMax is the largest response that stays in memory while its caller is throttled.
+	delayedBytesMax = 64 << 10
 )
 
 // Caller is who sends a request. Without a Principal it is the node itself, which has all rights and no quota.
@@ -66,6 +68,8 @@ type Options struct {
 	Access func() Access
 	// SubjectRights gives subjects ACLs of their own (schema.subject.rights).
 	SubjectRights bool
+	// ListBytesMax bounds the response to GET /schemas; 0 is rest.ResponseBytesMax.
+	ListBytesMax int
 }
 
 // Service answers requests to the registry. All methods may be called concurrently.
@@ -86,10 +90,12 @@ func New(o Options) *Service {
 	}
 }
 
-// Serve answers a request within requestTimeout, and then delays the answer as the caller's quota demands.
+// Serve answers a request within requestTimeout, and then delays the answer as the caller's quota demands. A large answer
+// is built again after the delay, so that it takes no memory meanwhile.
 func (s *Service) Serve(ctx context.Context, caller Caller, r rest.Request) rest.Response {
+	q, err := s.parse(caller, r)
 	var a answer
-	if q, err := s.parse(caller, r); err != nil {
+	if err != nil {
 		a.Response = refusal(err)
 	} else {
 		a = s.dispatch(ctx, q)
@@ -98,9 +104,14 @@ func (s *Service) Serve(ctx context.Context, caller Caller, r rest.Request) rest
 		return a.Response
 	}
 	s.count(a.Status)
-	if wait := s.Access().ChargeRequest(caller.Principal, caller.ClientID, a.work); wait > 0 {
+	wait := s.Access().ChargeRequest(caller.Principal, caller.ClientID, a.work)
+	if wait <= 0 || err != nil || len(a.Body) <= delayedBytesMax || q.route.needs == needsWrite {
 		_ = retry.Sleep(ctx, wait)
+		return a.Response
 	}
+	_ = retry.Sleep(ctx, wait)
+	a = s.dispatch(ctx, q)
+	s.Access().ChargeRequest(caller.Principal, caller.ClientID, a.work) // the next request waits for this
 	return a.Response
 }
 

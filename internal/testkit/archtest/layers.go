@@ -24,7 +24,7 @@ func layers() [][]string {
 		folder("coordinator", "coordinatortest", "sharestate", "group share transaction"),
 		folder("client"),
 		folder("mirror"),
-		folder("gateway", "body forward oidc", "login", "console records"),
+		folder("gateway", "memory", "body forward oidc", "login", "console records"),
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "doctor kubernetes nodes setup", "bench cli localcluster"),
 		folder("testkit", "inprocess logtest minio require", "kafkadir", "archtest brokertest modeltest sim sweep", "explore"),

@@ -24,6 +24,7 @@ func loads() []load {
 		kafkaLoads(),
 		replicaLoads(),
 		producerLoads(),
+		httpLoads(),
 	)
 }
 
