@@ -43,7 +43,8 @@ func (c call) checkMirrorJob(q *mirrorjob.Request) error {
 	// A client computes these from the patterns in the status.
 	if u := q.Update; reverses || u != nil && (u.Topics != nil || u.ExcludedTopics != nil || u.Groups != nil || u.ExcludedGroups != nil) {
 		f, s := c.newNameFilter(), &m.Spec
-		if slices.ContainsFunc(slices.Concat(s.Topics, s.ExcludedTopics, s.Groups, s.ExcludedGroups), func(p string) bool { return !f.showsText(p) }) {
+		patterns := slices.Concat(s.Topics, s.ExcludedTopics, s.Groups, s.ExcludedGroups)
+		if slices.ContainsFunc(patterns, func(p string) bool { return !f.showsText(p) }) {
 			return wire.Errorf(kerr.TopicAuthorizationFailed,
 				"an ACL denies %s DESCRIBE on names in the mirror's patterns: run it as another user, or delete that ACL", c.Conn.Principal)
 		}
