@@ -117,6 +117,9 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	if out.Err == nil {
 		out.Configs, out.Err = topicConfigs(t.Configs, d.image.Version)
 	}
+	if out.Err == nil {
+		out.Err = checkTopicSettingsSize(partitions, nil, out.Configs)
+	}
 	if out.Err == nil && t.Name == meta.SchemasTopic && d.image.Version.HasSchemas() {
 		out.Err = checkSchemasTopic(len(partitions), out.Configs)
 	}

@@ -122,6 +122,32 @@ func (r *replicaLimit) refusal(node model.NodeID, wanted, free int, user string,
 		node, max(free, 0), wanted, 2*r.limits[at], r.all[at].live, whose, remedy)
 }
 
+// The values of a topic's settings may have topicSettingsBytes, and for lists of throttled replicas replicaSettingsBytes for each
+// replica. So the limit of replicas also bounds the memory of settings.
+const (
+	topicSettingsBytes   = 4 << 10
+	replicaSettingsBytes = 64
+)
+
+// checkTopicSettingsSize refuses settings that grow beyond their limit.
+func checkTopicSettingsSize(partitions []meta.Partition, before, after map[string]string) *wire.Error {
+	size := func(values map[string]string) (n int) {
+		for _, value := range values {
+			n += len(value)
+		}
+		return n
+	}
+	limit := topicSettingsBytes
+	for i := range partitions {
+		limit += replicaSettingsBytes * len(partitions[i].Replicas)
+	}
+	if n := size(after); n > max(limit, size(before)) {
+		return wire.Errorf(kerr.InvalidConfig, "The values of this topic's settings have %d bytes, and may have %d: %d, and %d for each "+
+			"replica. Shorten them; * stands for all throttled replicas.", n, limit, topicSettingsBytes, replicaSettingsBytes)
+	}
+	return nil
+}
+
 // creatorOf returns what a topic records as its creator.
 func creatorOf(user string, v meta.Version) string {
 	if v < meta.Version5 {

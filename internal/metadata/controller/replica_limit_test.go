@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -99,4 +100,16 @@ func TestTheControllersLimitCountsForOlderRegistrations(t *testing.T) {
 	if _, err := c.image.After(records, env.Index); err != nil || len(records) == 0 {
 		t.Errorf("%d records: %v", len(records), err)
 	}
+}
+
+func TestATopicsSettingsAreInProportionToItsReplicas(t *testing.T) {
+	const name = "leader.replication.throttled.replicas"
+	c, long := newCluster(t, 3), strings.Repeat("0:1,", 2000)+"0:2"
+	small, wide := topicOf("small", 1, 3), topicOf("wide", 100, 3)
+	succeeds(t, c.createAs("a", small))
+	fails(t, c.alter(meta.Resource{Type: meta.TopicResource, Name: "small"}, set(name, long)), kerr.InvalidConfig, "may have 4288")
+	small.Name, small.Configs = "other", map[string]*string{name: &long}
+	fails(t, c.createAs("a", small), kerr.InvalidConfig, "may have 4288")
+	wide.Configs = small.Configs
+	succeeds(t, c.createAs("a", wide))
 }
