@@ -182,6 +182,8 @@ func (r *configRoom) take(image *meta.Image, resource meta.Resource, before, aft
 				"The settings of all groups may take %d MiB: delete those of groups that are no longer used.", groupSettingsBytesMax>>20)
 		}
 		r.groupBytes -= more
+	case resource.Type == meta.TopicResource:
+		return checkTopicSettingsSize(image.Topics.ByName(resource.Name).Partitions, before, after)
 	case resource.Type == meta.PrincipalGroupResource:
 		return r.takeMembers(image, before, after)
 	case resource.Type == meta.SubscriptionResource && isNew:
