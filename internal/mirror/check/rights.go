@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/follow"
@@ -23,6 +22,8 @@ type Logins struct {
 	Plain []string
 	// AnyName is set if names come from elsewhere: from tokens, from Kerberos, or from rules for certificates.
 	AnyName bool
+	// Claims is set if OAuth tokens give their users groups.
+	Claims bool
 }
 
 // confluentAccount matches the numeric ids and the resource ids of Confluent Cloud's accounts and identity pools.
@@ -113,12 +114,12 @@ func (c *checker) reportNobodies(scope *rights.Scope, principals []string) {
 			if text, remedy := c.logins.whyNobody(principal, scramUsers); text != "" {
 				c.add(mirrorjob.Warning, kindAccess, text, remedy, principal)
 			}
-		case access.NamesClaim(scope.Static):
+		case c.logins.Claims:
 			c.add(mirrorjob.Note, kindAccess, "ACLs of groups will apply to all whose OAuth tokens name these groups here",
 				"see that the names mean the same as at the source", principal)
 		case len(scope.Listed[group])+len(scope.ListedAtSource[group]) == 0:
 			c.add(mirrorjob.Warning, kindAccess, "Groups will have no members here, so their ACLs will allow and deny nothing",
-				"list the members with chronik user group add, or set "+access.ClaimSetting, principal)
+				"list the members with chronik user group add, or set sasl.oauthbearer.groups.claim.name", principal)
 		}
 	}
 }

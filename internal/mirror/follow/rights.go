@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -52,15 +52,27 @@ func ScopeOf(m *site.Mirror) *rights.Scope {
 func AddSource(ctx context.Context, m *site.Mirror, s *rights.Scope, atSource acl.Set) (err error) {
 	for b := range atSource.All() {
 		if _, ok := b.Group(); ok {
-			s.ListedAtSource, err = access.Groups(ctx, m.Optional())
+			if s.ListedAtSource, err = sourceLists(ctx, m); err != nil {
+				return fmt.Errorf("list the source's groups of users: %w", err)
+			}
 			break
 		}
 	}
-	// A source that has lists shows them to all who may read its ACLs. Kafka may refuse the question itself.
-	if err != nil && !errors.Is(err, client.ErrResourceType) && !site.Refused(err) {
-		return fmt.Errorf("list the source's groups of users: %w", err)
-	}
 	return addGroups(ctx, m, s, atSource)
+}
+
+// sourceLists returns the source's principal groups. One that has them shows them to all who may read its ACLs, so a
+// refusal means that it has none.
+func sourceLists(ctx context.Context, m *site.Mirror) (rights.Lists, error) {
+	stored, err := client.ConfigResources{Node: m.Optional(), Type: extension.PrincipalGroupResource}.All(ctx)
+	if errors.Is(err, client.ErrResourceType) || site.Refused(err) {
+		err = nil
+	}
+	lists := make(rights.Lists)
+	for group, members := range stored {
+		lists[group] = slices.Sorted(maps.Keys(members))
+	}
+	return lists, err
 }
 
 // addGroups adds the consumer groups of both clusters to a scope, if its decisions depend on them.

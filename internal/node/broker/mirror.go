@@ -31,6 +31,7 @@ func (b *Broker) newMirrors() *mirror.Service {
 
 // logins says which users this node's listeners can authenticate.
 func (b *Broker) logins() (all check.Logins) {
+	all.Claims = b.config.Authorizer != nil && b.config.Authorizer.ReadsClaims
 	for _, l := range b.config.Listeners {
 		if l.SASL == nil {
 			certificates := l.TLS != nil && l.TLS.ClientAuth != tls.NoClientCert
