@@ -68,13 +68,13 @@ func TestTokensAreCheckedAsTheSettingsSay(t *testing.T) {
 	file := byTokens + ofListener + "oauthbearer.sasl.server.callback.handler.class=" + kafkaSecurity +
 		"oauthbearer.OAuthBearerValidatorCallbackHandler\n"
 	for _, line := range []string{"expected.audience=a, b", "required.scope=c", "sub.claim.name=email",
-		"scope.claim.name=scp", "clock.skew.seconds=1",
+		"scope.claim.name=scp", "clock.skew.seconds=1", "groups.claim.name=roles", "groups.claim.delimiter=;",
 		"jwks.endpoint.refresh.ms=2000", "jwks.endpoint.retry.backoff.ms=3000", "jwks.endpoint.retry.backoff.max.ms=4000",
 		"jwks.endpoint.truststore.location=/t"} {
 		file += ofListener + "oauthbearer." + oauthPrefix + line + "\n"
 	}
 	want := &oauth.Config{JWKSURL: "https://id.example/keys", Issuer: "id", Audiences: []string{"a", "b"},
-		RequiredScopes: []string{"c"}, SubjectClaim: "email",
+		RequiredScopes: []string{"c"}, SubjectClaim: "email", GroupsClaim: "roles", GroupsDelimiter: ";",
 		ScopeClaim: "scp", ClockSkew: time.Second, Refresh: 2 * time.Second, RetryBackoff: 3 * time.Second,
 		RetryBackoffMax: 4 * time.Second, Trust: certificate.Source{Setting: providerTrustSetting, File: "/t"}}
 	if got := warns(t, user{file: file}).Listeners[0].SASL.OAuth; !reflect.DeepEqual(got, want) {
