@@ -20,6 +20,8 @@ import (
 const (
 	// transactionRecords is how many records each transaction has, so how far apart the markers are.
 	transactionRecords = 100
+	// longBackoff keeps a single failing record unfinished for 15 s, so that the others have to pass it all the time.
+	longBackoff = time.Second
 	// drainMax is how long a group may take for its records.
 	drainMax = 5 * time.Minute
 )
@@ -98,30 +100,34 @@ func (r *retries) fill(ctx context.Context, topic string) error {
 
 func (r *retries) throughput(ctx context.Context, env *harness.Env, topic string) error {
 	none := func(int, int32, time.Duration) bool { return false }
+	hopeless := func(n int, _ int32, _ time.Duration) bool { return n%100 == 0 }
 	cases := []struct {
 		name    string
 		backoff time.Duration
+		records int
 		fails   failures
 	}{
-		{"no back-off, no failure", 0, none},
-		{"no failure", r.backoff, none},
-		{"the first record always fails", r.backoff, func(n int, _ int32, _ time.Duration) bool { return n == 0 }},
-		{"1 % fail once", r.backoff, func(n int, deliveries int32, _ time.Duration) bool { return n%100 == 0 && deliveries == 1 }},
-		{"1 % always fail", r.backoff, func(n int, _ int32, _ time.Duration) bool { return n%100 == 0 }},
+		{"no failure, no back-off", 0, r.records, none},
+		{"no failure", r.backoff, r.records, none},
+		{"the first record always fails", longBackoff, r.records, func(n int, _ int32, _ time.Duration) bool { return n == 0 }},
+		{"1 % fail once", r.backoff, r.records, func(n int, deliveries int32, _ time.Duration) bool { return n%100 == 0 && deliveries == 1 }},
+		// The last two deliveries of each take a fetch of their own.
+		{"1 % always fail", r.backoff, r.records / 5, hopeless},
+		{"1 % always fail, no back-off", 0, r.records / 5, hopeless},
 	}
 	results := table.New("One partition of a share group, " + topic + " producer")
 	defer results.Print(env.Out)
-	results.Notef("%d records of 100 bytes, one consumer, a back-off of %v. The time ends when each record was delivered once.",
-		r.records, r.backoff)
+	results.Notef("%d records of 100 bytes, one consumer, a back-off of %v, or %v for the single record.", r.records, r.backoff, longBackoff)
+	results.Notef("The time ends when each record was delivered once. The last two rows take a fifth of the records.")
 	for range r.runs {
 		rates := make([]float64, len(cases))
 		for i, c := range cases {
-			done := func(seen, _ int) bool { return seen == r.records }
+			done := func(seen, _ int) bool { return seen >= c.records }
 			took, _, err := r.consume(ctx, topic, c.backoff, c.fails, done)
 			if err != nil {
 				return fmt.Errorf("%s: %w", c.name, err)
 			}
-			rates[i] = float64(r.records) / took.Seconds()
+			rates[i] = float64(c.records) / took.Seconds()
 			results.Row(c.name).Add("records per s", rates[i]).Add("% of the first row", 100*rates[i]/rates[0])
 		}
 	}

@@ -1,6 +1,7 @@
 package sharestate
 
 import (
+	"bytes"
 	"reflect"
 	"testing"
 
@@ -74,6 +75,18 @@ func TestRequestsCarryTheirUserIfTheyHaveOne(t *testing.T) {
 		got, err := decodeRequest((&request{op: opInitialize, group: "g", user: user}).encode())
 		if err != nil || !reflect.DeepEqual(got.user, user) {
 			t.Errorf("%v, %v, want %v", got.user, err, user)
+		}
+	}
+}
+
+// The counts come last, where earlier releases stop reading.
+func TestRepliesCarryWaitingRecordsIfThereAreAny(t *testing.T) {
+	without := reply{results: make([]Result, 2)}.encode()
+	with := reply{results: []Result{{}, {Waiting: 7}}}.encode()
+	for want, body := range map[int64][]byte{0: without, 7: with} {
+		got, err := (&request{op: opDescribe}).decodeReply(body)
+		if err != nil || got.results[1].Waiting != want || !bytes.HasPrefix(body, without) {
+			t.Errorf("%+v, %v, want %d", got, err, want)
 		}
 	}
 }

@@ -34,6 +34,20 @@ func TestLagIsTrueOrUnknown(t *testing.T) {
 	f(uncommitted, 0, relay.Bounds{Start: -1, End: -1}, "- -")
 }
 
+// Three records wait, and all others of a million are finished.
+func TestFinishedRecordsBehindWaitingOnesAreNeitherLagNorLost(t *testing.T) {
+	id := model.TopicID{1}
+	image, err := meta.Build(&meta.TopicRecord{ID: id, Name: "t"})
+	require.NoError(t, err)
+	states := []sharestate.Result{{State: sharestate.State{Key: sharestate.Key{Topic: id}, Complete: 999_997}, Waiting: 3}}
+	for start, deleted := range map[model.Offset]int64{0: 0, 500_000: 3} {
+		p := lagOf(time.Now(), image, states, []relay.Bounds{{Start: start, End: 1e6, Unread: int64(1e6 - start)}})[0]
+		if *p.Records != 3 || p.Waiting != 3 || p.Deleted != deleted {
+			t.Errorf("with the log from %d: lag %d, %+v", start, *p.Records, p)
+		}
+	}
+}
+
 func TestPartitionsWithoutAnOffsetAreBounded(t *testing.T) {
 	topic := &meta.Topic{ID: model.TopicID{1}, Partitions: make([]meta.Partition, 3)}
 	committed := sharestate.Result{State: sharestate.State{Key: sharestate.Key{Topic: topic.ID, Partition: 1}}}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -15,8 +16,12 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-// shareRecordsMax is how many records a share consumer holds at a time.
-const shareRecordsMax = 500
+const (
+	// shareRecordsMax is how many records a share consumer holds at a time.
+	shareRecordsMax = 500
+	// shareFetchWait is short because the nodes are asked in turn, so one without records holds up the others.
+	shareFetchWait = 100 * time.Millisecond
+)
 
 // shareFlags holds the flags for consuming as a share group.
 type shareFlags struct {
@@ -110,7 +115,7 @@ func (o *shareFlags) joinShared(ctx context.Context, env *cli.Env, topics []stri
 	m.Client, err = kgo.NewClient(append(options.Kafka(),
 		kgo.ShareGroup(o.shareGroup), kgo.ConsumeTopics(topics...), kgo.ShareAckCallback(m.answered),
 		kgo.ShareMaxRecords(int32(min(cmp.Or(limit, shareRecordsMax), shareRecordsMax))), kgo.ShareMaxRecordsStrict(),
-		kgo.MetadataMinAge(metadataMinAge), kgo.FetchMaxWait(groupFetchWait),
+		kgo.MetadataMinAge(metadataMinAge), kgo.FetchMaxWait(shareFetchWait),
 	)...)
 	return m, err
 }
