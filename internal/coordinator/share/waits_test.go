@@ -53,15 +53,13 @@ func TestFailedDeliveriesBackOffAndOrderlyClosesDoNot(t *testing.T) {
 	f("lost connection", func(m *member) { m.hangUp() }, time.Second+backoff)
 	f("lost connection, and a new session", func(m *member) {
 		m.hangUp()
-		<-time.After(closeWaitMax / 2)
-		m.member("a").ask(0)
+		time.AfterFunc(closeWaitMax/2, func() { m.member("a").ask(0) })
 	}, time.Second+backoff)
 	f("close", func(m *member) { m.close() }, time.Second)
 	f("close with releases", func(m *member) { m.close(ack(inflight.Release, 0, 9)) }, time.Second)
 	f("close over another connection", func(m *member) {
 		m.hangUp()
-		<-time.After(closeWaitMax / 2)
-		m.close(ack(inflight.Release, 0, 4))
+		time.AfterFunc(closeWaitMax/2, func() { m.close(ack(inflight.Release, 0, 4)) })
 	}, time.Second+closeWaitMax/2)
 }
 
