@@ -117,8 +117,9 @@ type inflight struct {
 	reply Reply
 	buf   []byte // the frame
 	claim claim  // of buf
-	// decoded is the claim of Request.ReserveDecoded, which may be that of buf; or nil.
+	// decoded is the claim of Request.ReserveDecoded, which is that of buf or second; or nil.
 	decoded *claim
+	second  claim
 }
 
 // endError says why a connection ends.

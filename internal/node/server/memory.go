@@ -90,7 +90,8 @@ func (r *Request) ReserveDecoded(n int) error {
 	f := c.starting
 	f.decoded = &f.claim
 	if f.claim.budget == &c.server.budgets[smallFrames] {
-		f.decoded = new(c.newClaim(largeFrames))
+		f.second = c.newClaim(largeFrames)
+		f.decoded = &f.second
 	}
 	if end := c.awaitMemory(f.decoded, n); end != nil {
 		return end
@@ -99,8 +100,14 @@ func (r *Request) ReserveDecoded(n int) error {
 }
 
 // Reservation is memory that a handler holds for a request, within its user's share. It must not be copied while it holds
-// any. That of a Request that a test made has no limit.
+// any.
 type Reservation struct{ claim claim }
+
+// The budget and the account of Requests that tests have made.
+var (
+	unlimited = budget{limit: math.MaxInt64}
+	nobody    account
+)
 
 // RecordMemory returns an empty reservation for the records of a response. OnWritten has to release it.
 func (r *Request) RecordMemory() Reservation { return r.newReservation(fetchedRecords) }
@@ -110,7 +117,7 @@ func (r *Request) WorkMemory() Reservation { return r.newReservation(batchWork) 
 
 func (r *Request) newReservation(u use) Reservation {
 	if r.conn == nil {
-		return Reservation{claim{budget: &budget{limit: math.MaxInt64}, account: new(account)}}
+		return Reservation{claim{budget: &unlimited, account: &nobody}}
 	}
 	return Reservation{r.conn.newClaim(u)}
 }

@@ -123,19 +123,19 @@ func describeWithoutReading(t *trial) {
 }
 
 func askForTooMuch(t *trial) {
-	topic := t.createTopic("wide", 100)
+	topic := t.createTopic(strings.Repeat("long", 15), 100) // or the requests would be refused as too costly for their size
 	var offsets kadm.Offsets
 	for p := range int32(100) {
 		offsets.Add(kadm.Offset{Topic: topic, Partition: p, LeaderEpoch: -1})
 	}
 	t.NoError(kadm.NewClient(t.client(careless, kgo.RequestRetries(20))).CommitAllOffsets(t.Ctx, careless, offsets))
-	allOffsets := &kmsg.OffsetFetchRequest{Version: 8, Groups: slices.Repeat([]kmsg.OffsetFetchRequestGroup{{Group: careless}}, 100_000)}
+	allOffsets := &kmsg.OffsetFetchRequest{Version: 8, Groups: slices.Repeat([]kmsg.OffsetFetchRequestGroup{{Group: careless}}, 10_000)}
 	t.Equal("groups in the response", len(t.askAtOnce(1, allOffsets)[0].(*kmsg.OffsetFetchResponse).Groups), 1)
 
 	settings := []kmsg.DescribeConfigsRequestResource{{ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic}}
 	for _, r := range []kmsg.Request{
 		&kmsg.MetadataRequest{Version: 8, Topics: slices.Repeat([]kmsg.MetadataRequestTopic{{Topic: &topic}}, 100_000)},
-		&kmsg.DescribeConfigsRequest{Version: 3, Resources: slices.Repeat(settings, 1_000_000)},
+		&kmsg.DescribeConfigsRequest{Version: 3, Resources: slices.Repeat(settings, 300_000)},
 		fetchRequest(topic, 2_000_000),
 	} {
 		_, err := rawkafka.ExchangeWithin(t.dialMany(1)[0], r, serviceTimeout)
