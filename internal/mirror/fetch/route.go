@@ -140,6 +140,9 @@ func (m *manager) findLeaders(ctx context.Context, tasks []*task) (addresses map
 // An *otherClusterError halts partitions, so it is returned only for a bootstrap server. The address of a former broker
 // may legitimately belong to another cluster by now.
 func (m *manager) fetchMetadata(ctx context.Context, topics []string) (*kmsg.MetadataResponse, error) {
+	if m.metadataConn != nil && m.metadataConn.expired() {
+		m.closeMetadataConn()
+	}
 	if m.metadataConn != nil {
 		if r, err := m.metadataConn.metadata(m.mirror.SourceID, topics); err == nil && len(r.Brokers) > 0 {
 			return r, nil
