@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 
@@ -13,22 +14,29 @@ import (
 // referralsMax bounds the realms on the way to a service.
 const referralsMax = 8
 
-// serviceTicket gets a ticket for a service on a host. It begins in the realm that [domain_realm] gives. For another
-// host it asks the client's realm, as MIT Kerberos does; then the default realm, as Java does; and last the realm that is
-// named after the host's domain, which is MIT's fallback.
-func (c *Conf) serviceTicket(ctx context.Context, granting *ticket, service, host string) (*ticket, error) {
-	realms := []string{c.realmOf(host)}
-	if realms[0] == "" {
+// realmsOf yields the realms that may have a host: the one of [domain_realm], if there is one. Otherwise the client's
+// own comes first, as in MIT Kerberos; then the default realm, as in Java; and last the realm that is named after the
+// host's domain, which is MIT's fallback.
+func (c *Conf) realmsOf(ctx context.Context, host, own string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		if mapped := c.realmOf(host); mapped != "" {
+			yield(mapped)
+			return
+		}
+		if !yield(own) || c.DefaultRealm != "" && c.DefaultRealm != own && !yield(c.DefaultRealm) {
+			return
+		}
 		_, domain, _ := strings.Cut(strings.ToUpper(host), ".")
-		realms = []string{granting.grants()}
-		for _, realm := range [...]string{c.DefaultRealm, domain} {
-			if realm != "" && !slices.Contains(realms, realm) && (realm == c.DefaultRealm || len(c.kdcsOf(ctx, realm)) > 0) {
-				realms = append(realms, realm)
-			}
+		if !slices.Contains([]string{"", own, c.DefaultRealm}, domain) && len(c.kdcsOf(ctx, domain)) > 0 {
+			yield(domain)
 		}
 	}
+}
+
+// serviceTicket gets a ticket for a service on a host.
+func (c *Conf) serviceTicket(ctx context.Context, granting *ticket, service, host string) (*ticket, error) {
 	var failure error
-	for _, realm := range realms {
+	for realm := range c.realmsOf(ctx, host, granting.grants()) {
 		t, err := c.reach(ctx, granting, realm)
 		if err == nil {
 			if t, err = c.followReferrals(ctx, t, []string{service, host}); err == nil {
