@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -116,6 +117,7 @@ func (c *testCluster) args(n *testNode, settings ...string) []string {
 }
 
 func (c *testCluster) start(ts *testscript.TestScript, n *testNode, args []string) {
+	n.spec.Env = []string{"GODEBUG=" + ts.Getenv("GODEBUG")}
 	node := cluster.ProgramNode(n.spec, append([]string{c.server}, args...)...)
 	ts.Check(node.Start())
 	ts.Defer(func() { _ = node.Kill() }) // a script may expect the node to exit by itself
@@ -151,11 +153,16 @@ func scriptStandalone(ts *testscript.TestScript, args []string) {
 	ts.Setenv("CHRONIK_BROKERS", n.Addr)
 }
 
+// portRow is held while a script takes consecutive ports. Two that did so at once would take each other's next port.
+var portRow sync.Mutex
+
 // scriptSecured is "secured DIR". It runs chronik-server init, and starts its one node.
 // $NODE1 is the node's listener that requires a client certificate.
 func scriptSecured(ts *testscript.TestScript, args []string) {
 	c := ts.Value(clusterKey{}).(*testCluster)
+	portRow.Lock()
 	port, err := cluster.FreePorts(int(setup.SASLPort) + 1)
+	portRow.Unlock()
 	ts.Check(err)
 	ts.Check(ts.Exec(c.server, "init", "--dir", args[0], "--kafka-port", strconv.Itoa(port)))
 	n := &testNode{spec: cluster.Spec{ID: 1, WorkDir: ts.MkAbs("."), LogPath: ts.MkAbs("node1.log")}}

@@ -30,6 +30,9 @@ func InstallKerberos(ctx context.Context, t *toolchain.Tools) (err error) {
 // The brokers are in the first realm. Each realm trusts the next.
 const brokersRealm, nearRealm, farRealm = "CHRONIK.TEST", "NEAR.CHRONIK.TEST", "FAR.NEAR.CHRONIK.TEST"
 
+// referredDomain has hosts of the brokers' realm.
+const referredDomain = ".referred.test"
+
 // kdc is MIT's key distribution center, on loopback and without UDP. All of its files are in Dir.
 type kdc struct {
 	*cluster.Cluster
@@ -70,6 +73,7 @@ rdns = false
 udp_preference_limit = 1
 [domain_realm]
 localhost = %[1]s
+%[4]s = %[1]s
 [kdcdefaults]
 kdc_listen = ""
 kdc_tcp_listen = %[2]s
@@ -79,7 +83,7 @@ kdc = STDERR
 [dbmodules]
 db_module_dir = %[3]s
 [realms]
-`, brokersRealm, address, strings.Join(modules, ""))
+`, brokersRealm, address, strings.Join(modules, ""), referredDomain)
 	realms, args := []string{brokersRealm, nearRealm, farRealm}, []string{"-n"}
 	for _, realm := range realms {
 		text += fmt.Sprintf("%s = {\nkdc = %s\ndatabase_name = %[3]s\nkey_stash_file = %[3]s.stash\nmax_renewable_life = 1d\n"+

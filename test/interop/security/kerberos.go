@@ -45,8 +45,13 @@ func RunKerberos(s *harness.Suite) {
 	s.Check("Java by a keytab, within the ACLs of its mapped name", g.byJava)
 	s.Check("librdkafka by kinit's tickets", g.byKcat)
 	s.Check("chronik by a keytab, by kinit's tickets, by a profile and from other realms", g.byChronik)
+	s.Check("chronik finds the brokers' realm by default_realm", g.findsRealm)
+	s.Check("a client follows the KDCs' referrals", g.isReferred)
+	s.Check("chronik takes kinit's ticket before the keytab", g.prefersCache)
+	s.Check("chronik tries each key of one version", g.triesKeys)
 	s.Check("wrong, expired and replayed tickets are refused, and the log says why", g.refuses)
 	s.Check("new keys of each type count without a restart", g.rotates)
+	s.Check("with fips140=only, keys with SHA-2 work and the others are refused", g.staysApproved)
 	if !s.Options.CI {
 		s.Check("chronik renews kinit's ticket", g.renews)
 		s.Check("a mirror logs in to Apache Kafka", g.mirrors)
