@@ -21,7 +21,8 @@ func TestAReaderAsksBeforeItAllocates(t *testing.T) {
 		read := func(bytesMax int) (n int, _ error) {
 			reserved := 0
 			r, err := batch.RecordsWithin(Limits{}, func(bytes int) error {
-				if reserved = bytes; bytes > bytesMax {
+				reserved = bytes
+				if bytes > bytesMax {
 					return errFull
 				}
 				return nil

@@ -64,7 +64,8 @@ func (s *security) decideHTTP(c *Config) (_ *HTTP, err error) {
 	if h.Proxies, err = parseProxies(g, httpProxies); err != nil {
 		return nil, err
 	}
-	if h.LoginProxies = h.Proxies; len(h.Proxies) == 0 {
+	h.LoginProxies = h.Proxies
+	if len(h.Proxies) == 0 {
 		if h.LoginProxies, err = parseProxies(g, consoleProxies); err != nil {
 			return nil, err
 		}

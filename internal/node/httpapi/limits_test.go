@@ -66,10 +66,14 @@ func TestSmallTextsThatDecodeToMuchAreRefused(t *testing.T) {
 	c.expect("POST /subjects/s/versions", `{"schema":"\"int\"","references":[`+strings.Repeat("{},", 200_000)+`{}]}`, 422, "100000 values")
 	headers := `{"partition_id":0,"headers":[` + strings.Repeat("{},", 9999) + "{}]}"
 	c.expect(v3, strings.Repeat(headers, 60), 200, `"error_code":200`, `"error_code":413`, "http.max.bytes.per.user")
+}
 
+func TestListsAndHeadersHaveLimits(t *testing.T) {
+	t.Parallel()
+	c, _ := start(t, leastMemory)
 	text := quoted(`{"type":"record","name":"R","fields":[],"doc":"` + strings.Repeat("a", 1_000_000) + `"}`)
 	for i := range 9 {
-		c.expect(fmt.Sprintf("POST /subjects/s%d/versions", i), `{"schema":`+text+"}", 200)
+		c.await(fmt.Sprintf("POST /subjects/s%d/versions", i), `{"schema":`+text+"}", 200)
 	}
 	c.expect("GET /schemas", "", 422, "8 MiB", "offset and limit")
 	c.expect("GET /schemas?limit=8", "", 200, `"s7"`)

@@ -36,18 +36,21 @@ func httpLoads() []load {
 			}
 		})},
 		{name: "HTTP: a few bytes of Avro that stand for much JSON", long: true, run: overHTTP(func(w *web) {
-			w.expect(careless, "POST /subjects/careless-value/versions", `{"schema":"{\"type\":\"array\",\"items\":\"null\"}"}`, http.StatusOK)
-			w.store(kgo.NoCompression(), append(binary.AppendVarint([]byte{0, 0, 0, 0, 1}, 3_000_000), 0))
-			w.expect(careless, "GET "+recordsOf(careless), "", http.StatusOK)
+			const empty = `{"type":"array","items":{"type":"record","name":"R","fields":[{"name":"field","type":"null"}]}}`
+			w.expect(careless, "POST /subjects/careless-value/versions", fmt.Sprintf(`{"schema":%q}`, empty), http.StatusOK)
+			w.store(kgo.NoCompression(), append(binary.AppendVarint([]byte{0, 0, 0, 0, 1}, 1_000_000), 0))
+			if head := w.expect(careless, "GET "+recordsOf(careless), "", http.StatusOK); !strings.Contains(head, `{"field":null}`) {
+				w.NoError(fmt.Errorf("the record is not decoded: %s", head))
+			}
 			for range 40 {
 				w.abandon("GET "+recordsOf(careless), "")
 			}
 		})},
 		{name: "HTTP: large bodies", long: true, run: overHTTP(func(w *web) {
 			body := `{"value":{"type":"STRING","data":"` + strings.Repeat("x", 8<<20-100) + `"}}`
-			w.together(24, func() error { return w.try(careless, "POST /v3/clusters/x/topics/careless/records", body, 413, 503) })
+			w.together(24, "POST /v3/clusters/x/topics/careless/records", body, 413, 503)
 			body = `{"schema":"\"int\"","references":[` + strings.Repeat("{},", 2_700_000) + "{}]}"
-			w.together(24, func() error { return w.try(careless, "POST /subjects/careless-value/versions", body, 422, 503) })
+			w.together(24, "POST /subjects/careless-value/versions", body, 422, 503)
 		})},
 		{name: "HTTP: headers of many lines", long: true, run: overHTTP(func(w *web) {
 			var lines strings.Builder
@@ -56,6 +59,11 @@ func httpLoads() []load {
 			}
 			for range 1000 {
 				w.abandon("GET "+recordsOf(careless)+"?timeout=60000", lines.String())
+			}
+		})},
+		{name: "HTTP: more long polls than connections, with large headers", long: true, run: overHTTP(func(w *web) {
+			for range 700 {
+				w.abandon("GET "+recordsOf(careless)+"?timeout=60000", "Large: "+strings.Repeat("x", 60_000)+"\r\n")
 			}
 		})},
 		{name: "HTTP: lists of schemas that are not read", long: true, run: overHTTP(func(w *web) {
@@ -76,7 +84,7 @@ func readCompressed(w *web) {
 	w.expect(careless, "POST "+console+"login", `{"user":"careless","password":"careless"}`, http.StatusOK)
 	w.expect(careless, "GET "+recordsOf(careless), "", http.StatusOK)
 	w.expect(careless, "GET "+console+"records/export?topic=careless&places=0-0", "", http.StatusOK)
-	w.together(12, func() error { return w.try(careless, "GET "+recordsOf(careless), "", http.StatusOK, 503) })
+	w.together(12, "GET "+recordsOf(careless), "", http.StatusOK, 503)
 	for range 12 {
 		w.abandon("GET "+recordsOf(careless), "")
 	}
@@ -117,40 +125,47 @@ func (w *web) store(codec kgo.CompressionCodec, value []byte) {
 	w.NoError(producer.ProduceSync(w.Ctx, &kgo.Record{Topic: careless, Value: value}).FirstErr())
 }
 
-// try sends a request such as "GET /topics", and fails unless the whole response has one of the statuses.
-func (w *web) try(user, line, body string, statuses ...int) error {
+// try sends a request such as "GET /topics", and fails unless the whole response has one of the statuses. It returns
+// the beginning.
+func (w *web) try(user, line, body string, statuses ...int) (head string, _ error) {
 	method, target, _ := strings.Cut(line, " ")
 	if strings.HasPrefix(target, "/") {
 		target = "https://" + w.httpAddr + target
 	}
 	r, err := http.NewRequestWithContext(w.Ctx, method, target, strings.NewReader(body))
 	if err != nil {
-		return err
+		return "", err
 	}
 	r.SetBasicAuth(user, user)
 	r.Header.Set("X-Chronik-Console", "1")
 	response, err := w.http.Do(r)
 	if err != nil {
-		return err
+		return "", err
 	}
-	defer response.Body.Close() //nolint:errcheck // it has been read
+	defer response.Body.Close()                                //nolint:errcheck // it has been read
+	text, _ := io.ReadAll(io.LimitReader(response.Body, 1000)) // the next read has the same error
 	if !slices.Contains(statuses, response.StatusCode) {
-		text, _ := io.ReadAll(io.LimitReader(response.Body, 1000))
-		return fmt.Errorf("%s of %s: %s: %s", line, user, response.Status, text)
+		return "", fmt.Errorf("%s of %s: %s: %s", line, user, response.Status, text)
 	}
 	_, err = io.Copy(io.Discard, response.Body)
-	return err
+	return string(text), err
 }
 
-func (w *web) expect(user, line, body string, status int) { w.NoError(w.try(user, line, body, status)) }
+func (w *web) expect(user, line, body string, status int) (head string) {
+	head, err := w.try(user, line, body, status)
+	w.NoError(err)
+	return head
+}
 
-// together calls f several times at once. A connection that the node has closed, after it has refused a body, is no failure.
-func (w *web) together(n int, f func() error) {
+// together is try for n requests of the careless tenant at once. A connection that the node has closed,
+// after it has refused a body, is no failure.
+func (w *web) together(n int, line, body string, statuses ...int) {
 	errs := make([]error, n)
 	var all sync.WaitGroup
 	for i := range n {
 		all.Go(func() {
-			if err := f(); !errors.As(err, new(*net.OpError)) {
+			_, err := w.try(careless, line, body, statuses...)
+			if !errors.As(err, new(*net.OpError)) {
 				errs[i] = err
 			}
 		})
