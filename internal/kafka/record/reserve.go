@@ -1,11 +1,6 @@
 package record
 
-import (
-	"fmt"
-
-	"github.com/klauspost/compress/snappy"
-	"github.com/klauspost/compress/zstd"
-)
+import "fmt"
 
 // problemRoom stands for the error in room.
 const problemRoom problem = "there is no memory for it"
@@ -25,7 +20,7 @@ func (b Batch) RecordsWithin(l Limits, reserve func(bytes int) error) (*Reader, 
 		return nil, err
 	}
 	m := &room{reserve: reserve}
-	if !m.enlarge(&m.codec, codecBytes(b.Attributes().Codec(), b.Payload(), l.decompressedBytesMax())) {
+	if !m.enlarge(&m.codec, int(min(b.StreamBytes(), l.decompressedBytesMax()))) {
 		return nil, m.err
 	}
 	r, err := b.Records(l)
@@ -65,32 +60,4 @@ func (r *Reader) makeWindow(length int) bool {
 func (r *Reader) makeHeaders(count int32, bytes int) bool {
 	listed := min(int64(count), int64(bytes), r.limit/listedHeaderBytes)
 	return r.room.enlarge(&r.room.headers, 2*int(listed)*listedHeaderBytes+bytes)
-}
-
-// codecBytes returns the buffers that a decompressor needs for a payload, as far as they depend on it. What cannot be read
-// needs none, since the decompressor refuses it.
-func codecBytes(codec Codec, payload []byte, bytesMax int64) (bytes int) {
-	switch codec {
-	case CodecSnappy:
-		var s snappyReader
-		s.reset(payload, bytesMax)
-		for block, err := s.cut(); err == nil; block, err = s.cut() {
-			if size, _ := snappy.DecodedLen(block); int64(size) <= bytesMax {
-				bytes = max(bytes, size)
-			}
-		}
-	case CodecLZ4:
-		const blockSizePos = 5 // bits 4-6 are n, for blocks of 4^(n+4) bytes
-		if len(payload) > blockSizePos {
-			bytes = 2 << (2*(payload[blockSizePos]>>4&7) + 8) // compressed and not
-		}
-	case CodecZstd:
-		var h zstd.Header
-		if h.Decode(payload) == nil && !h.Skippable {
-			window, _ := zstdWindow(&h, payload, bytesMax)
-			bytes = int(window + min(window, zstdPooledWindowMax))
-		}
-	default:
-	}
-	return bytes
 }
