@@ -6,8 +6,13 @@ import (
 	"strings"
 )
 
-// commands returns the commands between ```sh and ```, with continuation lines joined.
+// commands returns the commands between ```sh and ```, with continuation lines joined. A YAML block whose first line is a
+// comment with a file's name becomes a command that writes this file.
 func commands(page string) []string {
+	page = namedFile.ReplaceAllStringFunc(page, func(block string) string {
+		parts := namedFile.FindStringSubmatch(block)
+		return fmt.Sprintf("```sh\nprintf %%b %s >%s\n```", quoted(strings.NewReplacer(`\`, `\\`, "\n", `\n`).Replace(parts[2])), parts[1])
+	})
 	var found []string
 	inside := false
 	for line := range strings.Lines(strings.ReplaceAll(page, "\\\n", "")) {
@@ -21,6 +26,8 @@ func commands(page string) []string {
 	}
 	return found
 }
+
+var namedFile = regexp.MustCompile("(?s)```yaml\n# (\\w+\\.yaml)\n(.*?)```")
 
 // server matches a command that runs until it is stopped.
 var server = regexp.MustCompile(`^(go run \./cmd/|bin/)?chronik-server( dev| raft-cluster| -.*)?$`)
