@@ -158,8 +158,13 @@ func locate(text []byte, failure error) (line int, cause string) {
 		_, err := decode(bytes.Join(lines[:i+1], nil))
 		return err != nil && err.Error() == failure.Error()
 	})
-	if strings.HasPrefix(strings.TrimLeft(string(lines[line-1]), " "), "\t") {
+	switch at := strings.TrimLeft(string(lines[line-1]), " "); {
+	case strings.HasPrefix(at, "\t"):
 		cause += "; indent with spaces, not tabs"
+	case strings.HasPrefix(at, "```"):
+		cause += "; remove the lines with ```"
+	case bytes.Contains(bytes.Join(lines[max(line-2, 0):line], nil), []byte("\u00a0")):
+		cause += "; this line or the one before has a non-breaking space"
 	}
 	return line, cause
 }

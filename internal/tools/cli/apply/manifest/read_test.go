@@ -32,6 +32,8 @@ func TestABadFileGetsItsLineAndCause(t *testing.T) {
 	f("- a\n", "1: the file must be a mapping")
 	f("topics:\n  a:\n\tpartitions: 1\n", "3: this is not YAML: found character that cannot start any token; indent with spaces")
 	f("topics:\n  a:\n    partitions: 1\n   replicas: 1\n", "4: this is not YAML")
+	f("```yaml\ntopics: {}\n```", "1: this is not YAML: found character that cannot start any token; remove the lines with")
+	f("topics:\n  a:\n    partitions:\u00a01\n    replicas: 1\n", "4: this is not YAML: mapping values are not allowed in this context; this line or")
 	f("topics:\n  a: {}\n  b: *c\n", "3: this is not YAML: unknown anchor")
 	f("topics:\n  a: {}\n  b: \x01\n", "3: this is not YAML: control characters")
 	f("topics: {}\n---\ntopic: {}\n", `3: unknown field "topic"; did you mean topics?`)
