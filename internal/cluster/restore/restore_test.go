@@ -497,14 +497,14 @@ func TestAPartlyRestoredClusterIsCompleted(t *testing.T) {
 	var groups kmsg.IncrementalAlterConfigsRequest
 	for i := range 17 {
 		groups.Resources = append(groups.Resources, kmsg.IncrementalAlterConfigsRequestResource{
-			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: fmt.Sprintf("%030000d", i),
+			ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: fmt.Sprintf("%030650d", i),
 			Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{{Name: "share.auto.offset.reset", Value: new("earliest")}},
 		})
 	}
 	_, err := groups.RequestWith(old.ctx(), old.kafka)
 	require.NoError(t, err)
 	old.create("A", 1, "cleanup.policy=compact")
-	old.create("__audit", 1, fmt.Sprintf("retention.ms=%030000d", 7654321))
+	old.create("__audit", 1, fmt.Sprintf("retention.ms=%04000d", 7654321))
 	old.write("A", "a")
 	old.commitOffset("g", "A", 1)
 	old.awaitObjects("A", 1)
