@@ -60,6 +60,10 @@ func (g *group) writeDeadLetters(due []*sharePartition) bool {
 				"group", g.id, "topic", to.Topic, "records", records, "error", err)
 		}
 	default:
+		if errors.Is(err, deadletter.ErrPolicy) && time.Since(g.rejectionLogged) >= rejectionLogInterval {
+			g.rejectionLogged = time.Now()
+			g.manager.options.Logger.Warn("Records wait for their dead-letter topic", "group", g.id, "topic", to.Topic, "error", err)
+		}
 		for _, sp := range due {
 			sp.retryLocked(&g.deadLettering)
 		}

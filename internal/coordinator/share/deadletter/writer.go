@@ -84,11 +84,17 @@ func (w *Writer) open(ctx context.Context, rules settings.DeadLetter) (destinati
 	return w.find(image, rules.Topic)
 }
 
+// ErrPolicy means that the dead-letter topic cannot be created until somebody acts. The dead letters wait for that.
+var ErrPolicy = errors.New("a policy refuses the topic; create it with settings that the policy allows")
+
 // creationError wraps the error of creating the topic. Only an invalid name is permanent; missing brokers may come
 // back.
 func creationError(topic string, err error) error {
-	if why, ok := errors.AsType[*wire.Error](err); ok && why.Code == wire.CodeOf(kerr.InvalidTopicException) {
+	switch why, ok := errors.AsType[*wire.Error](err); {
+	case ok && why.Code == wire.CodeOf(kerr.InvalidTopicException):
 		return refusef("change errors.deadletterqueue.topic.name: %s", why.Message)
+	case ok && why.Code == wire.CodeOf(kerr.PolicyViolation):
+		return fmt.Errorf("%w: %s", ErrPolicy, why.Message)
 	}
 	return fmt.Errorf("create topic %s: %w", topic, err)
 }

@@ -46,6 +46,8 @@ func TestWhichTopicsTakeLetters(t *testing.T) {
 	f(settings.DeadLetter{Topic: "dlq_open", AutoCreate: true}, true, "collides")
 	uncreated = wire.Errorf(kerr.InvalidReplicationFactor, "too few brokers")
 	f(settings.DeadLetter{Topic: "dlq.new", AutoCreate: true}, false, "too few brokers")
+	uncreated = wire.Errorf(kerr.PolicyViolation, "too long")
+	f(settings.DeadLetter{Topic: "dlq.new", AutoCreate: true}, false, "the policy allows: too long")
 	unreachable = errors.New("no controller")
 	f(settings.DeadLetter{Topic: "dlq.new"}, false, "no controller")
 }
