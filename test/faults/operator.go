@@ -4,6 +4,7 @@ package faults
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -50,6 +51,8 @@ type operator struct {
 	backups int
 	// backupErr collects the errors of backups that succeeded but could not be read.
 	backupErr error
+	// policyErr is set if a topic policy was not enforced.
+	policyErr error
 }
 
 // start starts the operations, each kind in its own goroutine so that a slow one does not delay the others. stop waits for
@@ -66,6 +69,7 @@ func (o *operator) start(ctx context.Context) (stop func() error) {
 		{time.Second, o.change},
 		{10 * time.Second, o.backUpUnderLoad},
 		{3 * time.Second, o.tune},
+		{5 * time.Second, o.tryPolicies},
 	} {
 		rng := rand.New(rand.NewPCG(o.seed, uint64(100+i)))
 		running.Go(func() {
@@ -77,7 +81,7 @@ func (o *operator) start(ctx context.Context) (stop func() error) {
 	return func() error {
 		cancel()
 		running.Wait()
-		return o.backupErr
+		return errors.Join(o.backupErr, o.policyErr)
 	}
 }
 

@@ -111,6 +111,7 @@ func (w *world) stabilize() []kmsg.MetadataResponseTopic {
 	time.Sleep(200 * time.Millisecond) // for coordinators to record that their markers are written
 	topics := w.awaitInSync()
 	w.checkTopics(topics)
+	w.checkPolicies()
 	for _, p := range w.partitions() {
 		w.must("commit all of "+p.String(), func() error { return w.allCommitted(p) })
 	}

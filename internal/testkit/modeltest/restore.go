@@ -101,6 +101,7 @@ func (w *world) restore(a arguments) bool {
 	if told := report.Point.Time; told.After(promised) || !asked.At.IsZero() && asked.At.Before(promised) {
 		promised = told
 	}
+	w.checkRestoredPolicies(p.Image)
 	w.checkPoint(p, promised, calm, report)
 	w.goBack(p, calm)
 	w.takeBackSchemas(calm)
