@@ -124,7 +124,8 @@ func operations() []*operation {
 
 // allOperations returns the operations that a scenario may have.
 func allOperations() []*operation {
-	return slices.Concat(operations(), addedOperations(), diskOperations(), storeOperations(), schemaOperations(), mirrorOperations(),
+	return slices.Concat(operations(), addedOperations(), []*operation{policyOperation()},
+		diskOperations(), storeOperations(), schemaOperations(), mirrorOperations(),
 		stagedOperations())
 }
 

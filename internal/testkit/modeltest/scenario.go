@@ -121,7 +121,7 @@ func FaultyDisks(seed uint64) bool { return seed%2 == 1 && !Mirrored(seed) || se
 func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 }
 
 // Generate returns a seed's scenario. In one of three, settings of the nodes change now and then. If it is adopted, Kafka has
-// created its first topic. Half of the clusters with more than three nodes have racks, and lose one.
+// created its first topic. Half of the clusters with more than three nodes have racks, and lose one. One in four has topic policies.
 func Generate(seed uint64) Scenario {
 	if Staged(seed) {
 		return generateStaged(seed)
@@ -145,6 +145,11 @@ func Generate(seed uint64) Scenario {
 	}
 	if s.cluster.args["mirrored"] == 0 && g.rand.IntN(8) == 0 { // a mirror would pause for good
 		s.cluster.args["producer-states"] = 1 + g.rand.IntN(4)
+	}
+	if g.rand.IntN(4) == 0 {
+		for range 1 + len(s.steps)/16 {
+			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(policyOperation()))
+		}
 	}
 	return s
 }
