@@ -1,4 +1,4 @@
-// Package policy implements "chronik policy".
+// Package policy implements "chronik policy", which sets, shows and deletes the policies that bound topics.
 package policy
 
 import (
