@@ -186,7 +186,8 @@ func (o *Object) readRates(rates node) {
 // checkRate checks a quota's value, and gives it the form of FormatRate.
 func (o *Object) checkRate(n node, name string) {
 	rate, err := strconv.ParseFloat(o.Settings[name], 64)
-	if n.line = o.Lines[name]; err != nil || !(rate > 0) || math.IsInf(rate, 0) {
+	n.line = o.Lines[name]
+	if err != nil || !(rate > 0) || math.IsInf(rate, 0) {
 		n.failf("%.100s is %.100q; write a number above 0, or leave it out; only byte rates have units", name, o.Settings[name])
 	}
 	o.Settings[name] = FormatRate(rate)

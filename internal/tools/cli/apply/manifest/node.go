@@ -42,7 +42,8 @@ func (n node) fail(p Problem) {
 
 // count counts one more value, and reports whether it is within the limit.
 func (n node) count() bool {
-	if n.r.values++; n.r.values == valuesMax {
+	n.r.values++
+	if n.r.values == valuesMax {
 		n.failf("the files have more than %d values, with every use of an anchor; apply them separately", valuesMax)
 	}
 	return n.r.values < valuesMax

@@ -181,7 +181,8 @@ func (r *reader) declare(n node, o *Object) {
 
 // declarePart adds the ACLs or the quotas of a user or group. If the node is not given, it has none.
 func (r *reader) declarePart(n node, o *Object) {
-	if o.At = n.at(); n.given() || o.Absent {
+	o.At = n.at()
+	if n.given() || o.Absent {
 		r.declare(n, o)
 	} else {
 		r.implied = append(r.implied, o)

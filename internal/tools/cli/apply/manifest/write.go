@@ -15,31 +15,31 @@ import (
 
 // document is a file as Write writes it.
 type document struct {
-	Policies       map[text]*entry `yaml:"policies,omitempty"`
-	Topics         map[text]*entry `yaml:"topics"`
-	ConsumerGroups map[text]*entry `yaml:"consumer_groups,omitempty"`
-	Groups         map[text]*entry `yaml:"groups,omitempty"`
-	Users          map[text]*entry `yaml:"users,omitempty"`
-	ACLs           map[text][]rule `yaml:"acls,omitempty"`
-	Quotas         []map[string]any  `yaml:"quotas,omitempty"`
-	Schemas        map[text]*entry `yaml:"schemas,omitempty"`
+	Policies       map[text]*entry  `yaml:"policies,omitempty"`
+	Topics         map[text]*entry  `yaml:"topics"`
+	ConsumerGroups map[text]*entry  `yaml:"consumer_groups,omitempty"`
+	Groups         map[text]*entry  `yaml:"groups,omitempty"`
+	Users          map[text]*entry  `yaml:"users,omitempty"`
+	ACLs           map[text][]rule  `yaml:"acls,omitempty"`
+	Quotas         []map[string]any `yaml:"quotas,omitempty"`
+	Schemas        map[text]*entry  `yaml:"schemas,omitempty"`
 }
 
 // entry has the fields of all sections.
 type entry struct {
-	Absent        bool              `yaml:"absent,omitempty"`
-	Partitions    int32             `yaml:"partitions,omitempty"`
-	Replicas      int16             `yaml:"replicas,omitempty"`
-	Settings      map[text]scalar `yaml:"settings,omitempty"`
-	Rules         map[text]scalar `yaml:"rules,omitempty"`
-	Members       []string          `yaml:"members,omitempty"`
-	Mechanisms    []string          `yaml:"mechanisms,omitempty,flow"`
-	ACLs          []rule            `yaml:"acls,omitempty"`
-	Quotas        map[text]scalar `yaml:"quotas,omitempty"`
-	Type          string            `yaml:"type,omitempty"`
-	Compatibility string            `yaml:"compatibility,omitempty"`
-	References    []map[string]any  `yaml:"references,omitempty"`
-	Text          text              `yaml:"text,omitempty"`
+	Absent        bool             `yaml:"absent,omitempty"`
+	Partitions    int32            `yaml:"partitions,omitempty"`
+	Replicas      int16            `yaml:"replicas,omitempty"`
+	Settings      map[text]scalar  `yaml:"settings,omitempty"`
+	Rules         map[text]scalar  `yaml:"rules,omitempty"`
+	Members       []string         `yaml:"members,omitempty"`
+	Mechanisms    []string         `yaml:"mechanisms,omitempty,flow"`
+	ACLs          []rule           `yaml:"acls,omitempty"`
+	Quotas        map[text]scalar  `yaml:"quotas,omitempty"`
+	Type          string           `yaml:"type,omitempty"`
+	Compatibility string           `yaml:"compatibility,omitempty"`
+	References    []map[string]any `yaml:"references,omitempty"`
+	Text          text             `yaml:"text,omitempty"`
 }
 
 // scalar is a setting's value. Read takes every value as text, so numbers need no quotes.
@@ -100,7 +100,8 @@ func (r rule) MarshalYAML() (any, error) {
 func Rules(sorted []access.Binding) (all [][]access.Binding) {
 	var last access.Binding
 	for _, b := range sorted {
-		if last.Operation = b.Operation; last != b {
+		last.Operation = b.Operation
+		if last != b {
 			all = append(all, nil)
 		}
 		last, all[len(all)-1] = b, append(all[len(all)-1], b)

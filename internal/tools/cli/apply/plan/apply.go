@@ -99,7 +99,8 @@ func (t *Target) Apply(ctx context.Context, p *Plan, done func()) error {
 		for _, batch := range batches(steps) {
 			s.sendPatiently(ctx, batch)
 			for _, step := range batch {
-				if step.Done = step.err == nil; step.Done {
+				step.Done = step.err == nil
+				if step.Done {
 					done()
 				}
 			}

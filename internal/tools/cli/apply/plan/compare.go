@@ -164,7 +164,8 @@ func canonical(kind manifest.Kind, name, value string) string {
 		scope = settings.GroupScope
 	}
 	d, known := scope.Lookup(name)
-	if value = strings.TrimSpace(value); known && d.Type == settings.String {
+	value = strings.TrimSpace(value)
+	if known && d.Type == settings.String {
 		return value
 	} else if known && d.Type == settings.List {
 		return strings.Join(slices.Compact(slices.Sorted(slices.Values(settings.SplitList(value)))), ",")
@@ -202,7 +203,8 @@ func elementChange(name, element string, added bool) Change {
 func (c *comparison) user(want *manifest.Object) {
 	have, mechanisms := c.have(want).Settings, want.Settings
 	if len(mechanisms) == 0 && !want.Absent {
-		if mechanisms = have; len(have) == 0 {
+		mechanisms = have
+		if len(have) == 0 {
 			mechanisms = map[string]string{defaultMechanism: ""}
 		}
 	}

@@ -97,7 +97,8 @@ func (t *Target) settingsExposures(ctx context.Context, p *Plan) (all []*exposur
 		if s.want.Replicas != 0 && s.want.Replicas != topic.mostReplicas { // all will be in sync
 			partitions = []kmsg.MetadataResponseTopicPartition{{Replicas: make([]int32, s.want.Replicas), ISR: make([]int32, s.want.Replicas)}}
 		}
-		if s.CheckTopic(before, after, partitions); !s.Deletes {
+		s.CheckTopic(before, after, partitions)
+		if !s.Deletes {
 			return
 		}
 		var others configs.Effect

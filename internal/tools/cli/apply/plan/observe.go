@@ -172,7 +172,8 @@ func (o observer) readTopics(ctx context.Context, names []string) error {
 		}
 		o.topics[key.Name] = t
 		object := o.object(key)
-		if object.Partitions = int32(len(t.Partitions)); t.fewestReplicas == t.mostReplicas {
+		object.Partitions = int32(len(t.Partitions))
+		if t.fewestReplicas == t.mostReplicas {
 			object.Replicas = t.mostReplicas
 		}
 	}
@@ -194,7 +195,8 @@ func newTopic(found kmsg.MetadataResponseTopic, targets map[int32]int) *topic {
 	t := &topic{MetadataResponseTopic: found, moving: len(targets) > 0}
 	for i, p := range found.Partitions {
 		replicas := int16(cmp.Or(targets[p.Partition], len(p.Replicas)))
-		if t.mostReplicas = max(t.mostReplicas, replicas); i == 0 || replicas < t.fewestReplicas {
+		t.mostReplicas = max(t.mostReplicas, replicas)
+		if i == 0 || replicas < t.fewestReplicas {
 			t.fewestReplicas = replicas
 		}
 	}

@@ -61,7 +61,8 @@ func (s sender) send(ctx context.Context, steps []*Step) {
 		err = s.alterACLs(ctx, steps)
 	default:
 		for i, step := range steps {
-			if step.err = errNotSent; s.validate || i == 0 || steps[i-1].err == nil {
+			step.err = errNotSent
+			if s.validate || i == 0 || steps[i-1].err == nil {
 				step.err = s.sendOne(ctx, step)
 			}
 		}
@@ -124,7 +125,8 @@ func batches(steps []*Step) (all [][]*Step) {
 			size = 0
 		}
 		// A topic and a group may have the same name, and one reassignment has one replication factor.
-		if room -= size; i == 0 || room < 0 || s.Kind != steps[i-1].Kind ||
+		room -= size
+		if i == 0 || room < 0 || s.Kind != steps[i-1].Kind ||
 			(s.phase == addReplicas || s.phase == removeReplicas) && s.want.Replicas != steps[i-1].want.Replicas {
 			all, room = append(all, nil), changesMax-size
 		}

@@ -69,7 +69,8 @@ func (o observer) readSubject(ctx context.Context, name string) (level string, _
 	}
 	if latest != nil {
 		object := o.object(subjectKey(name))
-		if object.Schema = *latest; config.CompatibilityLevel != "" {
+		object.Schema = *latest
+		if config.CompatibilityLevel != "" {
 			object.Settings[manifest.Compatibility] = config.CompatibilityLevel
 		}
 	}
