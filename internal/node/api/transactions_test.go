@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -138,12 +139,12 @@ func TestOffsetsDoNotWaitForASilentCoordinator(t *testing.T) {
 			&meta.PartitionRecord{Topic: topic, Partition: meta.Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1}},
 		}, 1)
 		require.NoError(t, err)
-		h := New(Services{Image: func() *meta.Image { return image }, Transactions: silent{}, Groups: silent{}})
+		h := New(Services{Image: func() *meta.Image { return image }, Transactions: silent{}, Groups: silent{}, Partitions: noReplicas{}})
 		r := kmsg.NewPtrTxnOffsetCommitRequest()
 		r.Version, r.TransactionalID = txnOffsetsAddSince, "id"
 		r.Topics = []kmsg.TxnOffsetCommitRequestTopic{{Topic: "t", Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1)}}
 		began := time.Now()
-		resp, err := h.txnOffsetCommit(t.Context(), call{Request: new(server.Request), h: h, image: image}, r)
+		resp, err := h.txnOffsetCommit(t.Context(), call{Request: &server.Request{Conn: new(server.ConnInfo)}, h: h, image: image}, r)
 		require.NoError(t, err)
 		code := resp.(*kmsg.TxnOffsetCommitResponse).Topics[0].Partitions[0].ErrorCode
 		if took := time.Since(began); took != verificationTimeout || code != kerr.CoordinatorLoadInProgress.Code {
@@ -169,3 +170,8 @@ func TestOffsetsOutsideTheTransaction(t *testing.T) {
 		}
 	}
 }
+
+// noReplicas is a node that holds no partition.
+type noReplicas struct{ Partitions }
+
+func (noReplicas) Get(model.TopicPartition) *partition.Partition { return nil }

@@ -53,6 +53,7 @@ func TestEveryBrokerSettingReachesTheConfigOrTheTopics(t *testing.T) {
 		"log.dirs":                               {value: "/x"},
 		"log.message.timestamp.type":             {value: "LogAppendTime"},
 		"max.connections.per.ip.overrides":       {value: "10.0.0.1:5"},
+		"max.replicas.per.user":                  {value: "7"},
 		"min.insync.replicas":                    {value: "2"},
 		"remote.storage.url":                     {value: "s3://b"},
 		"replica.selector.class":                 {value: settings.RackAwareReplicaSelector},
