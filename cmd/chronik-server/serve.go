@@ -16,7 +16,6 @@ import (
 
 	"github.com/chronik/chronik/internal/gateway/console"
 	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
-	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/node/admin"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
@@ -71,7 +70,6 @@ func serve(cmd *cobra.Command, flags *config.Flags, p process) error {
 	if cfg.Memory.GoLimitBytes > 0 {
 		debug.SetMemoryLimit(cfg.Memory.GoLimitBytes)
 	}
-	record.SetHeldBytesMax(cfg.Memory.ForBatch())
 	defer tuning.PaceHeap(gcInterval, gcGarbageMax)()
 	if tuneErr != nil {
 		log.Debug("could not set the timer slack; the node will use more CPU than necessary", "error", tuneErr)

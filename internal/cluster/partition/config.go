@@ -4,7 +4,15 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/meta"
 )
+
+// valuesOf returns the settings of a topic on this node.
+func (s *Set) valuesOf(image *meta.Image, topic *meta.Topic) (settings.TopicValues, error) {
+	values, err := image.TopicLayers(topic, s.node, s.options.Static).TopicValues()
+	values.HeldBytesMax = s.options.HeldBytesMax
+	return values, err
+}
 
 // logConfig returns the settings of a topic's logs.
 func logConfig(v settings.TopicValues) storage.Config {
@@ -13,7 +21,7 @@ func logConfig(v settings.TopicValues) storage.Config {
 		IndexBytes: v.IndexBytes, IndexIntervalBytes: v.IndexIntervalBytes, Preallocate: v.Preallocate,
 		Delete: v.Delete, Compact: v.Compact,
 		RetentionBytes: v.RetentionBytes, RetentionAge: v.RetentionAge, FileDeleteDelay: v.FileDeleteDelay,
-		MaxMessageBytes: v.MaxMessageBytes, MaxDecompressedBytes: v.MaxDecompressedBytes,
+		MaxMessageBytes: v.MaxMessageBytes, MaxDecompressedBytes: v.MaxDecompressedBytes, HeldBytesMax: v.HeldBytesMax,
 		FlushMessages: v.FlushMessages, FlushInterval: v.FlushInterval,
 		MinCompactionLag: v.MinCompactionLag, MaxCompactionLag: v.MaxCompactionLag,
 		DeleteRetention: v.DeleteRetention, MinCleanableDirtyRatio: v.MinCleanableDirtyRatio,

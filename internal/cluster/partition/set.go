@@ -38,6 +38,8 @@ type Options struct {
 	// if one is the data directory, that is its disk.
 	Directories []Directory
 	Logger      *slog.Logger
+	// HeldBytesMax is record.Limits.HeldBytesMax for all topics.
+	HeldBytesMax int64
 	// Static has the broker settings from startup, which are the defaults for topics.
 	Static      map[string]string
 	Maintenance Maintenance
@@ -281,7 +283,7 @@ func (s *Set) placements(delta meta.Delta, image *meta.Image) []placement {
 
 // appendPlacements adds those of a topic's partitions that are on this node.
 func (s *Set) appendPlacements(all []placement, image *meta.Image, topic *meta.Topic, partitions []model.Partition) []placement {
-	values, err := image.TopicLayers(topic, s.node, s.options.Static).TopicValues()
+	values, err := s.valuesOf(image, topic)
 	brokerEpoch := model.BrokerEpoch(-1)
 	if self := image.Brokers.ByID(s.node); self != nil {
 		brokerEpoch = self.Epoch
@@ -529,7 +531,7 @@ func (s *Set) reconfigure(delta meta.Delta, image *meta.Image) {
 		if topic == nil || !everything && !topics[topic.Name] {
 			continue
 		}
-		values, err := image.TopicLayers(topic, s.node, s.options.Static).TopicValues()
+		values, err := s.valuesOf(image, topic)
 		if err != nil {
 			s.logger.Error("Settings of a topic cannot be used; the old ones stay in force", "topic", topic.Name, "error", err)
 			continue

@@ -18,6 +18,7 @@ type cursor struct {
 	base     int64     // bytes consumed before buf[0]
 	in       io.Reader // nil: buf[:end] is all there is
 	left     int64     // bytes that in may still deliver before ErrTooLarge
+	heldMax  int64     // how large buf may grow
 	err      error     // why in ended, io.EOF included
 }
 
@@ -64,9 +65,9 @@ func (c *cursor) ensure(n int) bool {
 			c.pos = 0
 		}
 		if c.end == len(c.buf) {
-			size := min(2*int64(len(c.buf)), heldBytesMax())
+			size := min(2*int64(len(c.buf)), c.heldMax)
 			if size <= int64(len(c.buf)) {
-				c.err = heldError{}
+				c.err = heldError(c.heldMax)
 				return false
 			}
 			grown := make([]byte, size)

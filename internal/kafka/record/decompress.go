@@ -13,7 +13,7 @@ func Decompress(codec Codec, data []byte, bytesMax int) ([]byte, error) {
 	case codec == CodecNone:
 		return data, nil
 	}
-	f, err := openInflater(codec, data, int64(bytesMax))
+	f, err := openInflater(codec, data, Limits{DecompressedBytesMax: max(bytesMax, 1)})
 	if err != nil {
 		return nil, err
 	}

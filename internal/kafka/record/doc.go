@@ -6,6 +6,6 @@
 // Nothing here trusts a length: memory grows as bytes arrive and stops at
 // Limits. A Batch, Builder and Reader belong to one caller at a time; functions
 // on different batches may run concurrently. The package starts no goroutine
-// and holds no lock; its only shared state are pools of codec buffers, and the
-// limit of SetHeldBytesMax. Of the project it imports model only.
+// and holds no lock; its only shared state are pools of codec buffers. Of the
+// project it imports model only.
 package record

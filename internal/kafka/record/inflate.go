@@ -21,11 +21,12 @@ const (
 // inflater is a decompressor with its window. Each reader uses one, from a pool, since making one
 // costs more than reading a small batch.
 type inflater struct {
-	codec  Codec
-	src    bytes.Reader
-	window []byte
-	left   int64
-	out    io.Reader // one of those below
+	codec   Codec
+	src     bytes.Reader
+	window  []byte
+	left    int64
+	heldMax int64
+	out     io.Reader // one of those below
 
 	gzip   gzip.Reader
 	snappy snappyReader
@@ -36,22 +37,22 @@ type inflater struct {
 // inflaters is indexed by codec.
 var inflaters [codecCount]sync.Pool
 
-// openInflater prepares a decompressor for payload that returns bytesMax bytes at most.
-func openInflater(codec Codec, payload []byte, bytesMax int64) (*inflater, error) {
+// openInflater prepares a decompressor for payload within some limits.
+func openInflater(codec Codec, payload []byte, l Limits) (*inflater, error) {
 	f, ok := inflaters[codec].Get().(*inflater)
 	if !ok {
 		f = &inflater{codec: codec, window: make([]byte, windowBytes)}
 	}
 	f.src.Reset(payload)
-	f.left = bytesMax
-	if err := f.reset(payload, bytesMax); err != nil {
+	f.left, f.heldMax = l.decompressedBytesMax(), l.heldBytesMax()
+	if err := f.reset(payload, l); err != nil {
 		f.release(&cursor{buf: f.window})
 		return nil, err
 	}
 	return f, nil
 }
 
-func (f *inflater) reset(payload []byte, bytesMax int64) error {
+func (f *inflater) reset(payload []byte, l Limits) error {
 	switch f.codec {
 	case CodecGzip:
 		if err := f.gzip.Reset(&f.src); err != nil {
@@ -59,7 +60,7 @@ func (f *inflater) reset(payload []byte, bytesMax int64) error {
 		}
 		f.out = &f.gzip
 	case CodecSnappy:
-		f.snappy.reset(payload, bytesMax)
+		f.snappy.reset(payload, l)
 		f.out = &f.snappy
 	case CodecLZ4:
 		if f.lz4 == nil {
@@ -69,7 +70,7 @@ func (f *inflater) reset(payload []byte, bytesMax int64) error {
 		}
 		f.out = f.lz4
 	case CodecZstd:
-		if err := f.zstd.reset(&f.src, payload, bytesMax); err != nil {
+		if err := f.zstd.reset(&f.src, payload, l); err != nil {
 			return err
 		}
 		f.out = &f.zstd
@@ -80,7 +81,7 @@ func (f *inflater) reset(payload []byte, bytesMax int64) error {
 }
 
 func (f *inflater) cursor() cursor {
-	return cursor{buf: f.window, in: f.out, left: f.left}
+	return cursor{buf: f.window, in: f.out, left: f.left, heldMax: f.heldMax}
 }
 
 // release returns the inflater to the pool. Nothing that was read through it may be used

@@ -124,7 +124,7 @@ func unwrap(outer kmsg.MessageV1, codec Codec, l Limits) (messages []kmsg.Messag
 	if after, ok := bytes.CutPrefix(payload, []byte(lz4Header)); ok && outer.Magic == 0 && codec == CodecLZ4 && len(after) > 0 {
 		payload = slices.Concat([]byte(lz4Header+lz4Checksum), after[1:])
 	}
-	f, err := openInflater(codec, payload, l.decompressedBytesMax())
+	f, err := openInflater(codec, payload, l)
 	if err != nil {
 		return nil, err
 	}

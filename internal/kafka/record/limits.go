@@ -13,6 +13,9 @@ type Limits struct {
 	// DecompressedBytesMaxDefault. Memory in use stays far below it: records are read as a
 	// stream, and only the largest one is in memory as a whole (in Reader).
 	DecompressedBytesMax int
+	// HeldBytesMax limits how much of a compressed batch is in memory in one piece: a record, a codec's window, or all
+	// records for another codec. 0 means no limit.
+	HeldBytesMax int64
 	// SkipHeaders has a Reader check headers without listing them. A list takes up to twenty times
 	// their bytes, so one that would exceed DecompressedBytesMax is ErrTooLarge.
 	SkipHeaders bool

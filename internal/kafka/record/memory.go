@@ -6,48 +6,39 @@ import (
 	"fmt"
 	"io"
 	"math"
-	"sync/atomic"
 
 	"github.com/klauspost/compress/snappy"
 	"github.com/klauspost/compress/zstd"
 )
 
-// heldLimit is the value of SetHeldBytesMax.
-var heldLimit atomic.Int64
-
-// SetHeldBytesMax limits how much of a compressed batch is in memory in one piece: a record, a codec's window, or all records
-// for another codec. Beyond it the error is ErrTooLarge, whatever the Limits allow. Like the Go runtime's memory limit it
-// applies to the whole process. 0 means no limit, and is the default.
-func SetHeldBytesMax(n int64) { heldLimit.Store(n) }
-
-func heldBytesMax() int64 {
-	if n := heldLimit.Load(); n > 0 {
-		return n
+func (l Limits) heldBytesMax() int64 {
+	if l.HeldBytesMax > 0 {
+		return l.HeldBytesMax
 	}
 	return math.MaxInt32
 }
 
-// heldError is ErrTooLarge for the limit of SetHeldBytesMax.
-type heldError struct{}
+// heldError is ErrTooLarge for Limits.HeldBytesMax, which is its value.
+type heldError int64
 
-func (heldError) Error() string {
+func (e heldError) Error() string {
 	return fmt.Sprintf("%v: this node has the memory for %d MiB of a batch at a time; send smaller batches, or give it more",
-		ErrTooLarge, heldBytesMax()>>20)
+		ErrTooLarge, int64(e)>>20)
 }
 
 func (heldError) Unwrap() error { return ErrTooLarge }
 
 // tooLarge returns the error for a stream that has ended with ErrTooLarge.
-func tooLarge(cause error, limit int64) error {
-	if limit == heldBytesMax() || errors.Is(cause, heldError{}) {
-		return heldError{}
+func (l Limits) tooLarge(cause error) error {
+	if held := heldError(l.heldBytesMax()); l.decompressedBytesMax() == int64(held) || errors.Is(cause, held) {
+		return held
 	}
-	return fmt.Errorf("%d bytes: %w", limit, ErrTooLarge)
+	return fmt.Errorf("%d bytes: %w", l.decompressedBytesMax(), ErrTooLarge)
 }
 
 // Whole returns the limits for a batch whose records will all be in memory together, as in a Builder.
 func (l Limits) Whole() Limits {
-	l.DecompressedBytesMax = int(min(l.decompressedBytesMax(), heldBytesMax()))
+	l.DecompressedBytesMax = int(min(l.decompressedBytesMax(), l.heldBytesMax()))
 	return l
 }
 
@@ -55,9 +46,9 @@ func (l Limits) Whole() Limits {
 const gzipRatioMax, lz4RatioMax = 1032, 255
 
 // StreamBytes returns about the most memory that the batch's codec takes for Inspect or Timestamps. It reads only headers.
-func (b Batch) StreamBytes() int64 {
+func (b Batch) StreamBytes(l Limits) int64 {
 	content, window := b.extent()
-	return min(content, window, heldBytesMax())
+	return min(content, window, l.heldBytesMax())
 }
 
 // WholeBytes is StreamBytes for a Reader, Visit and Recompress. It may decompress a batch of gzip, whose headers tell nothing.
@@ -67,12 +58,12 @@ func (b Batch) WholeBytes(l Limits) int64 {
 	limit := l.Whole().decompressedBytesMax()
 	if content > measuredMin && b.Attributes().Codec() == CodecGzip {
 		content = 0 // unless it can be read
-		if f, err := openInflater(CodecGzip, b.Payload(), limit); err == nil {
+		if f, err := openInflater(CodecGzip, b.Payload(), l.Whole()); err == nil {
 			content, _ = io.CopyN(io.Discard, f.out, limit) // whoever reads it meets the same error
 			f.release(&cursor{buf: f.window})
 		}
 	}
-	return b.StreamBytes() + copies*min(content, limit)
+	return b.StreamBytes(l) + copies*min(content, limit)
 }
 
 // extent returns upper bounds of the decompressed records, and of what their codec holds of them.
@@ -94,7 +85,7 @@ func (b Batch) extent() (content, window int64) {
 
 func snappyExtent(payload []byte) (content, window int64) {
 	var s snappyReader
-	s.reset(payload, 0)
+	s.reset(payload, Limits{})
 	for {
 		block, err := s.cut()
 		if err != nil {

@@ -46,26 +46,24 @@ func TestNoMoreOfABatchIsHeldThanTheProcessAllows(t *testing.T) {
 	require.NoError(t, err)
 	oneWindow, oneBlock := recoded(plain, CodecZstd, wide.EncodeAll(plain.Payload(), nil)), recoded(plain, CodecSnappy, snappy.Encode(nil, plain.Payload()))
 	oneRecord, manyRecords := batchOfZeros(CodecGzip, 2*held), batchOfZeros(CodecGzip, slices.Repeat([]int{held / 4}, 8)...)
-	visit := func(b Batch) error { return b.Visit(Limits{}, func(_, _ []byte, _ RawHeaders) bool { return true }) }
-	t.Cleanup(func() { SetHeldBytesMax(0) })
-	for name, read := range map[string]func() error{
-		"window":     func() error { return oneWindow.Validate(Limits{}) },
-		"block":      func() error { return oneBlock.Validate(Limits{}) },
-		"record":     func() error { return visit(oneRecord) },
-		"whole":      func() error { return manyRecords.Validate(Limits{}.Whole()) },
-		"recompress": func() error { _, err := Recompress(manyRecords, CodecLZ4, 0, Limits{}); return err },
+	limits := Limits{HeldBytesMax: held}
+	visit := func(b Batch, l Limits) error { return b.Visit(l, func(_, _ []byte, _ RawHeaders) bool { return true }) }
+	for name, read := range map[string]func(Limits) error{
+		"window":     oneWindow.Validate,
+		"block":      oneBlock.Validate,
+		"record":     func(l Limits) error { return visit(oneRecord, l) },
+		"whole":      func(l Limits) error { return manyRecords.Validate(l.Whole()) },
+		"recompress": func(l Limits) error { _, err := Recompress(manyRecords, CodecLZ4, 0, l); return err },
 	} {
-		SetHeldBytesMax(0)
-		require.NoError(t, read())
-		SetHeldBytesMax(held)
-		if err := read(); !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "the memory for 1 MiB") {
+		require.NoError(t, read(Limits{}))
+		if err := read(limits); !errors.Is(err, ErrTooLarge) || !strings.Contains(err.Error(), "the memory for 1 MiB") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	require.NoError(t, oneRecord.Validate(Limits{}))
-	require.NoError(t, visit(manyRecords))
-	if n := oneWindow.StreamBytes(); n != held || oneBlock.StreamBytes() != held {
-		t.Errorf("%d bytes are expected for a window, and %d for a block", n, oneBlock.StreamBytes())
+	require.NoError(t, oneRecord.Validate(limits))
+	require.NoError(t, visit(manyRecords, limits))
+	if n := oneWindow.StreamBytes(limits); n != held || oneBlock.StreamBytes(limits) != held {
+		t.Errorf("%d bytes are expected for a window, and %d for a block", n, oneBlock.StreamBytes(Limits{}))
 	}
 }
 
@@ -79,8 +77,8 @@ func TestTimestampsHoldNoRecord(t *testing.T) {
 				return true
 			}))
 		})
-		if !slices.Equal(got, []int64{7, 1000, 8, 1001, 9, 1002}) || allocated > b.StreamBytes()+2<<20 {
-			t.Errorf("%s: %v with %d bytes, of which %d are expected", codec, got, allocated, b.StreamBytes())
+		if !slices.Equal(got, []int64{7, 1000, 8, 1001, 9, 1002}) || allocated > b.StreamBytes(Limits{})+2<<20 {
+			t.Errorf("%s: %v with %d bytes, of which %d are expected", codec, got, allocated, b.StreamBytes(Limits{}))
 		}
 	}
 	plain := batchOfZeros(CodecNone, 10, 10)
@@ -95,7 +93,7 @@ func TestTimestampsHoldNoRecord(t *testing.T) {
 // The estimates cover a large batch, and are small for a usual one, which then needs no reservation.
 func TestMemoryOfABatchIsKnownBeforeItIsRead(t *testing.T) {
 	for codec := CodecGzip; codec < codecCount; codec++ {
-		if n := batchOfZeros(codec, 50<<10).StreamBytes(); n > 128<<10 {
+		if n := batchOfZeros(codec, 50<<10).StreamBytes(Limits{}); n > 128<<10 {
 			t.Errorf("%s: %d bytes for a usual batch", codec, n)
 		}
 		b := batchOfZeros(codec, 10<<20)

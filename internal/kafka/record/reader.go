@@ -32,11 +32,10 @@ type Reader struct {
 	cursor  cursor
 	flate   *inflater // nil: not compressed, or released
 	batch   Batch
-	limit   int64
+	limits  Limits
 	next    int32 // index of the next record
 	last    int32 // offset delta of the last one; they grow
 	headers []Header
-	skips   bool  // Limits.SkipHeaders
 	room    *room // nil: nobody accounts for its memory
 	err     error
 }
@@ -52,12 +51,12 @@ func (b Batch) Records(l Limits) (*Reader, error) {
 	if !codec.known() {
 		return nil, fmt.Errorf("codec %d: %w", int8(codec), ErrUnsupportedCodec)
 	}
-	r := &Reader{batch: b, limit: l.decompressedBytesMax(), last: -1, skips: l.SkipHeaders}
+	r := &Reader{batch: b, limits: l, last: -1}
 	if codec == CodecNone || b.Count() <= 0 { // an empty batch, left by compaction, has no stream
 		r.cursor = sliceCursor(b.Payload())
 		return r, nil
 	}
-	f, err := openInflater(codec, b.Payload(), r.limit)
+	f, err := openInflater(codec, b.Payload(), l)
 	if err != nil {
 		return nil, err
 	}
@@ -123,7 +122,7 @@ func (r *Reader) fail(p problem) error {
 	case err == nil:
 		r.err = fmt.Errorf("record %d: %s: %w", r.next, p, ErrCorrupt)
 	case errors.Is(err, ErrTooLarge):
-		r.err = tooLarge(err, r.limit)
+		r.err = r.limits.tooLarge(err)
 	default:
 		r.err = fmt.Errorf("%s: %w: %w", r.batch.Attributes().Codec(), err, ErrCorrupt)
 	}
@@ -183,7 +182,7 @@ func (r *Reader) parse(f *fields) Record {
 		Key:         f.bytes(-1),
 		Value:       f.bytes(-1),
 	}
-	if r.skips {
+	if r.limits.SkipHeaders {
 		rec.skipped = f.b
 	}
 	n := f.varint32()
@@ -201,10 +200,10 @@ func (r *Reader) parse(f *fields) Record {
 		if f.p != "" {
 			return Record{}
 		}
-		if r.skips {
+		if r.limits.SkipHeaders {
 			continue
 		}
-		if int64(len(r.headers))*listedHeaderBytes > r.limit {
+		if int64(len(r.headers))*listedHeaderBytes > r.limits.decompressedBytesMax() {
 			f.fail(problemHeaders)
 			return Record{}
 		}

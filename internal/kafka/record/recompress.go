@@ -18,7 +18,7 @@ func Recompress(b Batch, codec Codec, level int, l Limits) (Batch, error) {
 	}
 	records := b.Payload()
 	if from != CodecNone {
-		f, err := openInflater(from, b.Payload(), l.decompressedBytesMax())
+		f, err := openInflater(from, b.Payload(), l)
 		if err != nil {
 			return nil, fmt.Errorf("recompress: %w", err)
 		}

@@ -20,7 +20,7 @@ func (b Batch) RecordsWithin(l Limits, reserve func(bytes int) error) (*Reader, 
 		return nil, err
 	}
 	m := &room{reserve: reserve}
-	if !m.enlarge(&m.codec, int(min(b.StreamBytes(), l.decompressedBytesMax()))) {
+	if !m.enlarge(&m.codec, int(min(b.StreamBytes(l), l.decompressedBytesMax()))) {
 		return nil, m.err
 	}
 	r, err := b.Records(l)
@@ -45,8 +45,8 @@ func (r *Reader) makeWindow(length int) bool {
 	switch {
 	case c.in == nil || length <= max(len(c.buf), windowPooledMax):
 		return true
-	case int64(length) > r.limit:
-		r.room.err = fmt.Errorf("%d bytes: %w", r.limit, ErrTooLarge)
+	case int64(length) > r.limits.decompressedBytesMax():
+		r.room.err = fmt.Errorf("%d bytes: %w", r.limits.decompressedBytesMax(), ErrTooLarge)
 		return false
 	case !r.room.enlarge(&r.room.window, length):
 		return false
@@ -58,6 +58,6 @@ func (r *Reader) makeWindow(length int) bool {
 
 // makeHeaders reserves the list of a record's headers, a caller's copy of that list, and their keys.
 func (r *Reader) makeHeaders(count int32, bytes int) bool {
-	listed := min(int64(count), int64(bytes), r.limit/listedHeaderBytes)
+	listed := min(int64(count), int64(bytes), r.limits.decompressedBytesMax()/listedHeaderBytes)
 	return r.room.enlarge(&r.room.headers, 2*int(listed)*listedHeaderBytes+bytes)
 }

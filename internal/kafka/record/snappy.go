@@ -34,14 +34,15 @@ var errSnappy = errors.New("malformed snappy data")
 type snappyReader struct {
 	src     []byte
 	left    int64 // bytes that may still come out
+	heldMax int64 // of a block
 	framed  bool
 	started bool
 	block   []byte // what is decompressed and not read yet
 	buf     []byte // memory of block
 }
 
-func (s *snappyReader) reset(src []byte, bytesMax int64) {
-	s.src, s.left, s.block, s.started = src, bytesMax, nil, false
+func (s *snappyReader) reset(src []byte, l Limits) {
+	s.src, s.left, s.heldMax, s.block, s.started = src, l.decompressedBytesMax(), l.heldBytesMax(), nil, false
 	s.framed = bytes.HasPrefix(src, []byte(xerialMagic))
 }
 
@@ -107,8 +108,8 @@ func (s *snappyReader) decompress(compressed []byte) error {
 	if s.left < 0 {
 		return ErrTooLarge
 	}
-	if int64(size) > heldBytesMax() {
-		return heldError{}
+	if int64(size) > s.heldMax {
+		return heldError(s.heldMax)
 	}
 	if size > cap(s.buf) {
 		s.buf = make([]byte, size)

@@ -34,7 +34,7 @@ func (b Batch) Inspect(r Rules) (Summary, error) {
 	}
 	s := scan{rules: r, batch: b, appended: b.Attributes().LogAppendTime()}
 	if codec := b.Attributes().Codec(); codec != CodecNone {
-		f, err := openInflater(codec, b.Payload(), r.decompressedBytesMax())
+		f, err := openInflater(codec, b.Payload(), r.Limits)
 		if err != nil {
 			return Summary{}, err
 		}
@@ -135,7 +135,7 @@ func (s *scan) broken(index int, p problem) error {
 	case err == nil:
 		return &InvalidRecordError{Index: index, Msg: string(p)}
 	case errors.Is(err, ErrTooLarge):
-		return tooLarge(err, s.rules.decompressedBytesMax())
+		return s.rules.tooLarge(err)
 	}
 	return invalidBatch("%s: %v", s.batch.Attributes().Codec(), err)
 }

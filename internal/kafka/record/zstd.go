@@ -34,7 +34,7 @@ type zstdReader struct {
 	own    *zstd.Decoder // for one batch; nil: pooled is in use
 }
 
-func (z *zstdReader) reset(src *bytes.Reader, payload []byte, bytesMax int64) error {
+func (z *zstdReader) reset(src *bytes.Reader, payload []byte, l Limits) error {
 	var h zstd.Header
 	if err := h.Decode(payload); err != nil {
 		return invalidBatch("zstd: %v", err)
@@ -42,12 +42,12 @@ func (z *zstdReader) reset(src *bytes.Reader, payload []byte, bytesMax int64) er
 	var in io.Reader = src
 	window := h.WindowSize
 	if !h.Skippable {
-		need, err := zstdWindow(&h, payload, bytesMax)
+		need, err := zstdWindow(&h, payload, l)
 		if err != nil {
 			return err
 		}
-		if need > uint64(heldBytesMax()) {
-			return heldError{}
+		if need > uint64(l.heldBytesMax()) {
+			return heldError(l.heldBytesMax())
 		}
 		if need < window && !h.SingleSegment {
 			var descriptor byte
@@ -88,13 +88,14 @@ func (z *zstdReader) decoder(window uint64) (*zstd.Decoder, error) {
 }
 
 // zstdWindow returns the window that the first frame of payload needs.
-func zstdWindow(h *zstd.Header, payload []byte, bytesMax int64) (uint64, error) {
+func zstdWindow(h *zstd.Header, payload []byte, l Limits) (uint64, error) {
+	bytesMax := l.decompressedBytesMax()
 	content, _ := zstdContentMax(payload[h.HeaderSize:])
 	if h.HasFCS && h.FrameContentSize > content {
 		return 0, invalidBatch("zstd: the frame claims %d bytes, its blocks hold at most %d", h.FrameContentSize, content)
 	}
 	if h.HasFCS && h.FrameContentSize > uint64(bytesMax) {
-		return 0, tooLarge(nil, bytesMax)
+		return 0, l.tooLarge(nil)
 	}
 	if h.SingleSegment {
 		return h.FrameContentSize, nil

@@ -15,6 +15,8 @@ type Log struct {
 	Name string // for error messages
 	File io.ReaderAt
 	Size int64
+	// LargeSearch, if set, is held during a search by time in a large batch. Those are rare, and one at a time bounds their memory.
+	LargeSearch *sync.Mutex
 }
 
 // Span is the place of a batch in a .log file, in bytes.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"math"
-	"sync"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -141,26 +140,23 @@ func (l Log) maxTimestampIn(batch Span, start, end model.Offset) (best *Timestam
 	return best, err
 }
 
-// smallSearchBytes is the most that a batch, and its codec, may each take in a search by time without holding largeSearch.
+// smallSearchBytes is the most that a batch, and its codec, may each take in a search by time without holding Log.LargeSearch.
 const smallSearchBytes = 2 << 20
-
-// largeSearch bounds the memory of searches by time in large batches, which are rare: the process makes one at a time.
-var largeSearch sync.Mutex
 
 // timestamps reads a batch, and calls visit for each record until it returns false.
 func (l Log) timestamps(batch Span, visit func(TimestampOffset) (more bool)) error {
 	isLarge := batch.Size > smallSearchBytes
-	if isLarge {
-		largeSearch.Lock()
-		defer largeSearch.Unlock()
+	if isLarge && l.LargeSearch != nil {
+		l.LargeSearch.Lock()
+		defer l.LargeSearch.Unlock()
 	}
 	b := make(record.Batch, batch.Size)
 	if err := readFull(l.File, l.Name, b, batch.Position); err != nil {
 		return err
 	}
-	if !isLarge && b.StreamBytes() > smallSearchBytes {
-		largeSearch.Lock()
-		defer largeSearch.Unlock()
+	if !isLarge && b.StreamBytes(record.Limits{}) > smallSearchBytes && l.LargeSearch != nil {
+		l.LargeSearch.Lock()
+		defer l.LargeSearch.Unlock()
 	}
 	return b.Timestamps(func(offset model.Offset, at model.Timestamp) bool {
 		return visit(TimestampOffset{at, offset, b.LeaderEpoch()})

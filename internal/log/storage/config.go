@@ -25,8 +25,9 @@ type Config struct {
 	RetentionAge    time.Duration // retention.ms; negative: no limit
 	FileDeleteDelay time.Duration // file.delete.delay.ms
 
-	MaxMessageBytes      int // max.message.bytes; 0: no limit
-	MaxDecompressedBytes int // the most a batch may unpack to; 0: record's own default
+	MaxMessageBytes      int   // max.message.bytes; 0: no limit
+	MaxDecompressedBytes int   // the most a batch may unpack to; 0: record's own default
+	HeldBytesMax         int64 // the most of that in one piece; 0: no limit
 
 	// FlushMessages and FlushInterval are flush.messages and flush.ms. In Kafka the default for
 	// both, math.MaxInt64, leaves syncing to the operating system. Here that default, and 0, mean
@@ -91,7 +92,7 @@ func setDefault[T int | int64 | time.Duration](v *T, to T) {
 }
 
 func (c Config) limits() record.Limits {
-	limits := record.Limits{DecompressedBytesMax: c.MaxDecompressedBytes}
+	limits := record.Limits{DecompressedBytesMax: c.MaxDecompressedBytes, HeldBytesMax: c.HeldBytesMax}
 	if c.Compact { // compaction builds a batch anew
 		return limits.Whole()
 	}

@@ -79,7 +79,9 @@ type Disk struct {
 	dir    string
 	logger *slog.Logger
 	failed func(error)
-	onFull func() // DiskOptions.OnFull
+
+	largeSearch sync.Mutex // see segment.Log
+	onFull      func()     // DiskOptions.OnFull
 
 	fence              atomic.Pointer[error]
 	fenced             chan struct{}   // closed with the fence

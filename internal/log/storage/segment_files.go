@@ -40,6 +40,7 @@ type segmentFiles struct {
 	pacedFile
 	size           int64 // of the batches in the .log
 	offsets, times lazyFile
+	largeSearch    *sync.Mutex
 }
 
 // segmentFilesPool spares each fetch an allocation: the files escape to the heap as io.ReaderAt.
@@ -48,7 +49,7 @@ var segmentFilesPool = sync.Pool{New: func() any { return new(segmentFiles) }}
 // files takes over a handle of a segment's .log. The caller releases the result.
 func (d *Disk) files(s *logSegment, h *handle, size int64) *segmentFiles {
 	f := segmentFilesPool.Get().(*segmentFiles)
-	f.s, f.h, f.size, f.reads = s, h, size, &d.cold
+	f.s, f.h, f.size, f.reads, f.largeSearch = s, h, size, &d.cold, &d.largeSearch
 	f.offsets.cache, f.times.cache = &d.handles, &d.handles
 	return f
 }
@@ -71,11 +72,11 @@ func (f *segmentFiles) release() {
 }
 
 func (f *segmentFiles) log() segment.Log {
-	return segment.Log{Name: f.s.logPath, File: &f.trackedFile, Size: f.size}
+	return segment.Log{Name: f.s.logPath, File: &f.trackedFile, Size: f.size, LargeSearch: f.largeSearch}
 }
 
 func (f *segmentFiles) pacedLog() segment.Log {
-	return segment.Log{Name: f.s.logPath, File: &f.pacedFile, Size: f.size}
+	return segment.Log{Name: f.s.logPath, File: &f.pacedFile, Size: f.size, LargeSearch: f.largeSearch}
 }
 
 func (f *segmentFiles) offsetIndex() segment.OffsetIndex {

@@ -6,6 +6,7 @@ import (
 	"iter"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -49,6 +50,8 @@ type Bucket struct {
 
 // shared is what a Bucket has in common with those that patient and Rebuilt derive from it.
 type shared struct {
+	largeSearch sync.Mutex // see segment.Log
+
 	store       objstore.Store
 	route       func(bucketID string) objstore.Store
 	objectBytes int

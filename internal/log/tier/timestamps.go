@@ -130,7 +130,8 @@ func (b *Bucket) examine(ctx context.Context, log *model.RemoteLog, s *search, o
 			return err
 		}
 		k := &it.blocks[slices.IndexFunc(it.blocks, func(k block) bool { return k.end > from })]
-		err = s.examine(&segment.Reader{Log: segment.Log{Name: log.Manifest, File: bytes.NewReader(k.batches), Size: int64(len(k.batches))}}, from, to)
+		block := segment.Log{Name: log.Manifest, File: bytes.NewReader(k.batches), Size: int64(len(k.batches)), LargeSearch: &b.largeSearch}
+		err = s.examine(&segment.Reader{Log: block}, from, to)
 		from = k.end
 		b.cache.unpin(it)
 		if err != nil {

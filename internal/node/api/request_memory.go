@@ -41,13 +41,14 @@ func decodedBytes(key int16, cost int) int {
 // workBytes returns the memory that decompression takes while a produced batch is checked and appended.
 func workBytes(batch record.Batch, values *settings.TopicValues) int64 {
 	codec := batch.Attributes().Codec()
+	limits := record.Limits{DecompressedBytesMax: values.MaxDecompressedBytes, HeldBytesMax: values.HeldBytesMax}
 	switch {
 	case codec == record.CodecNone:
 		return 0
 	case values.Validation.Enabled(), values.CompressionType != "producer" && values.CompressionType != codec.String():
-		return batch.WholeBytes(record.Limits{DecompressedBytesMax: values.MaxDecompressedBytes})
+		return batch.WholeBytes(limits)
 	}
-	return batch.StreamBytes()
+	return batch.StreamBytes(limits)
 }
 
 // reserveWork waits for memory to read into a batch, and returns the function that releases it.

@@ -25,7 +25,7 @@ func (b *Broker) partitionOptions() partition.Options {
 	s := b.config.Storage
 	o := partition.Options{
 		Node: b.config.NodeID, FS: b.fs, Dir: b.dir.Path, Disk: b.disk, Logger: b.logger,
-		Static: b.config.Static, Directories: b.partitionDirectories(),
+		Static: b.config.Static, Directories: b.partitionDirectories(), HeldBytesMax: b.config.Memory.ForBatch(),
 		Maintenance: partition.Maintenance{
 			RetentionInterval: s.RetentionCheckInterval, Compaction: s.CompactionEnabled,
 			CompactionBackoff: s.CompactionBackoff, CompactionMapBytes: int(s.CompactionKeyMemoryMax),

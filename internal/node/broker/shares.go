@@ -31,7 +31,9 @@ func (b *Broker) newShares() shares {
 	})
 	return shares{states: states, queues: share.NewManager(share.Options{
 		Node: b.config.NodeID, Static: b.config.Static, Image: b.quorum.Image, States: states, Logger: b.logger,
-		DeadLetters: &deadletter.Writer{Relay: b.relay, Static: b.config.Static, Create: b.createDeadLetterTopic},
+		DeadLetters: &deadletter.Writer{
+			Relay: b.relay, Static: b.config.Static, Create: b.createDeadLetterTopic, HeldBytesMax: b.config.Memory.ForBatch(),
+		},
 	})}
 }
 

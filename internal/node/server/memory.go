@@ -100,14 +100,8 @@ func (r *Request) ReserveDecoded(n int) error {
 }
 
 // Reservation is memory that a handler holds for a request, within its user's share. It must not be copied while it holds
-// any.
+// any. That of a Request without a connection, as tests make them, has no budget and only counts.
 type Reservation struct{ claim claim }
-
-// The budget and the account of Requests that tests have made.
-var (
-	unlimited = budget{limit: math.MaxInt64}
-	nobody    account
-)
 
 // RecordMemory returns an empty reservation for the records of a response. OnWritten has to release it.
 func (r *Request) RecordMemory() Reservation { return r.newReservation(fetchedRecords) }
@@ -117,25 +111,47 @@ func (r *Request) WorkMemory() Reservation { return r.newReservation(batchWork) 
 
 func (r *Request) newReservation(u use) Reservation {
 	if r.conn == nil {
-		return Reservation{claim{budget: &unlimited, account: &nobody}}
+		return Reservation{}
 	}
 	return Reservation{r.conn.newClaim(u)}
 }
 
 // Reserve adds n bytes, and waits until they are available.
-func (m *Reservation) Reserve(ctx context.Context, n int64) error { return m.claim.reserve(ctx, n, -1) }
+func (m *Reservation) Reserve(ctx context.Context, n int64) error {
+	if m.countsOnly(n) {
+		return nil
+	}
+	return m.claim.reserve(ctx, n, -1)
+}
 
 // TryReserve adds n bytes if they are within the user's share, and reports whether they are.
-func (m *Reservation) TryReserve(n int64) bool { return m.claim.tryReserve(n) }
+func (m *Reservation) TryReserve(n int64) bool { return m.countsOnly(n) || m.claim.tryReserve(n) }
 
 // Release gives back n bytes.
-func (m *Reservation) Release(n int64) { m.claim.release(n) }
+func (m *Reservation) Release(n int64) {
+	if !m.countsOnly(-n) {
+		m.claim.release(n)
+	}
+}
+
+// countsOnly counts n bytes if the reservation has no budget, and reports whether that is so.
+func (m *Reservation) countsOnly(n int64) bool {
+	if m.claim.budget == nil {
+		m.claim.held += n
+	}
+	return m.claim.budget == nil
+}
 
 // Held returns what is reserved.
 func (m *Reservation) Held() int64 { return m.claim.held }
 
 // Room returns how much the user may still take. It takes no lock.
-func (m *Reservation) Room() int64 { return m.claim.budget.room(m.claim.account.held.Load()) }
+func (m *Reservation) Room() int64 {
+	if m.claim.budget == nil {
+		return math.MaxInt64
+	}
+	return m.claim.budget.room(m.claim.account.held.Load())
+}
 
 // disconnectStalledConsumers closes those connections of a waiting user that do not read their records. Other users have
 // shares of their own.

@@ -99,7 +99,7 @@ func (v *Validator) Check(ctx context.Context, b Batch) (Counts, error) {
 }
 
 func limitsOf(values *settings.TopicValues) record.Limits {
-	return record.Limits{DecompressedBytesMax: values.MaxDecompressedBytes}
+	return record.Limits{DecompressedBytesMax: values.MaxDecompressedBytes, HeldBytesMax: values.HeldBytesMax}
 }
 
 // loggerFor returns the logger for a line about a batch. It discards the line if the topic has had one within logEvery.

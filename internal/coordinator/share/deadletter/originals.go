@@ -11,7 +11,8 @@ import (
 
 // originals reads the records that dead letters copy. While offsets ascend it reads and decompresses each batch once.
 type originals struct {
-	read func(model.TopicPartition, model.Offset) ([]byte, error)
+	read   func(model.TopicPartition, model.Offset) ([]byte, error)
+	limits record.Limits
 
 	source model.TopicPartition
 	reader *record.Reader // nil: no batch is open
@@ -43,7 +44,7 @@ func (o *originals) open(batches []byte) {
 	if err != nil || batch.Attributes().Control() {
 		return
 	}
-	if reader, err := batch.Records(record.Limits{}); err == nil {
+	if reader, err := batch.Records(o.limits); err == nil {
 		o.reader, o.end, o.last = reader, batch.NextOffset(), record.Record{Offset: model.NoOffset}
 	}
 }

@@ -33,6 +33,8 @@ type Writer struct {
 	Relay *relay.Relay
 	// Static holds the broker's settings from file, environment and flags.
 	Static map[string]string
+	// HeldBytesMax is record.Limits.HeldBytesMax for the records that are copied.
+	HeldBytesMax int64
 	// Create creates a topic with the default partition count and replication factor. A *wire.Error is a rejection by
 	// the controller.
 	Create func(ctx context.Context, topic string, configs map[string]string) error
@@ -51,6 +53,7 @@ func (w *Writer) Write(ctx context.Context, rules settings.DeadLetter, letters [
 		p.originals = &originals{read: func(source model.TopicPartition, offset model.Offset) ([]byte, error) {
 			return w.read(ctx, source, offset)
 		}}
+		p.originals.limits.HeldBytesMax = w.HeldBytesMax
 		defer p.originals.close()
 	}
 	return p.pack(letters)
