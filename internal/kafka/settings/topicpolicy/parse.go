@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/platform/units"
@@ -152,7 +151,7 @@ func unknownRule(name string, subject *settings.Definition) error {
 }
 
 func parseValue(d *settings.Definition, text string) (string, error) {
-	text, err := withoutUnit(d.Name, text)
+	text, err := units.Remove(d.Name, text)
 	if err = cmp.Or(err, d.Validate(text)); err != nil {
 		return "", err
 	}
@@ -164,24 +163,6 @@ func parseValue(d *settings.Definition, text string) (string, error) {
 		return "", fmt.Errorf("%s stands for %s; give a value", value, refersTo(d.Name, value))
 	}
 	return value, nil
-}
-
-func withoutUnit(name, text string) (string, error) {
-	if _, err := strconv.ParseFloat(text, 64); err == nil {
-		return text, nil
-	}
-	switch {
-	case strings.HasSuffix(name, ".ms"):
-		d, err := units.ParseDuration(text)
-		if err == nil && (d < 0 || d%time.Millisecond != 0) {
-			err = fmt.Errorf("%s is negative, or not a whole number of ms", text)
-		}
-		return strconv.FormatInt(d.Milliseconds(), 10), err
-	case strings.HasSuffix(name, ".bytes"):
-		n, err := units.ParseBytes(text)
-		return strconv.FormatInt(n, 10), err
-	}
-	return text, nil
 }
 
 // canonical returns the one way to write a value.

@@ -10,10 +10,10 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
 	"github.com/chronik/chronik/internal/platform/bounded"
 	"github.com/chronik/chronik/internal/platform/plaintext"
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/formats"
 	"github.com/chronik/chronik/internal/schema/rest"
-	"github.com/chronik/chronik/internal/tools/cli"
 )
 
 // readSections reads a document of our own format.
@@ -85,7 +85,7 @@ func (o *Object) readSettings(settings node) {
 		if n.null() {
 			n.failf("%.100s has no value; leave it out to get the default", n.name)
 		}
-		value, err := cli.WithoutUnit(n.name, strings.Join(items, ","))
+		value, err := units.Remove(n.name, strings.Join(items, ","))
 		if err != nil {
 			n.failf("%.100s: %.300v", n.name, err)
 		}
