@@ -16,6 +16,13 @@ func TestCommandsOfAPage(t *testing.T) {
 	}
 }
 
+func TestANamedYAMLBlockBecomesItsFile(t *testing.T) {
+	const page = "```yaml\nnot: this\n```\n```yaml\n# team.yaml\na:\n  b: 'c'\n```\n"
+	if got := commands(page); !slices.Equal(got, []string{`printf %b 'a:\n  b: '\''c'\''\n' >team.yaml`}) {
+		t.Errorf("%q", got)
+	}
+}
+
 func TestPagesAreFoundInAllFolders(t *testing.T) {
 	example := &fstest.MapFile{Data: []byte("```sh\ntrue\n```\n")}
 	checkout := t.TempDir()

@@ -32,7 +32,7 @@ func Run(s *harness.Suite) {
 		{Name: "Kafka's export makes chronik the same", Run: m.copies},
 		{Name: "chronik matches random files, also after a killed run", Run: func(c *harness.Check) { m.converges(c, m.Chronik) }},
 	}
-	if s.Long {
+	if s.Options.Long {
 		m.kafkaNodes, m.rounds = 3, 30
 		steps = append(steps, sites.Step{Name: "5,000 topics", Run: m.plansManyTopics})
 	}
