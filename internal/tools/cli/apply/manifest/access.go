@@ -115,11 +115,11 @@ func (n node) names(t kmsg.ACLResourceType) []string {
 // operations returns the listed operations, and those that the roles producer and consumer need on a type of resource.
 func (n node) operations(t kmsg.ACLResourceType) (all []kmsg.ACLOperation) {
 	for _, name := range n.texts() {
-		operation, err := kmsg.ParseACLOperation(name)
+		operation, known := parseOperation(name)
 		switch {
 		case name == "producer" || name == "consumer":
 			all = append(all, access.RoleOperations(t, name == "producer", name == "consumer")...)
-		case err != nil || operation == kmsg.ACLOperationAny:
+		case !known:
 			n.failf("%.100q is no operation; write read, write, create, delete, alter, describe, describe_configs, alter_configs, "+
 				"all, or the role producer or consumer", name)
 			return nil
@@ -131,6 +131,17 @@ func (n node) operations(t kmsg.ACLResourceType) (all []kmsg.ACLOperation) {
 		n.failf("%s names no operation for the %s", n.name, resourceFields[t])
 	}
 	return all
+}
+
+// parseOperation takes describe_configs, describe-configs and DescribeConfigs. The client library lacks the newest operations.
+func parseOperation(name string) (_ kmsg.ACLOperation, known bool) {
+	joined := strings.NewReplacer("_", "", "-", "")
+	for operation := acl.All; operation <= acl.TwoPhaseCommit; operation++ {
+		if strings.EqualFold(joined.Replace(name), joined.Replace(operation.String())) {
+			return kmsg.ACLOperation(operation), true
+		}
+	}
+	return 0, false
 }
 
 // combine appends b once for each operation, name and host.

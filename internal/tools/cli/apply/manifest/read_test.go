@@ -2,6 +2,7 @@ package manifest
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
@@ -105,6 +106,15 @@ func TestValuesKeepTheirTextAndMayHaveUnits(t *testing.T) {
 	}
 }
 
+func TestOperationsThatTheClientLibraryLacksAreKnown(t *testing.T) {
+	all, err := read("acls: {a: [{allow: two_phase_commit, transactional_id: t}]}")
+	var written bytes.Buffer
+	require.NoError(t, errors.Join(err, Write(&written, all)))
+	if !strings.Contains(written.String(), "[two_phase_commit]") {
+		t.Error(&written)
+	}
+}
+
 func TestStrimzi(t *testing.T) {
 	var notes []string
 	all, err := Read([]string{"testdata/strimzi.yaml"}, Options{StrimziCluster: "east", ExternalTLS: true, Notef: func(format string, args ...any) {
@@ -160,6 +170,7 @@ func FuzzRead(f *testing.F) {
 	}
 	f.Add("topics: {'<<': {settings: {a: '-', b: '---', c: \" x\\ny\", d: '~', e: \"\\t\"}}, '~': {}}\nacls: {'a: b': [{allow: all, group: \"\\0\\n\"}]}")
 	f.Add("schemas: {s: {type: protobuf, text: \"\\n  message M {}\\r\\n\", references: [{name: 'no', version: 2}]}}")
+	f.Add("acls: {a: [{allow: [two-phase-commit, DescribeConfigs], transactional_id: t}]}")
 	f.Fuzz(func(t *testing.T, text string) {
 		if strings.Contains(text, "file") { // it would read any
 			return

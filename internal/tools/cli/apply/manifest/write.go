@@ -80,7 +80,7 @@ func (r rule) MarshalYAML() (any, error) {
 	str := func(value string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value} }
 	b, operations := r[0], &yaml.Node{Kind: yaml.SequenceNode}
 	for _, b := range r {
-		operations.Content = append(operations.Content, str(strings.ToLower(b.Operation.String())))
+		operations.Content = append(operations.Content, str(strings.ToLower(b.ACL().Operation.String())))
 	}
 	name := str(b.Name)
 	if b.Type == kmsg.ACLResourceTypeCluster {

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"math"
 	"slices"
 	"strconv"
@@ -130,10 +129,23 @@ func (t *Target) checkMirrors(ctx context.Context, p *Plan) (problems manifest.P
 	return problems, nil
 }
 
-// checkPolicies checks the topics against the policies that the plan will have set, which the cluster does not know yet.
+// checkPolicies checks the topics against the policies as the plan leaves them. The cluster cannot validate by policies that
+// it does not have yet, nor a reassignment, nor a sum over several requests.
 func (t *Target) checkPolicies(ctx context.Context, p *Plan) (problems manifest.Problems, _ error) {
 	steps := p.in(createTopics, addReplicas, alterSettings, addPartitions, removeReplicas)
-	if len(p.in(alterPolicies)) == 0 || len(steps) == 0 {
+	if len(steps) == 0 {
+		return nil, nil
+	}
+	policies := t.observer(t.Cluster)
+	if err := policies.read(ctx, manifest.Policy, nil); errors.Is(err, kerr.ClusterAuthorizationFailed) {
+		return nil, nil // this user has changed none, and the cluster has validated most
+	} else if err != nil {
+		return nil, err
+	}
+	for _, s := range p.in(alterPolicies) {
+		policies.objects[s.Key] = s.want
+	}
+	if len(policies.objects) == 0 {
 		return nil, nil
 	}
 	defaults, err := t.defaults(ctx)
@@ -144,9 +156,8 @@ func (t *Target) checkPolicies(ctx context.Context, p *Plan) (problems manifest.
 	if err != nil {
 		return nil, fmt.Errorf("list the topics: %w", err)
 	}
-	after := maps.Clone(p.observed.objects)
-	maps.Copy(after, p.declared)
-	for _, o := range after.Of(manifest.Policy) {
+	validated := len(p.in(alterPolicies)) == 0
+	for _, o := range policies.objects.Of() {
 		policy, _ := topicpolicy.Parse(o.Name, o.Settings) // a rule of a later release is left to the cluster
 		used := 0
 		for name, topic := range existing {
@@ -159,7 +170,10 @@ func (t *Target) checkPolicies(ctx context.Context, p *Plan) (problems manifest.
 				continue
 			}
 			before, topic := policyTopic(s.have, s.have, defaults), policyTopic(s.want, s.have, defaults)
-			violations := policy.Check(before, *topic)
+			var violations []topicpolicy.Violation
+			if !validated || s.phase == addReplicas || s.phase == removeReplicas {
+				violations = policy.Check(before, *topic)
+			}
 			if s.phase == createTopics || s.phase == addPartitions {
 				more := topic.Partitions - int(s.have.Partitions)
 				violations, used = append(violations, policy.CheckTotal(s.Name, used, more)...), used+more

@@ -29,7 +29,7 @@ type comparison struct {
 // compare returns the steps from the observed to the declared objects. It is pure.
 func compare(declared manifest.Objects, observed *state, resetPasswords bool) (*Plan, error) {
 	c := comparison{
-		Plan:           &Plan{Steps: []*Step{}, Warnings: []string{}, Declared: len(declared), declared: declared, observed: observed},
+		Plan:           &Plan{Steps: []*Step{}, Warnings: []string{}, Declared: len(declared), observed: observed},
 		resetPasswords: resetPasswords,
 	}
 	for _, s := range observed.subjects.ordered {
@@ -261,7 +261,7 @@ func without(all, others []access.Binding) []access.Binding {
 func describeRule(rule []access.Binding) string {
 	var operations []string
 	for _, b := range rule {
-		operations = append(operations, strings.ToLower(b.Operation.String()))
+		operations = append(operations, strings.ToLower(b.ACL().Operation.String()))
 	}
 	b := rule[0]
 	resource := strings.ToLower(b.Type.String()) + " " + b.Name

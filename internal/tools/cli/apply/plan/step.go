@@ -78,7 +78,6 @@ type Plan struct {
 	// Declared counts the objects that were compared.
 	Declared int `json:"declared"`
 
-	declared manifest.Objects
 	observed *state
 }
 
