@@ -42,7 +42,8 @@ func checkCommand(server string, words []string) error {
 	for _, word := range words {
 		name, _, isSetting := strings.Cut(word, "=")
 		_, ofTopics := settings.LookupTopic(name)
-		if _, ofBrokers := settings.LookupBroker(name); isSetting && !ofTopics && !ofBrokers {
+		_, ofGroups := settings.LookupGroup(name)
+		if _, ofBrokers := settings.LookupBroker(name); isSetting && !ofTopics && !ofGroups && !ofBrokers {
 			return fmt.Errorf("there is no setting %s", name)
 		}
 	}
