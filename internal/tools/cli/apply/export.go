@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/spf13/cobra"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/apply/manifest"
@@ -29,9 +30,6 @@ that this user may not describe. It is no backup: see "chronik backup".`,
 		Example: "  chronik export\n  chronik export topics schemas --prefix payments.",
 		Args:    cobra.OnlyValidArgs, ValidArgs: sections,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if env.Format() == cli.JSON {
-				return cli.Usagef("export writes only YAML")
-			}
 			return export(cmd, env, args, prefix)
 		},
 	}
@@ -82,6 +80,13 @@ func export(cmd *cobra.Command, env *cli.Env, sections []string, prefix string) 
 	}
 	if text.Len() > manifest.FileBytesMax {
 		env.Notef("Warning: apply takes files of up to %d MiB. Export by section or by --prefix.", manifest.FileBytesMax>>20)
+	}
+	if env.Format() == cli.JSON { // which is YAML too
+		var document any
+		if err := yaml.Unmarshal(text.Bytes(), &document); err != nil {
+			return err
+		}
+		return env.Print(document, nil)
 	}
 	_, err = env.Out.Write(text.Bytes())
 	return err

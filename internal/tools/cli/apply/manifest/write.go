@@ -5,6 +5,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,12 +43,12 @@ type entry struct {
 	Text          text             `yaml:"text,omitempty"`
 }
 
-// scalar is a setting's value. Read takes every value as text, so numbers need no quotes.
+// scalar is a setting's value. Read takes every value as text, so whole numbers and booleans need no quotes.
 type scalar string
 
 // MarshalYAML implements yaml.Marshaler.
 func (s scalar) MarshalYAML() (any, error) {
-	if s == "true" || s == "false" || s != "" && strings.Trim(string(s), "-.0123456789") == "" {
+	if n, err := strconv.ParseInt(string(s), 10, 64); s == "true" || s == "false" || err == nil && strconv.FormatInt(n, 10) == string(s) {
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: string(s)}, nil
 	}
 	return text(s), nil
