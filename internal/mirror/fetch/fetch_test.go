@@ -258,7 +258,7 @@ func TestALoginIsRenewed(t *testing.T) {
 		n.source.change(func() { n.source.logins = 0 })
 		pass(20 * time.Second)
 		n.change(func() {
-			if n.source.logins != 2 {
+			if n.source.logins != 4 { // twice for fetches, and twice for metadata
 				t.Errorf("%d logins", n.source.logins)
 			}
 		})

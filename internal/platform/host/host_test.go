@@ -33,7 +33,7 @@ func TestSystemReadsWhatThereIs(t *testing.T) {
 		"proc/self/limits": {Data: []byte("Max processes  9  9\nMax open files   1024   4096  files\n")},
 		"proc/self/fd/0":   {},
 	}}
-	if m, f := s.Memory(), s.Files(); m != (Memory{4096, 3072, 2048, 1024}) || f != (Files{Open: 1, OpenMax: 1024}) {
+	if m, f := s.Memory(), s.Files(); m != (Memory{4096, 3072, 2048, 1024, 0, 0}) || f != (Files{Open: 1, OpenMax: 1024}) {
 		t.Errorf("%+v, %+v", m, f)
 	}
 	s = System{fstest.MapFS{}}

@@ -54,6 +54,8 @@ func Image(t testing.TB) *meta.Image {
 			Partition: meta.Partition{Replicas: []model.NodeID{1, 2, 3}, ISR: isr, Leader: leader}}
 	}
 	i, _, err := new(meta.Image).Apply([]meta.Record{
+		&meta.VersionRecord{Version: meta.Version5},
+		&meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicPolicyResource, Name: "ord"}, Name: "partitions.total.max", Value: "9"},
 		&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1, Incarnation: incarnation, Epoch: 1}},
 		&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 1, Fenced: true}},
 		&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 3, Epoch: 1}},
