@@ -78,7 +78,7 @@ LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 RUFF := .cache/ruff-$(RUFF_VERSION)/bin/ruff
 
 .DEFAULT_GOAL := help
-.PHONY: help build release packages test race structure lint format web web-check console screenshots console-figures interop acceptance failover catchup figures figures-schemas figures-many operator compare compare-tiering compare-mirror stress profile pgo bench guard faults fuzz crash sim model plants explore nightly apis extensions metrics settings clean
+.PHONY: help build release packages test race structure lint format web web-check console screenshots console-figures interop acceptance failover catchup figures figures-schemas figures-retries figures-many operator compare compare-tiering compare-mirror stress profile pgo bench guard faults fuzz crash sim model plants explore nightly apis extensions metrics settings clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -166,6 +166,9 @@ figures: build ## measure start, idle memory and CPU, connections, commits, of o
 
 operator: build ## measure how fast chronik answers, and topic grep over ten million records
 	go run ./test measure operator -server bin/chronik-server -chronik bin/chronik
+
+figures-retries: build ## measure what failing records cost a share group: RUNS=5
+	go run ./test measure retries -server bin/chronik-server -runs $(RUNS) $(ARGS)
 
 figures-schemas: build ## measure the schema registry, and the validation of records: RUNS=5
 	go run ./test measure figures-schemas -server bin/chronik-server -runs $(RUNS) $(ARGS)
