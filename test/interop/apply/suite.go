@@ -108,13 +108,13 @@ func (m *pair) plansManyTopics(c *harness.Check) {
 	for i := range 5000 {
 		fmt.Fprintf(&file, "  many-%d: {partitions: 1, replicas: 1, settings: {retention.ms: 3d, cleanup.policy: delete}}\n", i)
 	}
-	for name, s := range map[string]*sites.Site{"chronik": m.Chronik, "Kafka": m.Kafka.Site} {
+	for i, s := range []*sites.Site{m.Chronik, m.Kafka.Site} {
 		var times []string
 		for _, verb := range []string{"apply", "plan", "plan", "plan"} {
 			began := time.Now()
 			c.Exec(m.line(c, s, verb+" -", file.String()))
 			times = append(times, fmt.Sprintf("%s %.2f s", verb, time.Since(began).Seconds()))
 		}
-		c.Note(name + ": " + strings.Join(times, ", "))
+		c.Note([]string{"chronik", "Kafka"}[i] + ": " + strings.Join(times, ", "))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
@@ -24,7 +25,7 @@ type Target struct {
 	// Registry is needed only for subjects. It is the cluster's own unless ExternalRegistry is set.
 	Registry         rest.Transport
 	ExternalRegistry bool
-	// Timeout bounds each request, and how long the cluster may take to recover, or a change to reach a node.
+	// Timeout bounds each request, and how long the cluster may take to recover.
 	Timeout time.Duration
 	// Caller is the client's own principal, or "" if that is not known.
 	Caller string
@@ -35,6 +36,9 @@ type Target struct {
 	Throttle      int64
 	EndThrottleBy string
 }
+
+// lagTimeouts is how many times Target.Timeout a node may show no further change. It may be creating thousands of logs.
+const lagTimeouts = 6
 
 var backoff = retry.Backoff{Min: 10 * time.Millisecond, Max: time.Second}
 
@@ -158,10 +162,7 @@ func (t *Target) verify(ctx context.Context, p *Plan) error {
 		if err = t.ping(ctx, node.NodeID); err != nil {
 			continue
 		}
-		giveUp := time.Now().Add(t.Timeout)
-		if err := backoff.Do(ctx, func(error) bool { return time.Now().Before(giveUp) }, func() error {
-			return t.verifyOn(ctx, t.Cluster.Broker(node.NodeID), changed)
-		}); err != nil {
+		if err := t.verifyOn(ctx, t.Cluster.Broker(node.NodeID), changed); err != nil {
 			return fmt.Errorf("the changes are made, but node %d does not show them: %w", node.NodeID, err)
 		}
 		verified = true
@@ -173,15 +174,21 @@ func (t *Target) verify(ctx context.Context, p *Plan) error {
 	return nil
 }
 
-// verifyOn fails if a node's state still needs a step.
+// verifyOn waits until a node's state needs no step, for as long as the node makes progress.
 func (t *Target) verifyOn(ctx context.Context, node kmsg.Requestor, changed manifest.Objects) error {
-	observed, err := t.observe(ctx, node, changed)
-	if err != nil {
-		return err
-	}
-	left, err := compare(changed, observed, false)
-	if err == nil && len(left.Steps) > 0 {
-		return fmt.Errorf("%s differs; does something else change it?", left.Steps[0].Key)
-	}
-	return err
+	fewest, progressed := math.MaxInt, time.Now()
+	return backoff.Do(ctx, func(error) bool { return time.Since(progressed) < lagTimeouts*t.Timeout }, func() error {
+		observed, err := t.observe(ctx, node, changed)
+		if err != nil {
+			return err
+		}
+		left, err := compare(changed, observed, false)
+		if err != nil || len(left.Steps) == 0 {
+			return err
+		}
+		if len(left.Steps) < fewest {
+			fewest, progressed = len(left.Steps), time.Now()
+		}
+		return fmt.Errorf("%s differs; the node lags, or something else changes it", left.Steps[0].Key)
+	})
 }
