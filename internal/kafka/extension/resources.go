@@ -42,7 +42,7 @@ func CheckGroupName(name string) error {
 		return fmt.Errorf("%.100q cannot be the name of a group: it has 1 to %d bytes, no control characters and no space at its ends, and is not *",
 			name, GroupNameBytesMax)
 	case strings.HasPrefix(name, "Group:"):
-		return fmt.Errorf("write the name of the group %q without Group:", name)
+		return fmt.Errorf("leave Group: out of the name of the group %q", name)
 	}
 	return nil
 }

@@ -25,7 +25,7 @@ func batchOfZeros(codec Codec, sizes ...int) Batch {
 
 // recoded returns an uncompressed batch with another payload.
 func recoded(plain Batch, codec Codec, payload []byte) Batch {
-	b := Batch(slices.Concat(plain[:HeaderSize], payload))
+	b := slices.Concat(plain[:HeaderSize], payload)
 	b.setAttributes(Attributes(codec))
 	b.seal()
 	return b

@@ -115,6 +115,6 @@ func (m *pair) plansManyTopics(c *harness.Check) {
 			c.Exec(m.line(c, s, verb+" -", file.String()))
 			times = append(times, fmt.Sprintf("%s %.2f s", verb, time.Since(began).Seconds()))
 		}
-		c.Note([]string{"chronik", "Kafka"}[i] + ": " + strings.Join(times, ", "))
+		fmt.Println([]string{"chronik:", "Kafka:"}[i], strings.Join(times, ", "))
 	}
 }

@@ -27,7 +27,7 @@ func httpLoads() []load {
 			for range 60 {
 				w.abandon("GET "+recordsOf(careless)+"?timeout=60000", "")
 			}
-			w.expect(careless, "GET "+recordsOf(careless), "", http.StatusOK)
+			w.expect(careless, "GET "+recordsOf(careless), "")
 		})},
 		{name: "HTTP: large batches that are not read", long: true, run: overHTTP(func(w *web) {
 			w.store(kgo.NoCompression(), make([]byte, 30<<20))
@@ -37,9 +37,9 @@ func httpLoads() []load {
 		})},
 		{name: "HTTP: a few bytes of Avro that stand for much JSON", long: true, run: overHTTP(func(w *web) {
 			const empty = `{"type":"array","items":{"type":"record","name":"R","fields":[{"name":"field","type":"null"}]}}`
-			w.expect(careless, "POST /subjects/careless-value/versions", fmt.Sprintf(`{"schema":%q}`, empty), http.StatusOK)
+			w.expect(careless, "POST /subjects/careless-value/versions", fmt.Sprintf(`{"schema":%q}`, empty))
 			w.store(kgo.NoCompression(), append(binary.AppendVarint([]byte{0, 0, 0, 0, 1}, 1_000_000), 0))
-			if head := w.expect(careless, "GET "+recordsOf(careless), "", http.StatusOK); !strings.Contains(head, `{"field":null}`) {
+			if head := w.expect(careless, "GET "+recordsOf(careless), ""); !strings.Contains(head, `{"field":null}`) {
 				w.NoError(fmt.Errorf("the record is not decoded: %s", head))
 			}
 			for range 40 {
@@ -69,7 +69,7 @@ func httpLoads() []load {
 		{name: "HTTP: lists of schemas that are not read", long: true, run: overHTTP(func(w *web) {
 			text := `{"schema":"{\"type\":\"record\",\"name\":\"R\",\"fields\":[],\"doc\":\"` + strings.Repeat("a", 1_000_000) + `\"}"}`
 			for i := range 15 {
-				w.expect(careless, fmt.Sprintf("POST /subjects/careless%d-value/versions", i), text, http.StatusOK)
+				w.expect(careless, fmt.Sprintf("POST /subjects/careless%d-value/versions", i), text)
 			}
 			for range 60 {
 				w.abandon("GET /schemas", "")
@@ -81,9 +81,9 @@ func httpLoads() []load {
 func readCompressed(w *web) {
 	w.store(kgo.GzipCompression(), bytes.Repeat([]byte("0.0,"), 7_500_000))
 	console := "https://" + w.node.AdminAddr() + "/console/api/"
-	w.expect(careless, "POST "+console+"login", `{"user":"careless","password":"careless"}`, http.StatusOK)
-	w.expect(careless, "GET "+recordsOf(careless), "", http.StatusOK)
-	w.expect(careless, "GET "+console+"records/export?topic=careless&places=0-0", "", http.StatusOK)
+	w.expect(careless, "POST "+console+"login", `{"user":"careless","password":"careless"}`)
+	w.expect(careless, "GET "+recordsOf(careless), "")
+	w.expect(careless, "GET "+console+"records/export?topic=careless&places=0-0", "")
 	w.together(12, "GET "+recordsOf(careless), "", http.StatusOK, 503)
 	for range 12 {
 		w.abandon("GET "+recordsOf(careless), "")
@@ -111,9 +111,9 @@ func overHTTP(run func(*web)) func(*trial) {
 		t.atEnd(w.http.CloseIdleConnections)
 		run(w)
 		value := `{"value":{"type":"AVRO","schema":"\"string\"","data":"` + strings.Repeat("x", 500_000) + `"}}`
-		w.expect(neighbour, "POST /v3/clusters/x/topics/neighbour-http/records", value, http.StatusOK)
-		w.expect(neighbour, "GET "+recordsOf("neighbour-http"), "", http.StatusOK)
-		w.expect(neighbour, "GET /subjects", "", http.StatusOK)
+		w.expect(neighbour, "POST /v3/clusters/x/topics/neighbour-http/records", value)
+		w.expect(neighbour, "GET "+recordsOf("neighbour-http"), "")
+		w.expect(neighbour, "GET /subjects", "")
 	}
 }
 
@@ -142,7 +142,7 @@ func (w *web) try(user, line, body string, statuses ...int) (head string, _ erro
 	if err != nil {
 		return "", err
 	}
-	defer response.Body.Close()                                //nolint:errcheck // it has been read
+	defer response.Body.Close()
 	text, _ := io.ReadAll(io.LimitReader(response.Body, 1000)) // the next read has the same error
 	if !slices.Contains(statuses, response.StatusCode) {
 		return "", fmt.Errorf("%s of %s: %s: %s", line, user, response.Status, text)
@@ -151,8 +151,8 @@ func (w *web) try(user, line, body string, statuses ...int) (head string, _ erro
 	return string(text), err
 }
 
-func (w *web) expect(user, line, body string, status int) (head string) {
-	head, err := w.try(user, line, body, status)
+func (w *web) expect(user, line, body string) (head string) {
+	head, err := w.try(user, line, body, http.StatusOK)
 	w.NoError(err)
 	return head
 }

@@ -48,7 +48,7 @@ type trial struct {
 func runTrial(c *harness.Check, l load) {
 	group, err := newMemoryCgroup(cmp.Or(l.memoryMiB, defaultMemoryMiB) << 20)
 	c.NoError(err)
-	defer group.remove()
+	defer group.remove() //nolint:errcheck // an empty cgroup that stays harms nothing
 	programs, err := cluster.Bare()
 	c.NoError(err)
 	defer programs.Close(c.Options.Keep)
