@@ -5,7 +5,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -13,11 +12,9 @@ import (
 //
 // Behaviour: returns the idempotent and transactional producers whose state the
 // partition's leader keeps.
-// Divergence: the producers of a partition that the request names several times are listed once.
 
 func (h *Handler) describeProducers(_ context.Context, c call, r *kmsg.DescribeProducersRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeProducersResponse()
-	listed := make(map[*partition.Partition]bool)
 	for _, t := range r.Topics {
 		topic := kmsg.NewDescribeProducersResponseTopic()
 		topic.Topic = t.Topic
@@ -26,11 +23,7 @@ func (h *Handler) describeProducers(_ context.Context, c call, r *kmsg.DescribeP
 			out.Partition = index
 			var producers []storage.ProducerState
 			p, err := c.partition(topicPartition(t.Topic, index))
-			if listed[p] {
-				continue
-			}
 			if err == nil {
-				listed[p] = true
 				producers, err = p.Producers()
 			}
 			out.ErrorCode, out.ErrorMessage = wireCode(err), errorMessage(err)
@@ -52,14 +45,12 @@ func activeProducer(s storage.ProducerState) kmsg.DescribeProducersResponseTopic
 	return out
 }
 
-// producersBytes estimates the memory of the producers in a response.
+// producersBytes estimates the memory of the producers in a response. A partition counts as often as it is named.
 func (c call) producersBytes(r *kmsg.DescribeProducersRequest) (n int64) {
 	const producerBytes = 192 // as a storage.ProducerState, in the response, and encoded
-	counted := make(map[*partition.Partition]bool)
 	for _, t := range r.Topics {
 		for _, index := range t.Partitions {
-			if p, err := c.partition(topicPartition(t.Topic, index)); err == nil && !counted[p] {
-				counted[p] = true
+			if p, err := c.partition(topicPartition(t.Topic, index)); err == nil {
 				n += int64(p.ProducerCount()) * producerBytes
 			}
 		}

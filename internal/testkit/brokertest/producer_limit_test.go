@@ -33,7 +33,7 @@ func TestOneUsersProducersLeaveRoomForOthers(t *testing.T) {
 	must(t, errors.Join(send(running), send(producer("bob"))))
 
 	described := b.Raw(t).Ask(&kmsg.DescribeProducersRequest{
-		Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0, 0, 0}}},
+		Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "t", Partitions: []int32{0}}},
 	}).(*kmsg.DescribeProducersResponse).Topics[0].Partitions
 	if len(described) != 1 || len(described[0].ActiveProducers) != 5 {
 		t.Errorf("%+v", described)
