@@ -20,7 +20,7 @@ import (
 func batchLoads() []load {
 	return []load{
 		{name: "small batches that decompress to much", run: decompressMuch},
-		{name: "compaction of such batches", settings: []string{"log.cleaner.backoff.ms=100"}, run: compactMuch},
+		{name: "compaction of such batches", long: true, settings: []string{"log.cleaner.backoff.ms=100"}, run: compactMuch},
 	}
 }
 

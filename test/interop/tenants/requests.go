@@ -38,7 +38,7 @@ func requestLoads() []load {
 		{name: "joins that wait", run: joinAndWait},
 		{name: "large batches that are fetched and not read", run: fetchWithoutReading},
 		{name: "large responses that are not read", run: describeWithoutReading},
-		{name: "requests that grow when they are decoded or answered", run: askForTooMuch},
+		{name: "requests that grow when they are decoded or answered", long: true, run: askForTooMuch},
 	}
 }
 
