@@ -20,8 +20,7 @@ metadata:
     helm.sh/hook-delete-policy: before-hook-creation
     helm.sh/hook-output-log-policy: hook-failed
 spec:
-  # A node may restart under the first run.
-  backoffLimit: 1
+  backoffLimit: 0
   ttlSecondsAfterFinished: 86400
   template:
     metadata:
@@ -52,9 +51,13 @@ spec:
               {{- else }}
               chronik profile create pod --brokers {{ join "," $brokers }} {{ include "chronik.login" . }} >/dev/null
               {{- end }}
-              # A new cluster needs all its nodes for the replicas. One that stays unhealthy may still take the files.
+              apply() { chronik apply /etc/chronik/files --yes {{- if .Values.apply.secretName }} --passwords /etc/chronik/passwords{{ end }} "$@"; }
+              {{- if .Release.IsUpgrade }}
+              # An upgrade must not wait for a node that is down, unless the files need it.
+              if apply "$@"; then exit; fi
+              {{- end }}
               chronik cluster health --wait 4m >/dev/null || true
-              exec chronik apply /etc/chronik/files --yes {{- if .Values.apply.secretName }} --passwords /etc/chronik/passwords{{ end }} "$@"
+              apply "$@"
             - sh
             {{- range .Values.apply.flags }}
             - {{ quote . }}

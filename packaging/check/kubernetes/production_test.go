@@ -54,7 +54,7 @@ func TestProduction(t *testing.T) {
 	step("an upgrade waits while a voter has lost its volume")
 	r.issue(keys, "renewed")
 	r.loseVolume(0)
-	check.Run(t, r.deploy("--set", `settings.num\.partitions=6,apply.files=null`)...) // Helm would wait for the Job
+	check.Run(t, r.deploy("--set", `settings.num\.partitions=6`)...)
 	r.awaitDelayedStop(2, 0)
 	admin.Produce(t, "second")
 	check.Await(t, "renewed", "sh", "-c", "openssl s_client -connect "+r.host(1)+":9092 </dev/null 2>&1")
@@ -66,7 +66,7 @@ func TestProduction(t *testing.T) {
 	r.exec(0, `chronik cluster quorum describe | grep -c 'leader\|voter'`, "3")
 	r.exec(0, "chronik cluster config get num.partitions --node 0", "6")
 	admin.Holds(t, "first", "second")
-	r.exec(0, "chronik topic list", "team.orders") // although its file is gone
+	check.Contains(t, r.run("logs", "job/chronik-apply"), "The cluster matches the files")
 
 	step("a mistyped setting fails the upgrade before it touches a pod")
 	generation := r.get("statefulset/chronik", "{.metadata.generation}")
