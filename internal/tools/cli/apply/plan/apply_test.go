@@ -21,6 +21,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -105,7 +106,7 @@ func TestRandomFilesConvergeAlsoAfterAKilledRun(t *testing.T) {
 	seed := rand.Uint64()
 	t.Logf("seed %d", seed)
 	g := manifesttest.Generator{Rand: rand.New(rand.NewPCG(seed, 0)), Nodes: 3}
-	model, kills := manifest.Objects{}, 0
+	expected, kills := manifest.Objects{}, 0
 	for round := range 12 {
 		text := g.Next()
 		declared, address := parse(t, text), cluster.Nodes[round%3].Addr
@@ -116,10 +117,10 @@ func TestRandomFilesConvergeAlsoAfterAKilledRun(t *testing.T) {
 		if err := target.makeAndApply(t.Context(), declared); err != nil {
 			t.Fatalf("round %d: %v\n%s", round, err, text)
 		}
-		maps.Copy(model, declared)
+		maps.Copy(expected, declared)
 		exported, _, err := target.Export(t.Context(), manifest.Kinds())
 		require.NoError(t, err)
-		if got, want := describeAll(exported), describeAll(model); !slices.Equal(got, want) {
+		if got, want := describeAll(exported), describeAll(expected); !slices.Equal(got, want) {
 			t.Fatalf("round %d: the cluster has\n%s\nand not\n%s", round, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 		var file bytes.Buffer
@@ -223,4 +224,18 @@ func TestAConsumerSeesNoErrorWhileItsACLsAreRewritten(t *testing.T) {
 		grant("{allow: consumer, topic: ord, pattern: prefixed}")
 		grant("{allow: read, topic: orders}")
 	}
+}
+
+func TestWhatAMirrorManagesIsLeftToIt(t *testing.T) {
+	t.Parallel()
+	source, b := brokertest.Start(t, t.TempDir()), brokertest.Start(t, t.TempDir())
+	source.CreateTopic(t, "copied", 1)
+	b.Mirror("dr", source, model.MirrorSpec{NoSchemas: true, NoACLs: true, NoQuotas: true})
+	target := newTarget(t, b.Addr, unlimited)
+	require.Until(t, "the topic is copied", func() bool { return b.Image().Topics.ByName("copied") != nil })
+	_, err := target.Make(t.Context(), parse(t, "topics: {copied: {absent: true}}"))
+	if err == nil || !strings.Contains(err.Error(), "-:1: topic copied: the mirror dr manages") {
+		t.Errorf("got %v", err)
+	}
+	require.NoError(t, target.makeAndApply(t.Context(), parse(t, "topics: {own: {}}")))
 }
