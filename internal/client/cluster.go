@@ -120,6 +120,21 @@ func (o Options) connectFirst(ctx context.Context) (*Cluster, error) {
 	return first, nil
 }
 
+// Metadata describes some topics, or all, as a node has them now. kadm's method may answer from kgo's cache, which
+// can be older than the caller's last change, and whose list of all topics lacks those that a request has evicted.
+func (c *Cluster) Metadata(ctx context.Context, topics ...string) (kadm.Metadata, error) {
+	return c.Client.Metadata(kadm.WithAuthorizedOps(ctx), topics...) // its only way past the cache
+}
+
+// ListBrokers returns the live brokers, by id. kadm's method also fetches all topics, and leaves them in kgo's cache.
+func (c *Cluster) ListBrokers(ctx context.Context) (kadm.BrokerDetails, error) {
+	if _, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, c); err != nil {
+		return nil, err
+	}
+	known, err := c.BrokerMetadata(ctx) // from the answer above
+	return known.Brokers, err
+}
+
 // Broker returns a Requestor that sends requests to one node.
 func (c *Cluster) Broker(node int32) kmsg.Requestor { return c.requests.Broker(int(node)) }
 
