@@ -96,9 +96,12 @@ type explainedError struct {
 func (e explainedError) Error() string { return e.message }
 func (e explainedError) Unwrap() error { return e.cause }
 
-// Reassigning returns the partitions that are being reassigned, each with its adding replicas. It does not use kadm,
-// which cannot list all reassignments: it sends nothing for an empty list.
-func (c *Cluster) Reassigning(ctx context.Context) (map[model.TopicPartition][]int32, error) {
+// Reassignment is a partition's reassignment that has not finished.
+type Reassignment = kmsg.ListPartitionReassignmentsResponseTopicPartition
+
+// Reassigning returns the partitions that are being reassigned. It does not use kadm, which cannot list all
+// reassignments: it sends nothing for an empty list.
+func (c *Cluster) Reassigning(ctx context.Context) (map[model.TopicPartition]Reassignment, error) {
 	answer, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, c)
 	if err == nil {
 		err = ResponseError(answer.ErrorCode, answer.ErrorMessage)
@@ -106,10 +109,10 @@ func (c *Cluster) Reassigning(ctx context.Context) (map[model.TopicPartition][]i
 	if err != nil {
 		return nil, fmt.Errorf("list the partition reassignments: %w", err)
 	}
-	moving := make(map[model.TopicPartition][]int32)
+	moving := make(map[model.TopicPartition]Reassignment)
 	for _, t := range answer.Topics {
 		for _, p := range t.Partitions {
-			moving[model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p.Partition)}] = p.AddingReplicas
+			moving[model.TopicPartition{Topic: t.Topic, Partition: model.Partition(p.Partition)}] = p
 		}
 	}
 	return moving, nil

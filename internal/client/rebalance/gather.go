@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/balance"
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -171,7 +172,9 @@ func (s *state) addBrokers(up kadm.BrokerDetails, rooms map[int32]room, empty, s
 }
 
 // addPartitions adds all partitions to the state. Those being reassigned, or outside the topics in only, must not move.
-func (s *state) addPartitions(topics kadm.TopicDetails, stored, rates sizes, moving map[model.TopicPartition][]int32, only []string) {
+func (s *state) addPartitions(
+	topics kadm.TopicDetails, stored, rates sizes, moving map[model.TopicPartition]client.Reassignment, only []string,
+) {
 	lagging, down := 0, make(map[model.NodeID]bool)
 	for _, t := range topics.Sorted() {
 		for _, d := range t.Partitions.Sorted() {

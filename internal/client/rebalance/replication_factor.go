@@ -9,7 +9,9 @@ import (
 	"text/tabwriter"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/metadata/balance"
 )
 
@@ -69,7 +71,7 @@ func (o *session) setReplication(s *state) error {
 		case !slices.Contains(o.Topics, p.Name.Topic):
 			continue
 		case p.Fixed:
-			return fmt.Errorf("%s is being reassigned; run this again when that has ended", p.Name)
+			return client.Explain(kerr.ReassignmentInProgress, fmt.Sprintf("%s is being reassigned; run this again when that has ended", p.Name))
 		case len(p.Replicas) == o.ReplicationFactor:
 		case len(p.Replicas) < o.ReplicationFactor && o.ReplicationFactor > len(s.up):
 			return fmt.Errorf("%d replicas need as many nodes, and the cluster has %d that are up", o.ReplicationFactor, len(s.up))

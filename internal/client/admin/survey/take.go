@@ -75,7 +75,8 @@ func take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State
 		}
 		for i := range s.Partitions {
 			p := &s.Partitions[i]
-			p.Adding, p.Moving = moving[p.Name]
+			_, p.Moving = moving[p.Name]
+			p.Adding = moving[p.Name].AddingReplicas
 		}
 	}
 	return s, cmp.Or(s.addMinISR(ctx, c.Broker(up[0])), ctx.Err())

@@ -92,12 +92,10 @@ func (t *Target) Apply(ctx context.Context, p *Plan, done func()) error {
 		switch steps[0].phase {
 		case deleteSubjects: // a schema has a higher id than those that it refers to
 			slices.SortStableFunc(steps, func(a, b *Step) int { return cmp.Compare(b.have.Schema.ID, a.have.Schema.ID) })
-		case removeReplicas: // it must see the new partitions
-			grown := map[string]int32{}
-			for _, step := range p.in(addPartitions) {
-				grown[step.Name] = step.want.Partitions
+		case removeReplicas:
+			if err := t.awaitPartitions(ctx, steps); err != nil {
+				return err
 			}
-			t.Cluster.AwaitPartitions(ctx, grown)
 		default:
 		}
 		for _, batch := range batches(steps) {
@@ -116,7 +114,25 @@ func (t *Target) Apply(ctx context.Context, p *Plan, done func()) error {
 	if slices.ContainsFunc(p.Steps, func(s *Step) bool { return s.Needs == Lockout }) {
 		return nil // the client may no longer see the result
 	}
-	return t.verify(ctx, p)
+	if err := t.awaitNodes(ctx, p.changed()); err != nil {
+		return fmt.Errorf("the changes are made, but %w", err)
+	}
+	return nil
+}
+
+// awaitPartitions waits until every node shows the topics of some steps as declared, but for their replicas. A reassignment is
+// planned from any node's metadata, and would leave out a partition that this run or a killed one has added.
+func (t *Target) awaitPartitions(ctx context.Context, steps []*Step) error {
+	topics := manifest.Objects{}
+	for _, s := range steps {
+		topic := *s.want
+		topic.Replicas = 0
+		topics[s.Key] = &topic
+	}
+	if err := t.awaitNodes(ctx, topics); err != nil {
+		return fmt.Errorf("replicas cannot be removed before the earlier steps are in force, and %w", err)
+	}
+	return nil
 }
 
 // sendPatiently sends a batch, and repeats the steps that a quota or a change of controller has refused.
@@ -142,8 +158,8 @@ func failures(steps []*Step) (problems manifest.Problems) {
 	return problems
 }
 
-// verify waits until each node shows what the steps have changed. The user's next command may ask any of them.
-func (t *Target) verify(ctx context.Context, p *Plan) error {
+// changed returns the declared objects that have steps.
+func (p *Plan) changed() manifest.Objects {
 	changed := manifest.Objects{}
 	for _, s := range p.Steps {
 		changed[s.Key] = s.want
@@ -153,29 +169,34 @@ func (t *Target) verify(ctx context.Context, p *Plan) error {
 			changed[s.want.Key] = s.want
 		}
 	}
+	return changed
+}
+
+// awaitNodes waits until each node that answers shows some objects as declared. The next request may go to any of them.
+func (t *Target) awaitNodes(ctx context.Context, changed manifest.Objects) error {
 	nodes, err := t.Cluster.ListBrokers(ctx)
 	if err != nil {
-		return fmt.Errorf("the changes are made, but cannot be verified: %w", err)
+		return fmt.Errorf("the nodes cannot be listed to verify them: %w", err)
 	}
 	verified := false
 	for _, node := range nodes {
 		if err = t.ping(ctx, node.NodeID); err != nil {
 			continue
 		}
-		if err := t.verifyOn(ctx, t.Cluster.Broker(node.NodeID), changed); err != nil {
-			return fmt.Errorf("the changes are made, but node %d does not show them: %w", node.NodeID, err)
+		if err := t.awaitNode(ctx, t.Cluster.Broker(node.NodeID), changed); err != nil {
+			return fmt.Errorf("node %d does not show them: %w", node.NodeID, err)
 		}
 		verified = true
 		maps.DeleteFunc(changed, func(key manifest.Key, _ *manifest.Object) bool { return key.Kind == manifest.Subject }) // one node has them
 	}
 	if !verified {
-		return fmt.Errorf("the changes are made, but no node answers to verify them: %w", cmp.Or[error](err, kerr.BrokerNotAvailable))
+		return fmt.Errorf("no node answers to verify them: %w", cmp.Or[error](err, kerr.BrokerNotAvailable))
 	}
 	return nil
 }
 
-// verifyOn waits until a node's state needs no step, for as long as the node makes progress.
-func (t *Target) verifyOn(ctx context.Context, node kmsg.Requestor, changed manifest.Objects) error {
+// awaitNode waits until a node's state needs no step, for as long as the node makes progress.
+func (t *Target) awaitNode(ctx context.Context, node kmsg.Requestor, changed manifest.Objects) error {
 	fewest, progressed := math.MaxInt, time.Now()
 	return backoff.Do(ctx, func(error) bool { return time.Since(progressed) < lagTimeouts*t.Timeout }, func() error {
 		observed, err := t.observe(ctx, node, changed)

@@ -114,7 +114,14 @@ func TestRandomFilesConvergeAlsoAfterAKilledRun(t *testing.T) {
 			kills++
 		}
 		target := newTarget(t, address, unlimited)
-		if err := target.makeAndApply(t.Context(), declared); err != nil {
+		outdated, err := target.Make(t.Context(), declared)
+		if err == nil {
+			err = target.makeAndApply(t.Context(), declared)
+		}
+		if err == nil && round%4 == 2 { // a killed run's requests may arrive after the next one has made its plan
+			err = errors.Join(target.check(t.Context(), outdated), target.Apply(t.Context(), outdated, func() {}))
+		}
+		if err != nil {
 			t.Fatalf("round %d: %v\n%s", round, err, text)
 		}
 		maps.Copy(expected, declared)
@@ -152,6 +159,21 @@ func describeAll(all manifest.Objects) (lines []string) {
 		}
 	}
 	return lines
+}
+
+func TestNewPartitionsLoseTheirReplicasToo(t *testing.T) {
+	t.Parallel()
+	cluster := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3})
+	target := newTarget(t, cluster.Nodes[0].Addr, unlimited)
+	for i := range 4 {
+		require.NoError(t, target.makeAndApply(t.Context(), parse(t, fmt.Sprintf("topics: {up%d: {replicas: 1}, down%[1]d: {replicas: 2}}", i))))
+		declared := parse(t, fmt.Sprintf("topics: {up%d: {replicas: 2}, down%[1]d: {partitions: 2, replicas: 1}}", i))
+		p, err := target.Make(t.Context(), declared)
+		require.NoError(t, err)
+		for range 2 { // every step can be repeated
+			require.NoError(t, target.Apply(t.Context(), p, func() {}))
+		}
+	}
 }
 
 func TestRequestsAreBatchedAndSplit(t *testing.T) {

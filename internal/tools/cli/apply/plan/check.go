@@ -152,7 +152,7 @@ func (t *Target) checkPolicies(ctx context.Context, p *Plan) (problems manifest.
 	if err != nil {
 		return nil, err
 	}
-	existing, err := t.Cluster.ListTopics(ctx)
+	existing, err := t.Cluster.Metadata(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("list the topics: %w", err)
 	}
@@ -160,7 +160,7 @@ func (t *Target) checkPolicies(ctx context.Context, p *Plan) (problems manifest.
 	for _, o := range policies.objects.Of() {
 		policy, _ := topicpolicy.Parse(o.Name, o.Settings) // a rule of a later release is left to the cluster
 		used := 0
-		for name, topic := range existing {
+		for name, topic := range existing.Topics {
 			if policy.Matches(name) {
 				used += len(topic.Partitions)
 			}

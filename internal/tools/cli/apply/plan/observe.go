@@ -206,21 +206,18 @@ func newTopic(found kmsg.MetadataResponseTopic, targets map[int32]int) *topic {
 // reassignmentTargets returns how many replicas each moving partition will have. A user who may not know that cannot
 // change the number either.
 func (t *Target) reassignmentTargets(ctx context.Context) (map[string]map[int32]int, error) {
-	response, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, t.Cluster)
-	if err != nil {
-		return nil, err
-	}
-	if response.ErrorCode == kerr.ClusterAuthorizationFailed.Code {
+	moving, err := t.Cluster.Reassigning(ctx)
+	if errors.Is(err, kerr.ClusterAuthorizationFailed) {
 		return nil, nil
 	}
 	targets := map[string]map[int32]int{}
-	for _, moving := range response.Topics {
-		targets[moving.Topic] = map[int32]int{}
-		for _, p := range moving.Partitions {
-			targets[moving.Topic][p.Partition] = len(p.Replicas) - len(p.RemovingReplicas)
+	for name, r := range moving {
+		if targets[name.Topic] == nil {
+			targets[name.Topic] = map[int32]int{}
 		}
+		targets[name.Topic][r.Partition] = len(r.Replicas) - len(r.RemovingReplicas)
 	}
-	return targets, client.ResponseError(response.ErrorCode, response.ErrorMessage)
+	return targets, err
 }
 
 // describeTopics calls visit with the settings of each named topic.

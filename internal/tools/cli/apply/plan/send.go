@@ -84,31 +84,45 @@ func (s sender) sendOne(ctx context.Context, step *Step) error {
 		return s.register(ctx, step)
 	case step.phase == deleteSubjects:
 		return s.deleteSubject(ctx, step)
+	case step.phase == setPasswords:
+		return s.setPassword(ctx, step)
 	default:
-		return s.alterCredentials(ctx, step)
+		return s.deleteCredentials(ctx, step)
 	}
 }
 
-func (s sender) alterCredentials(ctx context.Context, step *Step) error {
+// mechanisms returns the mechanisms that a user's step is about.
+func (s *Step) mechanisms() (all []kadm.ScramMechanism) {
+	for _, c := range s.Changes {
+		mechanism, _ := access.Mechanism(*cmp.Or(c.To, c.From)) // files and clusters have no others
+		all = append(all, mechanism)
+	}
+	return all
+}
+
+func (s sender) setPassword(ctx context.Context, step *Step) error {
 	user, err := access.FindUser(ctx, s.Cluster, step.Name)
 	if err != nil {
 		return err
 	}
-	var mechanisms []kadm.ScramMechanism
-	for _, c := range step.Changes {
-		mechanism, _ := access.Mechanism(*cmp.Or(c.To, c.From)) // files and clusters have no others
-		mechanisms = append(mechanisms, mechanism)
+	password, err := s.Password(step.want)
+	if err != nil {
+		return err
 	}
+	mechanisms := step.mechanisms()
 	user.CredInfos = slices.DeleteFunc(user.CredInfos, func(c kadm.CredInfo) bool { return !slices.Contains(mechanisms, c.Mechanism) })
-	if step.phase == setPasswords {
-		user.CredInfos = access.CredentialsAfter(user.CredInfos, mechanisms, 0)
-		password, err := s.Password(step.want)
-		if err != nil {
+	user.CredInfos = access.CredentialsAfter(user.CredInfos, mechanisms, 0)
+	return access.SetPassword(ctx, s.Cluster, user, password)
+}
+
+func (s sender) deleteCredentials(ctx context.Context, step *Step) error {
+	for _, mechanism := range step.mechanisms() {
+		user := kadm.DescribedUserSCRAM{User: step.Name, CredInfos: []kadm.CredInfo{{Mechanism: mechanism}}}
+		if err := access.DeleteUser(ctx, s.Cluster, user); err != nil && !errors.Is(err, kerr.ResourceNotFound) {
 			return err
 		}
-		return access.SetPassword(ctx, s.Cluster, user, password)
 	}
-	return access.DeleteUser(ctx, s.Cluster, user)
+	return nil
 }
 
 // batches splits the steps of a phase into those of single requests.
@@ -167,7 +181,7 @@ func (s sender) createTopics(ctx context.Context, steps []*Step) error {
 	}
 	record := results(steps)
 	for _, t := range response.Topics {
-		if t.ErrorCode == kerr.TopicAlreadyExists.Code { // by a repeated request, or by a killed run; verify compares it
+		if t.ErrorCode == kerr.TopicAlreadyExists.Code { // by a repeated request, or by a killed run; Apply compares it at the end
 			t.ErrorCode = 0
 		}
 		record(t.Topic, t.ErrorCode, t.ErrorMessage)
@@ -186,6 +200,9 @@ func (s sender) addPartitions(ctx context.Context, steps []*Step) error {
 	}
 	record := results(steps)
 	for _, t := range response.Topics {
+		if t.ErrorCode == kerr.InvalidPartitions.Code { // it has them by now, as in createTopics
+			t.ErrorCode = 0
+		}
 		record(t.Topic, t.ErrorCode, t.ErrorMessage)
 	}
 	return nil
@@ -258,7 +275,19 @@ func (s sender) setReplicas(ctx context.Context, steps []*Step) error {
 	if len(o.Topics) == 0 {
 		return nil
 	}
-	return rebalance.Run(ctx, o)
+	for {
+		err := rebalance.Run(ctx, o)
+		if !errors.Is(err, kerr.ReassignmentInProgress) {
+			return err
+		}
+		// It has begun since the topic was read, as the last request of a killed run may.
+		if s.validate {
+			return nil
+		}
+		if err := s.awaitReassignments(ctx, steps); err != nil {
+			return err
+		}
+	}
 }
 
 // awaitReassignments waits until the topics of some steps have none. A killed run may have left them.
