@@ -54,11 +54,18 @@ func OptionsOf(b Batch) BuildOptions {
 	return o
 }
 
+// builderBytesMax is how much a Builder holds uncompressed before it begins to compress. A batch may decompress to far more
+// than a node can hold, and compaction has to build it anew.
+const builderBytesMax = 4 << 20
+
 // Builder puts records into one batch. It does not limit the batch: the caller checks Size before
 // it appends.
 type Builder struct {
 	options BuildOptions
-	buf     []byte // HeaderSize bytes, then the records, uncompressed
+	buf     []byte // HeaderSize bytes, then the records that are not compressed yet
+
+	deflater      *deflater // has the earlier records of a large batch; nil for others
+	deflatedBytes int       // their size before compression
 
 	count        int32
 	last         int32 // offset delta of the last record; -1: none
@@ -91,7 +98,15 @@ func (b *Builder) Reset(o BuildOptions) {
 func (b *Builder) Count() int { return int(b.count) }
 
 // Size is the bytes of the batch so far, before compression.
-func (b *Builder) Size() int { return len(b.buf) }
+func (b *Builder) Size() int { return b.deflatedBytes + len(b.buf) }
+
+// HeldBytes is how much of the batch is in memory.
+func (b *Builder) HeldBytes() int {
+	if b.deflater == nil {
+		return len(b.buf)
+	}
+	return len(b.deflater.out) + len(b.buf)
+}
 
 // Append adds a record at the next offset. Nil is null, for key and value.
 func (b *Builder) Append(ts model.Timestamp, key, value []byte, headers ...Header) {
@@ -161,6 +176,18 @@ func (b *Builder) append(delta int32, ts model.Timestamp, key, value []byte, hea
 	b.buf = buf
 	b.last = delta
 	b.count++
+	if len(buf) > builderBytesMax && b.options.Codec != CodecNone && !b.options.OnlyIfSmaller {
+		b.deflate()
+	}
+}
+
+// deflate compresses the records in buf, and empties it.
+func (b *Builder) deflate() {
+	if b.deflater == nil {
+		b.deflater = newDeflater(make([]byte, HeaderSize), b.options.Codec, b.options.Level)
+	}
+	b.deflater.compress(b.buf[HeaderSize:])
+	b.buf, b.deflatedBytes = b.buf[:HeaderSize], b.deflatedBytes+len(b.buf)-HeaderSize
 }
 
 func sizeOfBytes(v []byte) int {
@@ -186,12 +213,16 @@ func (b *Builder) Build() Batch {
 		panic("record: build a batch of nothing")
 	}
 	out := Batch(b.buf)
-	if b.options.Codec != CodecNone && b.count > 0 {
+	switch {
+	case b.deflater != nil:
+		b.deflate()
+		out = b.deflater.finish()
+	case b.options.Codec != CodecNone && b.count > 0:
 		out = appendCompressed(make([]byte, HeaderSize, HeaderSize+len(b.buf)/2), b.options.Codec, b.options.Level, b.buf[HeaderSize:])
 		if b.options.OnlyIfSmaller && len(out) >= len(b.buf) {
 			out, b.options.Codec = append(out[:0], b.buf...), CodecNone
 		}
-	} else {
+	default:
 		b.buf = nil // the caller has it now
 	}
 	b.putHeader(out, last)

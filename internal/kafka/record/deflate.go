@@ -29,12 +29,17 @@ var (
 	zstdEncoders [zstd.SpeedBestCompression + 1]sync.Pool
 )
 
-// appender is a Writer onto the end of a slice.
-type appender struct{ b []byte }
+// encoder is the writer of gzip, LZ4 or zstd.
+type encoder interface {
+	io.WriteCloser
+	Reset(io.Writer)
+}
 
-func (a *appender) Write(p []byte) (int, error) {
-	a.b = append(a.b, p...)
-	return len(p), nil
+// deflater compresses one stream onto the end of a slice.
+type deflater struct {
+	out     []byte
+	encoder encoder // nil for Snappy, whose blocks are independent
+	pool    *sync.Pool
 }
 
 // appendCompressed compresses src onto dst.
@@ -42,74 +47,99 @@ func appendCompressed(dst []byte, codec Codec, level int, src []byte) []byte {
 	switch codec {
 	case CodecNone:
 		return append(dst, src...)
-	case CodecGzip:
-		return appendGzip(dst, level, src)
+	case CodecZstd: // unlike a stream, this frame states its size, so a reader needs no larger window
+		e, pool := zstdEncoder(level)
+		defer pool.Put(e)
+		return e.EncodeAll(src, dst)
+	default:
+		d := newDeflater(dst, codec, level)
+		d.compress(src)
+		return d.finish()
+	}
+}
+
+func newDeflater(dst []byte, codec Codec, level int) *deflater {
+	d := &deflater{out: dst}
+	switch codec {
 	case CodecSnappy:
-		framed := xerial.Encode(make([]byte, 0, xerialHeaderSize+len(src)/2), src)
-		return append(dst, framed...)
+		d.out = append(dst, xerial.Encode(nil, nil)...) // the header
+		return d
+	case CodecGzip:
+		d.encoder, d.pool = gzipEncoder(level)
 	case CodecLZ4:
-		return appendLZ4(dst, level, src)
+		d.encoder, d.pool = lz4Encoder(level)
 	case CodecZstd:
-		return appendZstd(dst, level, src)
+		d.encoder, d.pool = zstdEncoder(level)
+	default:
+		panic(fmt.Sprintf("record: no compressor for codec %d", codec))
 	}
-	panic(fmt.Sprintf("record: no compressor for codec %d", codec))
+	d.encoder.Reset(d)
+	return d
 }
 
-// mustWrite writes all of src to a compressor that writes to memory. Only a bug of ours could
-// make that fail.
-func mustWrite(w io.WriteCloser, src []byte) {
-	if _, err := w.Write(src); err != nil {
-		panic(fmt.Sprintf("record: compress to memory: %v", err))
+// Write takes the encoder's output.
+func (d *deflater) Write(p []byte) (int, error) {
+	d.out = append(d.out, p...)
+	return len(p), nil
+}
+
+// compress adds src to the stream.
+func (d *deflater) compress(src []byte) {
+	if d.encoder == nil {
+		d.out = xerial.Encode(d.out, src)
+		return
 	}
-	if err := w.Close(); err != nil {
+	_, err := d.encoder.Write(src)
+	mustCompress(err)
+}
+
+// finish ends the stream, and returns the slice with it.
+func (d *deflater) finish() []byte {
+	if d.encoder != nil {
+		mustCompress(d.encoder.Close())
+		d.encoder.Reset(io.Discard)
+		d.pool.Put(d.encoder)
+	}
+	return d.out
+}
+
+// mustCompress checks the result of an encoder that writes to memory. Only a bug of ours could make that fail.
+func mustCompress(err error) {
+	if err != nil {
 		panic(fmt.Sprintf("record: compress to memory: %v", err))
 	}
 }
 
-func appendGzip(dst []byte, level int, src []byte) []byte {
+func gzipEncoder(level int) (*gzip.Writer, *sync.Pool) {
 	if level <= 0 || level > gzipLevelMax {
 		level = gzipLevelDefault
 	}
-	out := appender{b: dst}
 	w, ok := gzipWriters[level].Get().(*gzip.Writer)
 	if !ok {
-		w, _ = gzip.NewWriterLevel(&out, level) // the level is in range
-	} else {
-		w.Reset(&out)
+		w, _ = gzip.NewWriterLevel(io.Discard, level) // the level is in range
 	}
-	mustWrite(w, src)
-	w.Reset(io.Discard)
-	gzipWriters[level].Put(w)
-	return out.b
+	return w, &gzipWriters[level]
 }
 
-func appendLZ4(dst []byte, level int, src []byte) []byte {
+func lz4Encoder(level int) (*lz4.Writer, *sync.Pool) {
 	if level <= 0 || level == lz4LevelDefault {
 		level = 0
 	}
 	level = min(level, lz4LevelMax)
-	out := appender{b: dst}
 	w, ok := lz4Writers[level].Get().(*lz4.Writer)
 	if !ok {
-		w = lz4.NewWriter(&out)
+		w = lz4.NewWriter(io.Discard)
 		strength := lz4.Fast
 		if level > 0 {
 			strength = lz4.CompressionLevel(1 << (8 + level)) // Level1 is 1<<9, and so on
 		}
 		// 64 KiB is Kafka's block size: its decoder takes a buffer of it.
-		if err := w.Apply(lz4.CompressionLevelOption(strength), lz4.BlockSizeOption(lz4.Block64Kb), lz4.ConcurrencyOption(1)); err != nil {
-			panic(fmt.Sprintf("record: lz4 options: %v", err))
-		}
-	} else {
-		w.Reset(&out)
+		mustCompress(w.Apply(lz4.CompressionLevelOption(strength), lz4.BlockSizeOption(lz4.Block64Kb), lz4.ConcurrencyOption(1)))
 	}
-	mustWrite(w, src)
-	w.Reset(io.Discard)
-	lz4Writers[level].Put(w)
-	return out.b
+	return w, &lz4Writers[level]
 }
 
-func appendZstd(dst []byte, level int, src []byte) []byte {
+func zstdEncoder(level int) (*zstd.Encoder, *sync.Pool) {
 	if level == 0 || level == LevelDefault {
 		level = zstdLevelDefault
 	}
@@ -118,11 +148,7 @@ func appendZstd(dst []byte, level int, src []byte) []byte {
 	if !ok {
 		var err error
 		e, err = zstd.NewWriter(nil, zstd.WithEncoderConcurrency(1), zstd.WithEncoderLevel(speed), zstd.WithLowerEncoderMem(true))
-		if err != nil {
-			panic(fmt.Sprintf("record: zstd options: %v", err))
-		}
+		mustCompress(err)
 	}
-	dst = e.EncodeAll(src, dst)
-	zstdEncoders[speed].Put(e)
-	return dst
+	return e, &zstdEncoders[speed]
 }

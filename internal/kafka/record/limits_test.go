@@ -103,7 +103,8 @@ func TestZstdOfALargeWindowIsRead(t *testing.T) {
 	require.NoError(t, err)
 	var compressed bytes.Buffer
 	e.Reset(&compressed)
-	mustWrite(e, want.Payload())
+	_, err = e.Write(want.Payload())
+	require.NoError(t, errors.Join(err, e.Close()))
 	b := sealed(CodecZstd, 100, compressed.Bytes())
 	require.NoError(t, b.Validate(Limits{}))
 	if got := readAll(t, b); len(got) != 100 {
@@ -141,6 +142,28 @@ func TestReaderMayBeClosedEarlyAndUsedAfterOthers(t *testing.T) {
 			}
 			if got := readAll(t, b); len(got) != 10 {
 				t.Errorf("%s: %d records", codec, len(got))
+			}
+		}
+	}
+}
+
+func TestABuilderCompressesALargeBatchAsItGrows(t *testing.T) {
+	const records, valueBytes = 100, 200_000
+	for _, codec := range []Codec{CodecGzip, CodecSnappy, CodecLZ4, CodecZstd} {
+		b := NewBuilder(BuildOptions{Codec: codec})
+		for i := range records {
+			b.Append(1, nil, bytes.Repeat([]byte{byte(i)}, valueBytes))
+			if b.HeldBytes() > 2*builderBytesMax || b.Size() < i*valueBytes {
+				t.Fatalf("%s: %d of %d bytes are held", codec, b.HeldBytes(), b.Size())
+			}
+		}
+		got := readAll(t, b.Build())
+		if len(got) != records {
+			t.Fatalf("%s: %d records", codec, len(got))
+		}
+		for i, r := range got {
+			if !bytes.Equal(r.Value, bytes.Repeat([]byte{byte(i)}, valueBytes)) {
+				t.Fatalf("%s: record %d differs", codec, i)
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func (l Limits) tooLarge(cause error) error {
 	return fmt.Errorf("%d bytes: %w", l.decompressedBytesMax(), ErrTooLarge)
 }
 
-// Whole returns the limits for a batch whose records will all be in memory together, as in a Builder.
+// Whole returns the limits for a batch whose records will all be in memory together.
 func (l Limits) Whole() Limits {
 	l.DecompressedBytesMax = int(min(l.decompressedBytesMax(), l.heldBytesMax()))
 	return l

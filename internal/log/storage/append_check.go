@@ -81,6 +81,9 @@ func compress(b record.Batch, c *Config) (record.Batch, error) {
 // rulesFor returns the validation rules for an append.
 func rulesFor(c *Config, a Append) record.Rules {
 	r := record.Rules{Limits: c.limits()}
+	if c.Compact { // so that no record is too large for compaction, which holds each
+		r.Limits = r.Whole()
+	}
 	if a.Origin != FromClient {
 		r.ByCoordinator = true
 		return r

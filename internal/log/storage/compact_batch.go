@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"fmt"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -131,6 +132,11 @@ func (f *filter) rebuild(horizon model.Timestamp) (record.Batch, error) {
 	err := eachRecord(f.batch, f.pass.config.limits(), func(r record.Record) error {
 		if f.keep(r) {
 			f.pass.builder.Copy(r)
+		}
+		// Our codec's window may be smaller than the producer's, and then what was repetition is not any more.
+		if held := f.pass.config.HeldBytesMax; held > 0 && int64(f.pass.builder.HeldBytes()-len(f.batch)) > held {
+			return fmt.Errorf("the batch at offset %d grows by more than %d MiB when it is compressed again; give the node more memory: %w",
+				f.batch.BaseOffset(), held>>20, record.ErrTooLarge)
 		}
 		return nil
 	})

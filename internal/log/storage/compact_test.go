@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"bytes"
 	"cmp"
 	"context"
 	"errors"
@@ -130,6 +131,30 @@ func TestCleaningKeepsTheNewestRecordOfEachKey(t *testing.T) {
 		wantTable(t, b, want, "reopened")
 		if after, err := b.log.Cleanable(testNow, b.log.EndOffset()); err != nil || after.DirtyBytes != 0 {
 			t.Errorf("reopened, %+v is cleanable, %v", after, err)
+		}
+	}
+}
+
+// A topic may have got such a batch before it was compacted, or on a node with more memory.
+func TestABatchThatDecompressesBeyondTheMemoryIsCompacted(t *testing.T) {
+	for _, codec := range []record.Codec{record.CodecGzip, record.CodecSnappy, record.CodecLZ4, record.CodecZstd} {
+		c := compacted()
+		c.SegmentBytes, c.MaxMessageBytes, c.MaxDecompressedBytes, c.HeldBytesMax, c.Compact = 2<<20, 2<<20, 100<<20, 16<<20, false
+		b := newFixture(t, vfs.NewMem(), c)
+		large := record.NewBuilder(record.BuildOptions{Codec: codec})
+		for i := range 24 {
+			large.Append(testNow, fmt.Append(nil, i), bytes.Repeat([]byte{byte(i)}, 1<<20))
+		}
+		b.mustAppend(large.Build(), Append{Now: testNow})
+		b.mustAppend(keyed(nil, false, "3", "newer", "4", ""), Append{Now: testNow})
+		c.Compact, c.MaxCompactionLag = true, time.Minute
+		b.log.SetConfig(c)
+		want := table(t, b)
+		if done := b.clean(time.Now().Add(time.Hour), 0); done.RecordsRead != 26 || done.RecordsKept != 24 {
+			t.Errorf("%s: %+v", codec, done)
+		}
+		if got := table(t, b); len(got) != 23 || !maps.Equal(got, want) {
+			t.Errorf("%s: the table has changed, and has %d keys", codec, len(got))
 		}
 	}
 }

@@ -91,10 +91,7 @@ func setDefault[T int | int64 | time.Duration](v *T, to T) {
 	}
 }
 
+// limits returns the limits for reading a batch record by record.
 func (c Config) limits() record.Limits {
-	limits := record.Limits{DecompressedBytesMax: c.MaxDecompressedBytes, HeldBytesMax: c.HeldBytesMax}
-	if c.Compact { // compaction builds a batch anew
-		return limits.Whole()
-	}
-	return limits
+	return record.Limits{DecompressedBytesMax: c.MaxDecompressedBytes, HeldBytesMax: c.HeldBytesMax}
 }

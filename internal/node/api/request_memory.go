@@ -41,7 +41,7 @@ func decodedBytes(key int16, cost int) int {
 // workBytes returns the memory that decompression takes while a produced batch is checked and appended.
 func workBytes(batch record.Batch, values *settings.TopicValues) int64 {
 	codec := batch.Attributes().Codec()
-	limits := record.Limits{DecompressedBytesMax: values.MaxDecompressedBytes, HeldBytesMax: values.HeldBytesMax}
+	limits := values.BatchLimits()
 	switch {
 	case codec == record.CodecNone:
 		return 0

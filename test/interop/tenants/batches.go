@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -60,7 +59,7 @@ func decompressMuch(t *trial) {
 	t.produceAtOnce(15, t.createTopic("checked", 1, "value.schema.validation=id"), large, kerr.InvalidRecord)
 }
 
-// compactMuch has one topic that can be compacted, and one that has got a batch beyond the node's memory before it was.
+// compactMuch has a compacted topic, and one that has got a batch of half the node's memory before it is compacted.
 func compactMuch(t *trial) {
 	often := []string{"segment.ms=1", "min.cleanable.dirty.ratio=0"}
 	later, compacted := t.createTopic("later", 1, often...), t.createTopic("compacted", 1, append(often, "cleanup.policy=compact")...)
@@ -75,14 +74,11 @@ func compactMuch(t *trial) {
 	altered, err := kadm.NewClient(t.client(careless)).AlterTopicConfigs(t.Ctx, []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, later)
 	t.NoError(err)
 	t.NoError(altered[0].Err)
-	t.Eventually(func() error {
-		return harness.ErrorUnless(strings.Contains(t.ReadLog(t.node), "the memory for 32 MiB of a batch"), "no failed compaction is logged")
-	})
-	t.Eventually(func() error {
-		batches := t.askAtOnce(1, fetchRequest(compacted, 1))[0].(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
-		if n := record.Batch(batches).Count(); n != 29 {
-			return fmt.Errorf("the first batch has %d records", n)
-		}
-		return nil
-	})
+	for topic, want := range map[string]int32{later: 249, compacted: 29} {
+		t.Eventually(func() error {
+			batches := t.askAtOnce(1, fetchRequest(topic, 1))[0].(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
+			n := record.Batch(batches).Count()
+			return harness.ErrorUnless(n == want, "the first batch of %s has %d records", topic, n)
+		})
+	}
 }
