@@ -1,7 +1,6 @@
 package server
 
 import (
-	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -34,8 +33,8 @@ func (c *conn) admitIfChanged() *endError {
 }
 
 // admitUser counts the connection for the principal and the address that it now has. At a limit it takes the place of a
-// connection of the user who has the most, and is refused if that is its own user. Only the reader calls it, or openConn
-// before there is one.
+// connection of the user who has the most, and is refused if that is its own user and no administrator. Only the reader
+// calls it, or openConn before there is one.
 func (c *conn) admitUser() *endError {
 	s := c.server
 	c.admitted = c.info
@@ -62,6 +61,7 @@ func (c *conn) admitUser() *endError {
 }
 
 // evictForLocked closes a connection of the user who has the most in a scope, unless u would then have more than that one.
+// An administrator is never refused, and then replaces one of its own: applications may hold all of them under its name.
 // It prefers a connection without a request in flight, and then the least recently used.
 func (s *Server) evictForLocked(u *user, in scope) bool {
 	users := s.countsLocked(in).users
@@ -77,8 +77,14 @@ func (s *Server) evictForLocked(u *user, in scope) bool {
 			largest = other
 		}
 	}
-	if largest == nil || weight(largest) <= weight(u)+1 {
+	switch {
+	case largest == nil:
 		return false
+	case weight(largest) > weight(u)+1:
+	case !u.administrator:
+		return false
+	case users[u] > 0:
+		largest = u
 	}
 	var victim *conn
 	for c := range s.mu.conns {
@@ -87,8 +93,8 @@ func (s *Server) evictForLocked(u *user, in scope) bool {
 		}
 	}
 	s.uncountLocked(victim)
-	victim.fail(&endError{ClosedForOtherUser, errors.New(largest.principal.String() + " has the most connections, and " +
-		u.principal.String() + " needs one")})
+	victim.fail(&endError{ClosedForOtherUser, fmt.Errorf("%s has its share of the connections, and %s needs one",
+		largest.principal, u.principal)})
 	return true
 }
 

@@ -43,13 +43,19 @@ func (f *fixture) logIn(t *testing.T, name string) net.Conn {
 	return c
 }
 
-// logInAll opens connections of a user until one is refused.
+// logInAll opens connections of a user who is no administrator, until one is refused.
 func (f *fixture) logInAll(t *testing.T, name string) (all []net.Conn) {
 	t.Helper()
 	for c := f.logIn(t, name); c != nil; c = f.logIn(t, name) {
 		all = append(all, c)
 	}
 	return all
+}
+
+func (f *fixture) connectionsOf(name string) int {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.mu.users[userKey{model.Principal{Type: "User", Name: name}, name == "root"}].connections
 }
 
 func TestUsersShareEveryLimitOfConnections(t *testing.T) {
@@ -66,16 +72,25 @@ func TestUsersShareEveryLimitOfConnections(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			f := start(t, handlerFunc(echo), withUsers(echo, c.change))
 			// The administrator gets administratorBonus more than the others, and nobody gets all.
+			const rootLogins = 30
 			for _, u := range []struct {
 				name string
 				want int
 			}{{"alice", 42}, {"bob", 21}, {"root", 24}, {"carol", 6}} {
-				if got := len(f.logInAll(t, u.name)); got != u.want {
-					t.Errorf("%s gets %d connections, want %d", u.name, got, u.want)
+				if u.name != "root" {
+					f.logInAll(t, u.name)
+				}
+				for i := 0; u.name == "root" && i < rootLogins; i++ {
+					if f.logIn(t, u.name) == nil {
+						t.Fatalf("root's login %d is refused", i)
+					}
+				}
+				if got := f.connectionsOf(u.name); got != u.want {
+					t.Errorf("%s has %d connections, want %d", u.name, got, u.want)
 				}
 			}
-			f.wantClosed(t, c.want, 4)
-			f.wantClosed(t, ClosedForOtherUser, 21+24+6)
+			f.wantClosed(t, c.want, 3)
+			f.wantClosed(t, ClosedForOtherUser, 21+rootLogins+6)
 			if len(f.mu.scopes)+len(f.mu.users)+f.mu.unauthenticated.Len() != 0 {
 				t.Errorf("%v and %v are left", f.mu.scopes, f.mu.users)
 			}
@@ -93,6 +108,18 @@ func TestAdministratorGetsInWhereEachUserHasOneConnection(t *testing.T) {
 		if f.logIn(t, "e") != nil || f.logIn(t, "root") == nil {
 			t.Error("only the administrator should get in")
 		}
+	})
+}
+
+func TestAdministratorGetsInWhereApplicationsUseItsName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := startPipe(t, handlerFunc(echo), withUsers(echo, func(l *Limits) { l.ConnectionsMax = 2 }))
+		oldest := f.logIn(t, "root")
+		time.Sleep(time.Second)
+		second := f.logIn(t, "root")
+		say(t, f.logIn(t, "root"), "")
+		awaitClose(t, oldest)
+		say(t, second, "")
 	})
 }
 

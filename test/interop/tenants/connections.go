@@ -23,6 +23,16 @@ func connectionLoads() []load {
 			t.connectWithoutLogin()
 			t.administratorsGetIn()
 		}},
+		{name: "all connections under the administrator's name", settings: []string{"max.connections=50"}, run: func(t *trial) {
+			as := t.tlsOf(administrator)
+			for range 100 {
+				conn, err := t.dial(as)
+				t.NoError(err)
+				_, err = rawkafka.ExchangeWithin(conn, rawkafka.APIVersionsRequest(), serviceTimeout)
+				t.NoError(err)
+			}
+			t.administratorsGetIn()
+		}},
 		{name: "all connections of an address", settings: []string{"max.connections.per.ip=50"}, run: func(t *trial) {
 			t.holdAllConnections(30, 50)
 			t.connectWithoutLogin()
