@@ -29,7 +29,7 @@ const (
 	AdvanceStart
 	// Reply gives Answer to the controller.
 	Reply
-	// ReportLoss reports that Node, the leader of Epoch, lacks committed records below Offset. It may be this replica.
+	// ReportLoss reports that Node lacks committed records below Offset. It is this replica, or else the leader of Epoch.
 	ReportLoss
 )
 

@@ -183,8 +183,10 @@ func (r *Replica) receiveData(m Message, now time.Time) {
 	case batches:
 		r.emit(Effect{Kind: Append})
 	}
-	if start := r.allowedStart(m.Start); start > r.log.StartOffset() {
+	if own, start := r.log.StartOffset(), r.allowedStart(m.Start); start > own {
 		r.emit(Effect{Kind: AdvanceStart, Offset: start})
+	} else if m.Start < own {
+		r.checkOwnStart(r.follow.leader, m.Start, m.End)
 	}
 	r.follow.leaderHighWatermark = max(r.follow.leaderHighWatermark, m.HighWatermark)
 	r.followHighWatermark()

@@ -102,10 +102,12 @@ func (r *Replica) allowedStart(leaders model.Offset) model.Offset {
 	return leaders
 }
 
-// checkOwnStart reports this leader's log if it begins later than that of a trusted follower, and than any decision allows.
-func (r *Replica) checkOwnStart(from model.NodeID, position *Message) {
+// checkOwnStart reports this replica's log if it begins later than that of a trusted member, and than any decision allows. The
+// decision alone is not enough: starts from before metadata.version 32 are not recorded. A follower checks too, since clients
+// would see its start as soon as it is elected.
+func (r *Replica) checkOwnStart(other model.NodeID, itsStart, itsEnd model.Offset) {
 	start := r.log.StartOffset()
-	if r.allowedStart(start) < start && position.Start < min(start, position.End) && r.trusted(r.view.index(from)) {
+	if itsStart < min(start, itsEnd) && r.allowedStart(start) < start && r.trusted(r.view.index(other)) {
 		r.emit(Effect{Kind: ReportLoss, Node: r.node, Epoch: r.view.LeaderEpoch, Offset: start})
 	}
 }

@@ -71,6 +71,32 @@ func TestAFollowerRefusesUntilItLeavesTheISR(t *testing.T) {
 	s.wantEffects("position [0,5) last 1 to 1")
 }
 
+func TestAFollowerReportsALateStartThatNothingExplains(t *testing.T) {
+	for name, c := range map[string]struct {
+		decisions    Decisions
+		leadersStart model.Offset
+		want         string
+	}{
+		"lost":                     {Decisions{HasStart: true, Start: 1}, 1, "report 0 lacks 2"},
+		"the leader lags":          {Decisions{HasStart: true, Start: 2}, 1, ""},
+		"deleted by an old leader": {Decisions{HasStart: true}, 2, ""},
+		"starts are not recorded":  {Decisions{}, 1, ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			log := newTestLog()
+			log.start = 2
+			log.append(1)
+			s, v := newScenario(t, log, 1), view(other, 1, 1, "i", "i")
+			v.Decisions = c.decisions
+			s.apply(v)
+			s.fromLeader(Message{Kind: Agreed, End: 3})
+			s.r.Take()
+			s.fromLeader(Message{Kind: Data, Start: c.leadersStart, End: 3, NewestEpoch: model.NoLeaderEpoch})
+			s.wantEffects(c.want)
+		})
+	}
+}
+
 func TestTheLastFollowerStaysInTheISRUntilARecordWaits(t *testing.T) {
 	s := newScenario(t, newTestLog(), model.NoLeaderEpoch)
 	s.leads("i", "i", "i")

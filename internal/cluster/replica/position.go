@@ -28,7 +28,7 @@ func (r *Replica) receivePosition(from model.NodeID, m Message, now time.Time) {
 	reply := Message{
 		Stream: m.Stream, Epoch: r.view.LeaderEpoch, ElectedEnd: r.lead.electedEnd, HighWatermark: r.hw, TakesProducers: m.TakesProducers,
 	}
-	r.checkOwnStart(from, &m)
+	r.checkOwnStart(from, m.Start, m.End)
 	r.compareLogs(&m, &reply)
 	if reply.Kind == Agreed && 0 < reply.End && reply.End < removedTo && !p.continues {
 		// It may hold records whose tombstone or marker it will never get.
