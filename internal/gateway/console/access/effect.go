@@ -2,7 +2,6 @@ package access
 
 import (
 	"context"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -76,7 +75,7 @@ func distinct(sentences []string) []string {
 func sampleQuestion(p access.Policy, b acl.Binding) access.Question {
 	const unnamed = "\x00"
 	q := access.Question{Who: p.Subject(b.Principal), Operation: b.Operation, On: b.Type, Name: b.Name}
-	q.Who.Host = addressIn(b.Host)
+	q.Who.Host = access.AddressIn(b.Host)
 	switch {
 	case b.Type == acl.Cluster:
 	case b.Pattern == acl.Prefixed:
@@ -85,13 +84,6 @@ func sampleQuestion(p access.Policy, b acl.Binding) access.Question {
 		q.Name = unnamed
 	}
 	return q
-}
-
-// addressIn returns the address in an ACL's host or CIDR range, or the zero Addr if it has none.
-func addressIn(host string) netip.Addr {
-	text, _, _ := strings.Cut(host, "/")
-	address, _ := netip.ParseAddr(text)
-	return address
 }
 
 // forPrincipal says what changes for those whom the ACL names.
@@ -150,25 +142,15 @@ func (c comparison) forOthers(b acl.Binding) string {
 	}
 }
 
-// lockout warns if the user would lose the permissions needed to undo the change. The address from which the brokers see
-// the console is unknown, so it tries each address that an ACL names.
+// lockout warns if the user would lose the permissions needed to undo the change.
 func (c comparison) lockout(self string) string {
-	q := access.Question{Who: c.policy.Subject(self), On: acl.Cluster, Name: acl.ClusterName}
-	before, after, authorizer := q.ResourceACLs(c.before), q.ResourceACLs(c.after), c.policy.Authorizer()
-	manages := func(s acl.Set, host string) bool {
-		who := q.Who
-		who.Host = addressIn(host)
-		return authorizer.Allows(s, who, acl.Alter, q.On, q.Name) && authorizer.Allows(s, who, acl.Describe, q.On, q.Name)
-	}
-	was, will := acl.Set{}.With(before, nil), acl.Set{}.With(after, nil)
 	const warning = "You lock yourself out: you can no longer manage ACLs here, nor undo this."
-	if manages(was, "*") && !manages(will, "*") {
+	switch host, locked := access.NewManagers(c.policy, c.before).Lockout(access.NewManagers(c.policy, c.after), self); {
+	case !locked:
+		return ""
+	case host == "*":
 		return warning
+	default:
+		return warning + " That holds if the console's node connects from " + host + "."
 	}
-	for _, b := range slices.Concat(before, after) {
-		if manages(was, b.Host) && !manages(will, b.Host) {
-			return warning + " That holds if the console's node connects from " + b.Host + "."
-		}
-	}
-	return ""
 }

@@ -89,16 +89,16 @@ func TestWhoIsLockedOut(t *testing.T) {
 		observed := parse(t, have)
 		p, err := compare(parse(t, want), &state{objects: observed}, false)
 		require.NoError(t, err)
-		before := rules{Policy: access.Policy{SuperUsers: []string{"User:root"}, Open: true, Groups: map[string][]string{}}}
+		before := access.Managers{Policy: access.Policy{SuperUsers: []string{"User:root"}, Open: true, Groups: map[string][]string{}}}
 		for _, o := range observed {
 			for _, b := range o.Bindings {
-				before.onCluster = append(before.onCluster, b.ACL())
+				before.OnCluster = append(before.OnCluster, b.ACL())
 			}
 			for member := range o.Settings {
 				before.Groups[o.Name] = append(before.Groups[o.Name], member)
 			}
 		}
-		if got := before.loser(before.after(p.Steps), caller); got != loser {
+		if got := lockedOut(before, managersAfter(before, p.Steps), caller); got != loser {
 			t.Errorf("%q is locked out, want %q", got, loser)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strings"
 
@@ -15,12 +14,6 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/tools/cli/apply/manifest"
 )
-
-// rules is what decides who may manage ACLs.
-type rules struct {
-	access.Policy
-	onCluster []acl.Binding
-}
 
 // checkLockout marks a plan after which the caller could not manage ACLs, and so not undo it. If the caller is not known,
 // that is any plan which takes this right from somebody.
@@ -45,72 +38,53 @@ func (t *Target) checkLockout(ctx context.Context, p *Plan) error {
 	} else if err != nil {
 		return fmt.Errorf("read who may manage ACLs: %w", err)
 	}
-	before := rules{policy, access.Question{On: acl.Cluster, Name: acl.ClusterName}.ResourceACLs(all)}
-	if len(before.SuperUsers) == 0 && len(before.onCluster) == 0 { // the settings are hidden, and something has let the caller in
+	before := access.NewManagers(policy, all)
+	if len(before.SuperUsers) == 0 && len(before.OnCluster) == 0 { // the settings are hidden, and something has let the caller in
 		before.Open = true
 	}
 	// Only the result counts: the order of the phases keeps a right that exists before and after.
-	if who, last := before.loser(before.after(steps), t.Caller), steps[len(steps)-1]; who != "" {
+	if who, last := lockedOut(before, managersAfter(before, steps), t.Caller), steps[len(steps)-1]; who != "" {
 		last.Needs = Lockout
 		last.Warn(fmt.Sprintf("After this plan %s cannot manage ACLs. If that is your login, you cannot undo it.", who))
 	}
 	return nil
 }
 
-// after returns the rules after some steps.
-func (r rules) after(steps []*Step) rules {
-	r.onCluster, r.Groups = slices.Clone(r.onCluster), maps.Clone(r.Groups)
+// managersAfter returns who may manage ACLs after some steps.
+func managersAfter(before access.Managers, steps []*Step) access.Managers {
+	m := before.Clone()
 	for _, s := range steps {
 		for _, b := range s.bindings {
 			if binding := b.ACL(); binding.Type == acl.Cluster && s.phase < removeGrants {
-				r.onCluster = append(r.onCluster, binding)
+				m.OnCluster = append(m.OnCluster, binding)
 			} else if binding.Type == acl.Cluster {
-				r.onCluster = slices.DeleteFunc(r.onCluster, func(other acl.Binding) bool { return other == binding })
+				m.OnCluster = slices.DeleteFunc(m.OnCluster, func(other acl.Binding) bool { return other == binding })
 			}
 		}
-		if s.Kind == manifest.Group && r.Groups != nil {
-			r.Groups[s.Name] = slices.Sorted(maps.Keys(s.want.Settings))
+		if s.Kind == manifest.Group && m.Groups != nil {
+			m.Groups[s.Name] = slices.Sorted(maps.Keys(s.want.Settings))
 		}
 	}
-	return r
+	return m
 }
 
-// loser returns a principal that may manage ACLs by these rules and not by the next, or "". It asks only about the caller,
-// if that is known. The client's address is not, so it tries each that an ACL names.
-func (r rules) loser(next rules, caller string) string {
-	principals, hosts := []string{caller}, []netip.Addr{{}}
-	named := slices.Clone(r.SuperUsers)
-	for _, b := range slices.Concat(r.onCluster, next.onCluster) {
-		text, _, _ := strings.Cut(b.Host, "/")
-		if host, err := netip.ParseAddr(text); err == nil && !slices.Contains(hosts, host) {
-			hosts = append(hosts, host)
-		}
-		named = append(named, b.Principal)
-	}
+// lockedOut returns a principal that may manage ACLs before and not after, or "". It asks only about the caller, if that is known.
+func lockedOut(before, after access.Managers, caller string) string {
+	principals := []string{caller}
 	if caller == "" {
+		named := slices.Clone(before.SuperUsers)
+		for _, b := range slices.Concat(before.OnCluster, after.OnCluster) {
+			named = append(named, b.Principal)
+		}
 		principals = []string{"User:*"}
 		for _, principal := range slices.Compact(slices.Sorted(slices.Values(named))) {
-			principals = append(append(principals, principal), r.Groups[strings.TrimPrefix(principal, acl.GroupPrefix)]...)
+			principals = append(append(principals, principal), before.Groups[strings.TrimPrefix(principal, acl.GroupPrefix)]...)
 		}
 	}
 	for _, principal := range principals {
-		for _, host := range hosts {
-			if r.manages(principal, host) && !next.manages(principal, host) {
-				return principal
-			}
+		if _, locked := before.Lockout(after, principal); locked {
+			return principal
 		}
 	}
 	return ""
-}
-
-// manages reports whether a principal may read and change ACLs. A group stands for those whose token claims it.
-func (r rules) manages(principal string, host netip.Addr) bool {
-	who := r.Subject(principal)
-	if group, ok := strings.CutPrefix(principal, acl.GroupPrefix); ok {
-		who.Listed = []string{group}
-	}
-	who.Host = host
-	alter := access.Question{Who: who, Operation: acl.Alter, On: acl.Cluster, Name: acl.ClusterName}
-	describe := access.Question{Who: who, Operation: acl.Describe, On: acl.Cluster, Name: acl.ClusterName}
-	return alter.Allowed(r.Policy, r.onCluster...) && describe.Allowed(r.Policy, r.onCluster...)
 }
