@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/chronik/chronik/internal/kafka/record"
 )
 
 // TopicValues holds a topic's parsed settings. Durations too long for time.Duration (292 years) are clamped.
@@ -182,9 +180,4 @@ func (r *reader) fail(name, value string) {
 	if r.err == nil {
 		r.err = &ValueError{Name: name, Problem: fmt.Sprintf("%q is not a number", value)}
 	}
-}
-
-// BatchLimits returns the limits for reading one of the topic's batches.
-func (v *TopicValues) BatchLimits() record.Limits {
-	return record.Limits{DecompressedBytesMax: v.MaxDecompressedBytes, HeldBytesMax: v.HeldBytesMax}
 }

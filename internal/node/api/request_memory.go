@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/node/server"
+	"github.com/chronik/chronik/internal/node/validate"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -41,7 +42,7 @@ func decodedBytes(key int16, cost int) int {
 // workBytes returns the memory that decompression takes while a produced batch is checked and appended.
 func workBytes(batch record.Batch, values *settings.TopicValues) int64 {
 	codec := batch.Attributes().Codec()
-	limits := values.BatchLimits()
+	limits := validate.LimitsOf(values)
 	switch {
 	case codec == record.CodecNone:
 		return 0

@@ -60,7 +60,7 @@ func (c *check) run(ctx context.Context) (err error) {
 	rules := &c.batch.Values.Validation
 	keys := side{FieldValidation: rules.Key, name: "key", headerName: serde.HeaderName(true), isKey: true}
 	values := side{FieldValidation: rules.Value, name: "value", headerName: serde.HeaderName(false)}
-	damaged := c.batch.Visit(c.batch.Values.BatchLimits(), func(key, value []byte, headers record.RawHeaders) bool {
+	damaged := c.batch.Visit(LimitsOf(c.batch.Values), func(key, value []byte, headers record.RawHeaders) bool {
 		var problem string
 		if keys.ID && key != nil {
 			problem, err = c.field(ctx, &keys, key, headers.Last(keys.headerName))

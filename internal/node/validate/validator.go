@@ -70,7 +70,7 @@ func (v *Validator) Check(ctx context.Context, b Batch) (Counts, error) {
 	switch {
 	case errors.Is(err, record.ErrCorrupt), errors.Is(err, record.ErrTooLarge), errors.Is(err, record.ErrUnsupportedCodec):
 		// The log says what is wrong with such a batch. Should it find nothing, the batch is refused all the same.
-		if _, inspected := b.Inspect(record.Rules{Limits: b.Values.BatchLimits()}); inspected != nil {
+		if _, inspected := b.Inspect(record.Rules{Limits: LimitsOf(b.Values)}); inspected != nil {
 			err = inspected
 		}
 		return Counts{}, err
@@ -96,6 +96,11 @@ func (v *Validator) Check(ctx context.Context, b Batch) (Counts, error) {
 	}
 	logger.Warn("A batch was refused for records that fail their schema check", "records", c.invalid, "first", first.Msg)
 	return counts, &record.InvalidRecordError{Index: first.Index, Msg: first.Msg, Records: c.reported}
+}
+
+// LimitsOf returns the limits for reading a batch of a topic.
+func LimitsOf(values *settings.TopicValues) record.Limits {
+	return record.Limits{DecompressedBytesMax: values.MaxDecompressedBytes, HeldBytesMax: values.HeldBytesMax}
 }
 
 // loggerFor returns the logger for a line about a batch. It discards the line if the topic has had one within logEvery.
