@@ -3,11 +3,17 @@ package api
 import (
 	"reflect"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/server"
+	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -113,5 +119,27 @@ func TestResponseEstimatesHold(t *testing.T) {
 		if is, expected := w.memory+w.wire, topicMetadataBytes(&wide); is > expected || is < expected/8 {
 			t.Errorf("metadata of %d partitions takes %d bytes, and %d were expected", partitions, is, expected)
 		}
+	}
+}
+
+func TestProducersCountAsOftenAsTheirPartitionIsNamed(t *testing.T) {
+	const producers, repetitions = 100, 50
+	h := benchHandler(t, vfs.NewMem())
+	c := h.newCall(&server.Request{})
+	p, err := c.partition(topicPartition("b", 0))
+	require.NoError(t, err)
+	for id := range model.ProducerID(producers) {
+		batch := record.NewBuilder(record.BuildOptions{Producer: &record.Producer{ID: id}})
+		batch.Append(model.TimestampOf(time.Now()), nil, nil)
+		_, err := p.Append(batch.Build(), partition.Append{Origin: storage.FromClient, Epoch: model.NoLeaderEpoch})
+		require.NoError(t, err)
+	}
+	r := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "b", Partitions: make([]int32, repetitions)}}}
+	resp, err := h.describeProducers(t.Context(), c, r)
+	require.NoError(t, err)
+	var w responseSize
+	w.add(reflect.ValueOf(resp).Elem())
+	if is, expected := w.memory+w.wire, c.estimateResponseBytes(r); is > expected || is < expected/4 {
+		t.Errorf("the producers take %d bytes, and %d were expected", is, expected)
 	}
 }

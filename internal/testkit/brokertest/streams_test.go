@@ -7,10 +7,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client/admin/policies"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
-func TestStreamsTopicsAreMadeWithTheClientsRights(t *testing.T) {
+func TestStreamsTopicsAreMadeWithTheClientsRightsAndPolicies(t *testing.T) {
 	t.Parallel()
 	b := startACLBroker(t)
 	raw := b.Raw(t)
@@ -38,6 +39,9 @@ func TestStreamsTopicsAreMadeWithTheClientsRights(t *testing.T) {
 	b.grantOnly("*", append(member, grant{acl.Create, acl.Cluster})...)
 	join("b", kmsg.TopicInfo{Topic: "log", ReplicationFactor: 3}, "Creation failed: log (")
 	b.grantOnly("*", append(member, grant{acl.Create, acl.Topic})...)
+	must(t, policies.Resources(b.root).Replace(Context(t), "log", map[string]string{"retention.ms.max": "30d"}))
+	forever := kmsg.TopicInfo{Topic: "log", Configs: []kmsg.TopicInfoConfig{{Key: "retention.ms", Value: "-1"}}}
+	join("c", forever, "retention.ms.max=")
 	join("a", log, `"Internal topics are missing: log"`)
 	s := describe().(*kmsg.StreamsGroupDescribeResponse).Groups[0].Topology.Subtopologies[0]
 	if s.StateChangelogTopics[0].NumPartitions != 1 {

@@ -250,14 +250,16 @@ func TestAConsumerSeesNoErrorWhileItsACLsAreRewritten(t *testing.T) {
 
 func TestWhatAMirrorManagesIsLeftToIt(t *testing.T) {
 	t.Parallel()
-	source, b := brokertest.Start(t, t.TempDir()), brokertest.Start(t, t.TempDir())
-	source.CreateTopic(t, "copied", 1)
-	b.Mirror("dr", source, model.MirrorSpec{NoSchemas: true, NoACLs: true, NoQuotas: true})
+	source, b := brokertest.Start(t, t.TempDir(), withACLs...), brokertest.Start(t, t.TempDir(), withACLs...)
+	require.NoError(t, newTarget(t, source.Addr, unlimited).makeAndApply(t.Context(), parse(t,
+		"topics: {copied: {}}\nacls: {alice: [{allow: read, topic: copied}]}\nschemas: {copied-value: {text: '\"int\"'}}")))
+	b.Mirror("dr", source, model.MirrorSpec{})
 	target := newTarget(t, b.Addr, unlimited)
-	require.Until(t, "the topic is copied", func() bool { return b.Image().Topics.ByName("copied") != nil })
-	_, err := target.Make(t.Context(), parse(t, "topics: {copied: {absent: true}}"))
-	if err == nil || !strings.Contains(err.Error(), "-:1: topic copied: the mirror dr manages") {
-		t.Errorf("got %v", err)
+	require.Until(t, "the topic and its ACL are copied", func() bool { return b.Image().Topics.ByName("copied") != nil && b.Image().ACLs.Len() > 0 })
+	for _, file := range []string{"topics: {copied: {absent: true}}", "acls: {alice: []}", `schemas: {other: {text: '"long"'}}`} {
+		if _, err := target.Make(t.Context(), parse(t, file)); err == nil || !strings.Contains(err.Error(), ": the mirror dr manages") {
+			t.Errorf("%s: %v", file, err)
+		}
 	}
-	require.NoError(t, target.makeAndApply(t.Context(), parse(t, "topics: {own: {}}")))
+	require.NoError(t, target.makeAndApply(t.Context(), parse(t, "topics: {own: {}}\nacls: {bob: [{allow: read, topic: own}]}")))
 }
