@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -52,21 +51,8 @@ func (c Client) Settings(ctx context.Context, id string) (Settings, error) {
 func (c Client) AlterSettings(ctx context.Context, id string, values map[string]*string) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: id}
-	for _, name := range slices.Sorted(maps.Keys(values)) {
-		change := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: values[name]}
-		if change.Value == nil {
-			change.Op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, change)
-	}
-	r := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	resp, err := r.RequestWith(ctx, c.Cluster)
-	for i := 0; err == nil && i < len(resp.Resources); i++ {
-		answer := resp.Resources[i]
-		err = client.Explain(kerr.ErrorForCode(answer.ErrorCode), *cmp.Or(answer.ErrorMessage, new(string)))
-	}
-	if err != nil {
+	groups := client.ConfigResources{Node: c.Cluster, Type: kmsg.ConfigResourceTypeGroupConfig}
+	if err := groups.Alter(ctx, id, values); err != nil {
 		return fmt.Errorf("alter the settings of group %q: %w", id, err)
 	}
 	return nil

@@ -3,7 +3,6 @@ package clients
 import (
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"strconv"
 	"time"
@@ -171,23 +170,5 @@ func items(list string) []string { return append([]string{}, settings.SplitList(
 
 // alter sets settings, and deletes those whose value is nil.
 func alter(ctx context.Context, node kmsg.Requestor, name string, values map[string]*string) error {
-	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeClientMetrics, ResourceName: name}
-	for _, setting := range slices.Sorted(maps.Keys(values)) {
-		op := kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: setting, Value: values[setting]}
-		if op.Value == nil {
-			op.Op = kmsg.IncrementalAlterConfigOpDelete
-		}
-		resource.Configs = append(resource.Configs, op)
-	}
-	ask := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
-	resp, err := ask.RequestWith(ctx, node)
-	if err != nil {
-		return err
-	}
-	for _, r := range resp.Resources {
-		if err := client.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil {
-			return err
-		}
-	}
-	return nil
+	return client.ConfigResources{Node: node, Type: kmsg.ConfigResourceTypeClientMetrics}.Alter(ctx, name, values)
 }
