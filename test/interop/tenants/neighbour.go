@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -16,11 +18,18 @@ import (
 // disconnects a stalled client, so the neighbour cannot pass by waiting for that.
 const serviceTimeout = 20 * time.Second
 
-// newNeighbour returns a client that produces to the neighbour's topic, and consumes it in a group.
+// newNeighbour returns a client that produces to the neighbour's topic, and consumes it in a group from its present end. It
+// names that offset: kgo resolves a time with two requests, and skips a record that arrives between them.
 func (t *trial) newNeighbour(group string) *kgo.Client {
+	ctx, cancel := context.WithTimeout(t.Ctx, serviceTimeout)
+	defer cancel()
+	admin := kadm.NewClient(t.client(neighbour))
+	defer admin.Close()
+	ends, err := position.End().Resolve(ctx, admin, neighbour)
+	t.NoError(err)
 	return t.client(neighbour, kgo.DefaultProduceTopic(neighbour), kgo.ConsumeTopics(neighbour), kgo.ConsumerGroup(group),
 		kgo.DisableAutoCommit(), kgo.FetchMaxWait(100*time.Millisecond),
-		kgo.ConsumeResetOffset(kgo.NewOffset().AfterMilli(time.Now().UnixMilli()-1)))
+		kgo.ConsumeResetOffset(kgo.NewOffset().At(ends[neighbour][0].At)))
 }
 
 // round produces a compressed record that is no small request, consumes it, and commits its offset.
