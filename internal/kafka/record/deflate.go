@@ -62,7 +62,7 @@ func newDeflater(dst []byte, codec Codec, level int) *deflater {
 	d := &deflater{out: dst}
 	switch codec {
 	case CodecSnappy:
-		d.out = append(dst, xerial.Encode(nil, nil)...) // the header
+		d.out = append(dst, xerialHeader...)
 		return d
 	case CodecGzip:
 		d.encoder, d.pool = gzipEncoder(level)

@@ -19,6 +19,7 @@ import (
 // may be there again in place of a length.
 const (
 	xerialMagic      = "\x82SNAPPY\x00"
+	xerialHeader     = xerialMagic + "\x00\x00\x00\x01\x00\x00\x00\x01" // its version, and the oldest that can read it
 	xerialHeaderSize = 16
 
 	// snappyRatioMax is the most that a block can expand: a copy of three bytes yields 64. No
