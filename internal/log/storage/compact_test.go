@@ -9,6 +9,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -156,6 +157,26 @@ func TestABatchThatDecompressesBeyondTheMemoryIsCompacted(t *testing.T) {
 		if got := table(t, b); len(got) != 23 || !maps.Equal(got, want) {
 			t.Errorf("%s: the table has changed, and has %d keys", codec, len(got))
 		}
+	}
+}
+
+func TestCompactionKeepsABatchThatWouldGrowBeyondTheMemory(t *testing.T) {
+	c := compacted()
+	c.SegmentBytes, c.MaxMessageBytes, c.MaxDecompressedBytes, c.HeldBytesMax, c.Compact = 2<<20, 2<<20, 100<<20, 1<<20, false
+	b := newFixture(t, vfs.NewMem(), c)
+	large := record.NewBuilder(record.BuildOptions{Codec: record.CodecGzip})
+	for i := range 30 {
+		large.Append(testNow, fmt.Append(nil, i), make([]byte, 100<<10))
+	}
+	b.mustAppend(large.Build(), Append{Now: testNow})
+	b.mustAppend(keyed(nil, false, "3", "newer"), Append{Now: testNow})
+	c.Compact, c.MaxCompactionLag = true, time.Minute
+	b.log.SetConfig(c)
+	want := table(t, b)
+	b.sync()
+	_, err := b.log.Clean(CleanOptions{Now: time.Now().Add(time.Hour), EndOffset: b.log.EndOffset()})
+	if !errors.Is(err, record.ErrTooLarge) || !strings.Contains(err.Error(), "grows by more than 1 MiB") || !maps.Equal(table(t, b), want) {
+		t.Errorf("the table has changed, or the error is %v", err)
 	}
 }
 
