@@ -120,8 +120,8 @@ func (o Options) connectFirst(ctx context.Context) (*Cluster, error) {
 	return first, nil
 }
 
-// Metadata describes some topics, or all, as a node has them now. kadm's method may answer from kgo's cache, which
-// can be older than the caller's last change, and whose list of all topics lacks those that a request has evicted.
+// Metadata describes some topics, or all, as a node has them now. kadm's method may answer from kgo's cache.
+// That cache can be older than the caller's last change, and its list of all topics omits evicted ones.
 func (c *Cluster) Metadata(ctx context.Context, topics ...string) (kadm.Metadata, error) {
 	return c.Client.Metadata(kadm.WithAuthorizedOps(ctx), topics...) // its only way past the cache
 }

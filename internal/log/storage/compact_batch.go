@@ -133,7 +133,7 @@ func (f *filter) rebuild(horizon model.Timestamp) (record.Batch, error) {
 		if f.keep(r) {
 			f.pass.builder.Copy(r)
 		}
-		// Our codec's window may be smaller than the producer's, and then what was repetition is not any more.
+		// The batch may compress worse than before, since the producer's codec may have had a larger window.
 		if held := f.pass.config.HeldBytesMax; held > 0 && int64(f.pass.builder.HeldBytes()-len(f.batch)) > held {
 			return fmt.Errorf("the batch at offset %d grows by more than %d MiB when it is compressed again; give the node more memory: %w",
 				f.batch.BaseOffset(), held>>20, record.ErrTooLarge)

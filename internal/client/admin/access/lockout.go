@@ -35,24 +35,28 @@ func (m Managers) Lockout(next Managers, principal string) (host string, locked 
 			hosts = append(hosts, b.Host)
 		}
 	}
+	before, after := m.manages(principal), next.manages(principal)
 	for _, host := range hosts {
-		if m.includes(principal, host) && !next.includes(principal, host) {
+		if before(host) && !after(host) {
 			return host, true
 		}
 	}
 	return "", false
 }
 
-// includes reports whether a principal may manage ACLs from a host. A group stands for those whose token claims it.
-func (m Managers) includes(principal, host string) bool {
+// manages returns a function that reports whether a principal may manage ACLs from a host. A group stands for those whose
+// token claims it.
+func (m Managers) manages(principal string) func(host string) bool {
 	who := m.Subject(principal)
 	if group, ok := strings.CutPrefix(principal, acl.GroupPrefix); ok {
 		who.Listed = []string{group}
 	}
-	who.Host = AddressIn(host)
 	authorizer, set := m.Authorizer(), acl.Set{}.With(m.OnCluster, nil)
-	return authorizer.Allows(set, who, acl.Alter, acl.Cluster, acl.ClusterName) &&
-		authorizer.Allows(set, who, acl.Describe, acl.Cluster, acl.ClusterName)
+	return func(host string) bool {
+		who.Host = AddressIn(host)
+		return authorizer.Allows(set, who, acl.Alter, acl.Cluster, acl.ClusterName) &&
+			authorizer.Allows(set, who, acl.Describe, acl.Cluster, acl.ClusterName)
+	}
 }
 
 // AddressIn returns the address in an ACL's host or CIDR range, or the zero Addr if it has none.
