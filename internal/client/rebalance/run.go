@@ -23,9 +23,6 @@ import (
 // apart. Every electAgain checks, elections that another replica has won are repeated.
 const electionTries, verifyTries, electAgain = 10, 30, 5
 
-// cleanupTimeout bounds the last requests after an interruption.
-const cleanupTimeout = 30 * time.Second
-
 // Run rebalances the cluster. When ctx ends, Run starts no further move, reports those in progress, which continue, and
 // returns an error.
 func Run(ctx context.Context, options Options) error {
@@ -102,6 +99,9 @@ func (e *execution) run(ctx context.Context) error {
 	e.printf("\n")
 	t := &throttle{session: e.session}
 	if err := t.set(ctx, e.waiting, e.up); err != nil {
+		if ctx.Err() != nil {
+			return e.stopped(ctx, t, err)
+		}
 		return err
 	}
 	told := time.Now()
@@ -127,7 +127,7 @@ func (e *execution) run(ctx context.Context) error {
 		}
 	}
 	e.progress()
-	if err := errors.Join(t.remove(ctx), e.verify(ctx)); err != nil {
+	if err := errors.Join(t.cleanUp(ctx), e.verify(ctx)); err != nil {
 		return err
 	}
 	if e.failed > 0 && e.Out == io.Discard {
@@ -290,6 +290,10 @@ func (e *execution) startMoves(ctx context.Context) error {
 	}
 	answers, err := e.admin.AlterPartitionAssignments(ctx, ask)
 	if err != nil {
+		// Unless the controller has refused the request, its moves may have begun, and must keep their throttle.
+		if refusal, ok := errors.AsType[*kerr.Error](err); !ok || refusal.Retriable {
+			maps.Copy(e.running, asked)
+		}
 		return fmt.Errorf("ask for reassignments: %w", err)
 	}
 	for topic, partitions := range answers {
@@ -354,14 +358,10 @@ func (e *execution) stopped(ctx context.Context, t *throttle, why error) error {
 		why = errors.New("interrupted")
 	}
 	if n := len(e.running); n > 0 {
-		e.printf("%d reassignments continue; kafka-reassign-partitions --list shows them, and --cancel cancels them.\n", n)
+		e.printf("Up to %d reassignments continue; kafka-reassign-partitions --list shows them, and --cancel cancels them.\n", n)
 		t.printRemovalHint()
-	} else {
-		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), cleanupTimeout)
-		defer cancel()
-		if err := t.remove(ending); err != nil {
-			why = errors.Join(why, err)
-		}
+	} else if err := t.cleanUp(ctx); err != nil {
+		why = errors.Join(why, err)
 	}
 	return fmt.Errorf("%w: %d partitions were not started; another run resumes from here", why, left)
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -30,6 +31,9 @@ const (
 // listBytesMax bounds a list of replicas: Kafka's values end at 32 KiB. If a list would be longer
 // the whole topic is throttled, which affects only replicas that are not in sync.
 const listBytesMax = 30_000
+
+// cleanupTimeout bounds the removal of the throttle after an interruption.
+const cleanupTimeout = 30 * time.Second
 
 // throttle sets and removes these settings for one plan.
 type throttle struct {
@@ -116,6 +120,14 @@ func (t *throttle) remove(ctx context.Context) error {
 		return fmt.Errorf("remove the throttle: %w", err)
 	}
 	return nil
+}
+
+// cleanUp is remove for the end of a run. It goes on for cleanupTimeout after ctx has ended.
+func (t *throttle) cleanUp(ctx context.Context) error {
+	removing, cancel := context.WithCancel(context.WithoutCancel(ctx))
+	defer cancel()
+	defer context.AfterFunc(ctx, func() { time.AfterFunc(cleanupTimeout, cancel) })()
+	return t.remove(removing)
 }
 
 // printRemovalHint says how to remove the settings later.

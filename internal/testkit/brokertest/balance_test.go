@@ -2,8 +2,10 @@ package brokertest
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"log/slog"
+	"net"
 	"slices"
 	"strings"
 	"testing"
@@ -14,23 +16,27 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 const unevenTopic, unevenPartitions = "uneven", 12
 
-// startUneven starts three nodes with a topic that is on only two of them, as if the third had just joined.
-func startUneven(t *testing.T, logger *slog.Logger) *Cluster {
+// startUneven starts three nodes with a topic that is on only two of them: the third joins last, so that no partition
+// moves while it is still empty. Each partition has a record of valueBytes.
+//
+// The disks are in memory, since a stall of the machine's disk would move leaders or the controller, and so change the plan.
+func startUneven(t *testing.T, logger *slog.Logger, valueBytes int, settings ...string) *Cluster {
 	t.Helper()
-	c := StartCluster(t, logger, []int{1, 2, 3})
-	c.createUneven(t)
-	return c
-}
-
-func (c *Cluster) createUneven(t *testing.T) {
-	t.Helper()
+	c := StartCluster(t, logger, nil, append(settings, "log.dir.reserve.bytes=0")...)
+	c.Disks = [...]vfs.FS{vfs.NewMem(), vfs.NewMem(), vfs.NewMem()}
+	c.layout.dirs = [...]string{"/data", "/data", "/data"}
+	c.Start(1, 2)
 	replicas := slices.Repeat([][]int32{{1, 2}, {2, 1}}, unevenPartitions/2)
 	createAssigned(t, c.Nodes[0].Client(), kmsg.CreateTopicsRequestTopic{Topic: unevenTopic}, replicas...)
+	c.fill(t, valueBytes)
+	c.Start(3)
+	return c
 }
 
 // fill produces to each partition.
@@ -101,8 +107,7 @@ func (c *Cluster) preferredLeadersLead(t *testing.T) func() error {
 // node that is to go has nothing in the end.
 func TestTheCommandBalances(t *testing.T) {
 	t.Parallel()
-	c := startUneven(t, strictLogger(t))
-	c.fill(t, 100)
+	c := startUneven(t, strictLogger(t), 100)
 	f := func(o rebalance.Options, wantReplicas, wantFirst [clusterSize]int, words ...string) {
 		t.Helper()
 		c.awaitAgreement(t)
@@ -137,8 +142,7 @@ func TestTheCommandBalances(t *testing.T) {
 // a rate at which each move would take hours only the first ones begin.
 func TestTheCommandIsInterrupted(t *testing.T) {
 	t.Parallel()
-	c := startUneven(t, strictLogger(t))
-	c.fill(t, 100_000)
+	c := startUneven(t, strictLogger(t), 100_000)
 	c.awaitAgreement(t)
 	ctx, interrupt := context.WithCancel(Context(t))
 	ended := make(chan error, 1)
@@ -182,19 +186,56 @@ func TestTheCommandIsInterrupted(t *testing.T) {
 	}
 }
 
+// interruptingConn calls interrupt once it has sent a request with the given key.
+type interruptingConn struct {
+	net.Conn
+	key       kmsg.Key
+	interrupt func()
+}
+
+func (c interruptingConn) Write(frame []byte) (int, error) {
+	n, err := c.Conn.Write(frame)
+	if kmsg.Key(binary.BigEndian.Uint16(frame[4:])) == c.key {
+		c.interrupt()
+	}
+	return n, err
+}
+
+// Goal: a command that is interrupted before its request is answered takes into account that the request may have worked.
+func TestTheCommandIsInterruptedDuringARequest(t *testing.T) {
+	t.Parallel()
+	c := startUneven(t, strictLogger(t), 100_000)
+	c.awaitAgreement(t)
+	interruptedAt := func(key kmsg.Key) (string, error) {
+		ctx, interrupt := context.WithCancel(Context(t))
+		defer interrupt()
+		o := rebalance.Options{BytesPerSecond: 10}
+		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
+			conn, err := new(net.Dialer).DialContext(ctx, network, address)
+			return interruptingConn{conn, key, interrupt}, err
+		}
+		return c.balance(ctx, o)
+	}
+	out, err := interruptedAt(kmsg.IncrementalAlterConfigs)
+	if err == nil || err.Error() != "interrupted: 8 partitions were not started; another run resumes from here" {
+		t.Errorf("while it sets the throttle: %v\n%s", err, out)
+	}
+	out, err = interruptedAt(kmsg.AlterPartitionAssignments)
+	if err == nil || !strings.Contains(out, "Up to 1 reassignments continue") || !strings.Contains(out, "They stay throttled") {
+		t.Errorf("while it starts a move: %v\n%s", err, out)
+	}
+}
+
 // Goal: with balancer.enable the cluster evens itself out, under load, nothing that is
 // acknowledged is lost, and what was copied is counted as sent within the balancer's limit.
 func TestAClusterBalancesItself(t *testing.T) {
 	t.Parallel()
 	const valueBytes = 100_000
 	ready := adminAddresses{strictLogger(t).Handler(), make(chan string, clusterSize)}
-	// Node 3 joins last, so that no partition moves while it is still empty.
-	c := StartCluster(t, slog.New(ready), []int{1, 2},
+	c := startUneven(t, slog.New(ready), valueBytes,
 		"balancer.enable=true", "balancer.check.interval.seconds=1", "auto.leader.rebalance.enable=false")
-	c.createUneven(t)
-	c.fill(t, valueBytes)
-	c.Start(3)
-	stop := produceUntilStopped(t, c.Client(kgo.DefaultProduceTopic(unevenTopic), kgo.RequiredAcks(kgo.AllISRAcks())))
+	stop := produceUntilStopped(t, c.Client(kgo.DefaultProduceTopic(unevenTopic), kgo.RequiredAcks(kgo.AllISRAcks()),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))) // the balancer would trade replicas against uneven traffic
 	even := func() error {
 		replicas, first := c.spread(t)
 		if replicas != [clusterSize]int{8, 8, 8} || first != [clusterSize]int{4, 4, 4} {

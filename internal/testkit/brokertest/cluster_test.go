@@ -72,7 +72,9 @@ func described(t *testing.T, node *Broker, topics []string) (all []partitionStat
 	for _, name := range topics {
 		ask.Topics = append(ask.Topics, kmsg.MetadataRequestTopic{Topic: &name})
 	}
-	for _, topic := range node.Raw(t).Ask(ask).(*kmsg.MetadataResponse).Topics {
+	raw := node.Raw(t)
+	defer raw.Close() // callers poll, and would use up the process's files
+	for _, topic := range raw.Ask(ask).(*kmsg.MetadataResponse).Topics {
 		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
 			return nil, fmt.Errorf("%s: %w", *topic.Topic, err)
 		}

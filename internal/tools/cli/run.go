@@ -54,7 +54,7 @@ func (e *Env) Run(ctx context.Context, root *cobra.Command, args []string) int {
 		return int(code)
 	}
 	if ctx.Err() != nil {
-		e.Notef("%s: interrupted: %v", root.Name(), err)
+		e.Notef("%s: interrupted: %s", root.Name(), strings.TrimPrefix(err.Error(), "interrupted: "))
 		return exitInterrupted
 	}
 	e.Notef("%s: %v", root.Name(), e.withLostQuorum(ctx, err))
