@@ -48,6 +48,7 @@ const (
 	KindCopy                                  // since Protocol5: see Copies
 	KindStoreProbe                            // since Protocol5: package tiering
 	KindRepair                                // since Protocol5: package tiering
+	KindProducerRoom                          // message, which nodes before Protocol5 drop: storage.ProducerRoom or null
 )
 
 // commandResponse is the response to a forwarded command.

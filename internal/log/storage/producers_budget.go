@@ -27,15 +27,17 @@ const ProducerStateBytes = 256
 //
 // A nil ProducerBudget has no limit. It may be used concurrently, and takes no other lock under its own.
 type ProducerBudget struct {
-	limit   int64 // states of one user
-	logger  *slog.Logger
-	crowded chan struct{}
+	limit                int64 // states of one user
+	replicas             func(model.TopicPartition) []model.NodeID
+	logger               *slog.Logger
+	crowded, roomChanged chan struct{}
 
 	mu           sync.Mutex
 	total, owned int64                                       // all states and reservations, and those that have a user
 	users        map[model.Principal]map[string]*userAccount // by user and topic
 	unowned      map[string]int64                            // by topic
 	reserved     map[reservationKey]reservation
+	others       map[model.NodeID]reportedRoom // the nodes that are short of room
 	refusals     int64
 	logged       model.Timestamp
 }
@@ -57,12 +59,14 @@ type reservation struct {
 	used  model.Timestamp
 }
 
-// NewProducerBudget returns a budget in which one user can hold userBytesMax, and all together twice as much.
-func NewProducerBudget(userBytesMax int64, logger *slog.Logger) *ProducerBudget {
+// NewProducerBudget returns a budget in which one user can hold userBytesMax, and all together twice as much. replicas
+// returns the nodes of a partition, and must not block.
+func NewProducerBudget(userBytesMax int64, replicas func(model.TopicPartition) []model.NodeID, logger *slog.Logger) *ProducerBudget {
 	return &ProducerBudget{
-		limit: userBytesMax / ProducerStateBytes, logger: logger, crowded: make(chan struct{}, 1),
+		limit: userBytesMax / ProducerStateBytes, replicas: replicas, logger: logger,
+		crowded: make(chan struct{}, 1), roomChanged: make(chan struct{}, 1),
 		users: make(map[model.Principal]map[string]*userAccount), unowned: make(map[string]int64),
-		reserved: make(map[reservationKey]reservation),
+		reserved: make(map[reservationKey]reservation), others: make(map[model.NodeID]reportedRoom),
 	}
 }
 
@@ -79,8 +83,10 @@ func (b *ProducerBudget) Reserve(user model.Principal, tp model.TopicPartition, 
 		key := reservationKey{tp, id}
 		r, ok := b.reserved[key]
 		if !ok {
-			if !admitted && !b.admits(user, tp.Topic) {
-				return b.refuse(user, tp.Topic, now)
+			if !admitted {
+				if err := b.checkRoom(user, tp, now); err != nil {
+					return err
+				}
 			}
 			admitted, r.owner = true, b.accountOf(user, tp.Topic)
 			b.add(r.owner, tp.Topic, 1)
@@ -91,42 +97,47 @@ func (b *ProducerBudget) Reserve(user model.Principal, tp model.TopicPartition, 
 	return nil
 }
 
-// admits reports whether a user may have another state in a topic. As in quota.Pool, it may hold as much as is still free.
-// There are two exceptions, each up to a sixteenth of the limit.
-func (b *ProducerBudget) admits(user model.Principal, topic string) bool {
-	if b.total < b.limit {
-		return true
+// checkRoom returns an ErrProducersFull unless this node and the partition's others have room for another state of a user.
+func (b *ProducerBudget) checkRoom(user model.Principal, tp model.TopicPartition, now model.Timestamp) error {
+	if b.total < b.limit && len(b.others) == 0 {
+		return nil
 	}
-	var own, ownHere int64
-	unowned := b.unowned[topic]
-	for _, t := range b.users[user] {
-		own += t.states
-		if t.topic == topic {
-			ownHere = t.states
-		} else {
-			unowned += b.unowned[t.topic]
-		}
+	h := b.holdingOf(user, tp.Topic)
+	if !b.room().admits(h) {
+		return b.refuse(user, tp.Topic, "this node", now)
 	}
-	held, free, few := own+unowned, 2*b.limit-b.total, b.limit/16
-	return held < free ||
-		// One application does not stop the others of its user. Without authentication, all have the same user.
-		ownHere+b.unowned[topic] < few && held < 3*free ||
-		// States without an owner stop nobody who has hardly any.
-		own < min(few, 2*b.limit-b.owned)
+	if node := b.replicaWithoutRoom(tp, h); node != model.NoNode {
+		return b.refuse(user, tp.Topic, fmt.Sprint("node ", node), now)
+	}
+	return nil
 }
 
-func (b *ProducerBudget) refuse(user model.Principal, topic string, now model.Timestamp) error {
+func (b *ProducerBudget) holdingOf(user model.Principal, topic string) holding {
+	h := holding{all: b.unowned[topic], inTopic: b.unowned[topic]}
+	for _, t := range b.users[user] {
+		h.own += t.states
+		if t.topic == topic {
+			h.inTopic += t.states
+		} else {
+			h.all += b.unowned[t.topic]
+		}
+	}
+	h.all += h.own
+	return h
+}
+
+func (b *ProducerBudget) refuse(user model.Principal, topic, node string, now model.Timestamp) error {
 	const remedy = "reuse producers instead of creating new ones, shorten producer.id.expiration.ms, " +
 		"or raise producer.state.max.bytes.per.user"
 	b.refusals++
 	if now.Time().Sub(b.logged.Time()) >= time.Minute {
 		b.logged = now
 		b.logger.Warn("Refused a new producer: "+remedy,
-			"principal", user.String(), "topic", topic, "all_users_bytes", b.total*ProducerStateBytes)
+			"principal", user.String(), "topic", topic, "no_room_on", node, "all_users_bytes", b.total*ProducerStateBytes)
 	}
-	b.signalCrowded()
-	return fmt.Errorf("%w: the node remembers each producer in each of its partitions, and has no more memory for those of %s: %s",
-		ErrProducersFull, user, remedy)
+	b.ExpireSoon()
+	return fmt.Errorf("%w: %s remembers each producer in each of its partitions, and has no more memory for those of %s: %s",
+		ErrProducersFull, node, user, remedy)
 }
 
 func (b *ProducerBudget) accountOf(user model.Principal, topic string) *userAccount {
@@ -145,7 +156,10 @@ func (b *ProducerBudget) accountOf(user model.Principal, topic string) *userAcco
 func (b *ProducerBudget) add(owner *userAccount, topic string, n int64) {
 	b.total += n
 	if n > 0 && b.total > b.limit {
-		b.signalCrowded()
+		b.ExpireSoon()
+	}
+	if max(b.total, b.total-n) > b.limit {
+		signal(b.roomChanged)
 	}
 	if owner == nil {
 		b.unowned[topic] += n
@@ -218,14 +232,10 @@ func (b *ProducerBudget) Crowded() <-chan struct{} {
 	return b.crowded
 }
 
-func (b *ProducerBudget) signalCrowded() {
-	select {
-	case b.crowded <- struct{}{}:
-	default:
-	}
-}
+// ExpireSoon makes Crowded receive.
+func (b *ProducerBudget) ExpireSoon() { signal(b.crowded) }
 
-// ProducerBudgetStats are the figures of a ProducerBudget. Nobody is refused while Bytes stays below UserBytesMax.
+// ProducerBudgetStats are the figures of a ProducerBudget. Nobody is refused while Bytes stays below UserBytesMax on every node.
 type ProducerBudgetStats struct {
 	Bytes        int64 // of all users
 	UserBytesMax int64

@@ -15,8 +15,16 @@ import (
 
 func userNamed(name string) model.Principal { return model.Principal{Type: "User", Name: name} }
 
+// followedBy0 puts a replica of every partition on node 0, except for those of the topic "elsewhere".
+func followedBy0(tp model.TopicPartition) []model.NodeID {
+	if tp.Topic == "elsewhere" {
+		return nil
+	}
+	return []model.NodeID{0}
+}
+
 func budgetOf(states int64) *ProducerBudget {
-	return NewProducerBudget(states*ProducerStateBytes, quiet())
+	return NewProducerBudget(states*ProducerStateBytes, followedBy0, quiet())
 }
 
 // countedIn makes the fixture's log count in a budget, as if it had been opened with it.
@@ -94,6 +102,39 @@ func TestUsersShareProducerStatesAcrossTopics(t *testing.T) {
 	}
 	if ann, bob := fill("ann", many...), fill("bob", "c"); ann > 150 || bob < 300 {
 		t.Errorf("%d states for the user of the crowded topics, and %d for another", ann, bob)
+	}
+}
+
+func TestAFollowerOfManyLeadersStaysWithinItsLimit(t *testing.T) {
+	const limit, nodes = 1600, 21
+	follower, next := budgetOf(limit), model.ProducerID(0)
+	var leaders []*ProducerBudget
+	for range nodes - 1 {
+		leaders = append(leaders, budgetOf(limit))
+	}
+	admits := func(leader int, user, topic string, until time.Time) bool {
+		next++
+		leaders[leader].SetRoomOf(0, follower.RoomForLeaders(nodes), until)
+		return leaders[leader].Reserve(userNamed(user), model.TopicPartition{Topic: topic}, testNow, next) == nil
+	}
+	soon := time.Now().Add(time.Hour)
+	fill := func(user string) (n int) {
+		for leader := range leaders {
+			for topic := user + strconv.Itoa(leader); admits(leader, user, topic, soon); n++ {
+				follower.add(nil, topic, 1)
+			}
+		}
+		return n
+	}
+	ann, bob := fill("ann"), fill("bob")
+	if ann < limit || ann > 2*limit+limit/16 || bob < limit/20 || bob > limit/16 {
+		t.Errorf("the follower holds %d states of the first user, and %d of the second", ann, bob)
+	}
+	if !admits(1, "ann", "elsewhere", soon) {
+		t.Error("refused in a partition that the follower does not have")
+	}
+	if !admits(1, "ann", "ann1", time.Now().Add(-time.Second)) {
+		t.Error("refused after the follower's report has expired")
 	}
 }
 

@@ -214,6 +214,7 @@ func (b *clustered) registration() controller.RegisterBroker {
 func (b *clustered) serve(ctx context.Context, running *stages) error {
 	running.start("member", b.member.Run)
 	running.start("yield", b.yieldWhileFull)
+	running.start("producer-room", b.reportProducerRoom)
 	if b.config.Cluster.AutoJoin {
 		running.start("auto-join", func(ctx context.Context) error { return b.bootstrap.AutoJoin(ctx, b.router) })
 	}

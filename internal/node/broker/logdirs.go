@@ -22,7 +22,7 @@ import (
 // the data directory. If any of them fails, the node stops (ADR 6).
 func (b *Broker) newDisks() {
 	all, writeFiles := b.dirs.All(), storage.NewWriteFiles(b.logFilesMax)
-	b.producers = storage.NewProducerBudget(b.producerUserBytesMax(), b.logger)
+	b.producers = storage.NewProducerBudget(b.producerUserBytesMax(), b.replicasOf, b.logger)
 	for _, dir := range all {
 		o := storage.DiskOptions{
 			FS: b.fs, Dir: dir.Path, Logger: b.logger, CheckpointInterval: b.config.Storage.CheckpointInterval,

@@ -27,6 +27,8 @@ func (h peerHandler) Message(from model.NodeID, kind peer.Kind, body []byte) {
 		err = h.b.bootstrap.MaybeCampaign()
 	case membership.KindAnswer:
 		err = h.b.member.HandleAnswer(from, body)
+	case membership.KindProducerRoom:
+		err = h.b.handleProducerRoom(from, body)
 	default:
 		err = fmt.Errorf("kind %d is not known", kind)
 	}

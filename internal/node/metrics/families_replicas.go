@@ -26,7 +26,7 @@ func replicaFamilies() []family {
 		scalar("chronik_producer_memory_bytes", gauge, "Estimated memory of the states of all idempotent and transactional producers.",
 			func(s *scrape) float64 { return float64(s.producers.Bytes) }),
 		scalar("chronik_producer_memory_user_limit_bytes", gauge,
-			"The setting producer.state.max.bytes.per.user. Nobody is refused while all users together hold less.",
+			"The setting producer.state.max.bytes.per.user. Nobody is refused while all users together hold less on every node.",
 			func(s *scrape) float64 { return float64(s.producers.UserBytesMax) }),
 		scalar("chronik_producer_memory_refusals_total", counter, "How often a new producer was refused in a partition for lack of memory.",
 			func(s *scrape) float64 { return float64(s.producers.Refusals) }),

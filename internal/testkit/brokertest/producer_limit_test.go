@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -43,6 +44,38 @@ func TestOneUsersProducersLeaveRoomForOthers(t *testing.T) {
 	_, err := admin.AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: "producer.id.expiration.ms", Value: new("1")}})
 	must(t, err)
 	require.Eventually(t, func() error { return send(refused) })
+}
+
+// Each of two leaders would admit 1,024 producers, and their follower has room for 8.
+func TestLeadersRefuseProducersForWhichAFollowerHasNoRoom(t *testing.T) {
+	t.Parallel()
+	c := StartCluster(t, logger(t), []int{1, 2}, "producer.state.max.bytes.per.user=262144")
+	c.settings = []string{"producer.state.max.bytes.per.user=1024"}
+	c.Start(3)
+	for topic, replicas := range map[string][]int32{"a": {1, 3}, "b": {2, 3}, "elsewhere": {1, 2}} {
+		createAssigned(t, c.Nodes[0].Client(), kmsg.CreateTopicsRequestTopic{Topic: topic}, replicas)
+	}
+	send := func(topic string) error {
+		producer := c.Client(kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(10*time.Millisecond))
+		defer producer.Close()
+		return producer.ProduceSync(Context(t), kgo.StringRecord("v")).FirstErr()
+	}
+	for _, topic := range []string{"a", "b"} {
+		admitted := 0
+		err := send(topic)
+		for ; err == nil; err = send(topic) {
+			admitted++
+		}
+		if !errors.Is(err, kerr.PolicyViolation) || admitted >= 1024 {
+			t.Fatalf("%s: after %d producers: %v", topic, admitted, err)
+		}
+	}
+	must(t, send("elsewhere"))
+
+	// The follower forgets producers although it refuses none itself.
+	_, err := kadm.NewClient(c.Client()).AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: "producer.id.expiration.ms", Value: new("1")}})
+	must(t, err)
+	require.Eventually(t, func() error { return errors.Join(send("a"), send("b")) })
 }
 
 // A marker creates a producer's state even in a partition to which its transaction has written nothing.
