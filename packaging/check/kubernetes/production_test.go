@@ -54,7 +54,7 @@ func TestProduction(t *testing.T) {
 	step("an upgrade waits while a voter has lost its volume")
 	r.issue(keys, "renewed")
 	r.loseVolume(0)
-	check.Run(t, r.deploy("--set", `settings.num\.partitions=6`)...)
+	check.Run(t, r.deploy("--set", `settings.num\.partitions=6,apply.files.topics\.yaml=null`)...)
 	r.awaitDelayedStop(2, 0)
 	admin.Produce(t, "second")
 	check.Await(t, "renewed", "sh", "-c", "openssl s_client -connect "+r.host(1)+":9092 </dev/null 2>&1")
@@ -67,6 +67,10 @@ func TestProduction(t *testing.T) {
 	r.exec(0, "chronik cluster config get num.partitions --node 0", "6")
 	admin.Holds(t, "first", "second")
 	check.Contains(t, r.run("logs", "job/chronik-apply"), "The cluster matches the files")
+	if files := r.get("configmap/chronik-apply", "{.data}"); strings.Contains(files, "team.orders") {
+		t.Fatal("the topic's file is still there: ", files)
+	}
+	r.exec(0, "chronik topic list", "team.orders") // although its file is gone
 
 	step("a mistyped setting fails the upgrade before it touches a pod")
 	generation := r.get("statefulset/chronik", "{.metadata.generation}")

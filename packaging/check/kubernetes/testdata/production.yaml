@@ -9,8 +9,9 @@ apply:
   secretName: users
   flags: [--tls-external]
   files:
-    team.yaml: |
+    topics.yaml: |
       topics: {team.orders: {partitions: 2, replicas: 3}}
+    users.yaml: |
       users: {alice: {mechanisms: [SCRAM-SHA-512]}}
     strimzi.yaml: |
       {apiVersion: kafka.strimzi.io/v1, kind: KafkaUser, metadata: {name: app}, spec: {authentication: {type: tls}, quotas: {producerByteRate: 9999}}}
