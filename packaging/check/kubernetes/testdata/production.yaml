@@ -9,8 +9,6 @@ apply:
   secretName: users
   flags: [--tls-external]
   files:
-    topics.yaml: |
-      topics: {team.orders: {partitions: 2, replicas: 3}}
     users.yaml: |
       users: {alice: {mechanisms: [SCRAM-SHA-512]}}
     strimzi.yaml: |

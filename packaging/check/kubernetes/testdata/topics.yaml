@@ -1,0 +1,1 @@
+topics: {team.orders: {partitions: 2, replicas: 3}}
