@@ -20,7 +20,7 @@ import (
 const (
 	xerialMagic      = "\x82SNAPPY\x00"
 	xerialHeader     = xerialMagic + "\x00\x00\x00\x01\x00\x00\x00\x01" // its version, and the oldest that can read it
-	xerialHeaderSize = 16
+	xerialHeaderSize = len(xerialHeader)
 
 	// snappyRatioMax is the most that a block can expand: a copy of three bytes yields 64. No
 	// memory is allocated for a block that claims more.
