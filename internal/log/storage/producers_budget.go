@@ -97,8 +97,9 @@ func (b *ProducerBudget) Reserve(user model.Principal, tp model.TopicPartition, 
 	return nil
 }
 
-// checkRoom returns an ErrProducersFull unless this node and the partition's others have room for another state of a user.
+// checkRoom returns an ErrProducersFull unless this node and the partition's other replicas have room for another state of a user.
 func (b *ProducerBudget) checkRoom(user model.Principal, tp model.TopicPartition, now model.Timestamp) error {
+	b.forgetExpiredRooms()
 	if b.total < b.limit && len(b.others) == 0 {
 		return nil
 	}
@@ -106,8 +107,10 @@ func (b *ProducerBudget) checkRoom(user model.Principal, tp model.TopicPartition
 	if !b.room().admits(h) {
 		return b.refuse(user, tp.Topic, "this node", now)
 	}
-	if node := b.replicaWithoutRoom(tp, h); node != model.NoNode {
-		return b.refuse(user, tp.Topic, fmt.Sprint("node ", node), now)
+	for _, node := range b.replicas(tp) {
+		if r, ok := b.others[node]; ok && !r.admits(h) {
+			return b.refuse(user, tp.Topic, fmt.Sprint("node ", node), now)
+		}
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"maps"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -8,7 +9,8 @@ import (
 
 // How a ProducerBudget bounds the states that its node copies as a follower. A follower cannot refuse them, so a node that holds more
 // than one user's limit tells the others how much room it has left. They admit a producer to one of its partitions only if that
-// room would admit it too. With n leaders that each let a user hold as much as is free, the follower stays below twice the limit.
+// room would admit it too. Each leader lets a user hold as much as is free there, so the follower stays below twice the limit, plus
+// each user's Least.
 
 // ProducerRoom is the room that a node has for more states of producers. Nodes send it to each other as JSON.
 type ProducerRoom struct {
@@ -74,17 +76,7 @@ func (b *ProducerBudget) SetRoomOf(node model.NodeID, room *ProducerRoom, until 
 	b.others[node] = reportedRoom{*room, until}
 }
 
-// replicaWithoutRoom returns another node of a partition that has no room for a user's next state, or NoNode. The caller holds mu.
-func (b *ProducerBudget) replicaWithoutRoom(tp model.TopicPartition, h holding) model.NodeID {
-	for _, node := range b.replicas(tp) {
-		r, ok := b.others[node]
-		switch {
-		case !ok:
-		case time.Now().After(r.until):
-			delete(b.others, node)
-		case !r.admits(h):
-			return node
-		}
-	}
-	return model.NoNode
+// forgetExpiredRooms removes the reports that no longer count. The caller holds mu.
+func (b *ProducerBudget) forgetExpiredRooms() {
+	maps.DeleteFunc(b.others, func(_ model.NodeID, r reportedRoom) bool { return time.Now().After(r.until) })
 }
