@@ -2,6 +2,8 @@ package httpapi_test
 
 import (
 	"fmt"
+	"io"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -82,6 +84,16 @@ func TestListsAndHeadersHaveLimits(t *testing.T) {
 		c.header.Set(fmt.Sprint("H", i), "")
 	}
 	c.expect(subjects, "", 400)
+
+	// The rest of such a header must not make the node reset the connection, which could lose the response.
+	conn, err := net.Dial("tcp", strings.TrimPrefix(c.url, "http://"))
+	require.NoError(t, err)
+	defer conn.Close()
+	_, err = io.WriteString(conn, "GET /subjects HTTP/1.1\r\n"+strings.Repeat("H: v\r\n", 5000))
+	require.NoError(t, err)
+	if response, err := io.ReadAll(conn); err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 400") {
+		t.Errorf("%q, %v", response, err)
+	}
 }
 
 func TestFailedLoginsCountForEachClientOfATrustedProxy(t *testing.T) {

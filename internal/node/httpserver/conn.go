@@ -14,6 +14,9 @@ import (
 // headerLinesMax bounds the lines of a request's header, give or take one read. Parsed, a short line takes twenty times its bytes.
 const headerLinesMax = 200
 
+// lingerMax is how long a connection stays open after its header was refused, as in package http.
+const lingerMax = 500 * time.Millisecond
+
 var errHeaderLines = errors.New("the header has too many lines")
 
 // listener accepts connections of the type conn, or tlsConn if it has a config.
@@ -43,6 +46,8 @@ type conn struct {
 	socket net.Conn // below TLS
 	busy   atomic.Bool
 	lines  atomic.Int64 // that have been read while it was not busy
+	// refused is set once a header has had too many lines.
+	refused atomic.Bool
 }
 
 // accepted is what a listener returns.
@@ -59,6 +64,7 @@ func (c *conn) setBusy(busy bool) {
 // Read implements net.Conn.
 func (c *conn) Read(p []byte) (int, error) {
 	if c.lines.Load() > headerLinesMax {
+		c.refused.Store(true)
 		return 0, errHeaderLines
 	}
 	n, err := c.Conn.Read(p)
@@ -66,6 +72,15 @@ func (c *conn) Read(p []byte) (int, error) {
 		c.lines.Add(int64(bytes.Count(p[:n], []byte("\n"))))
 	}
 	return n, err
+}
+
+// Close implements net.Conn. After a header with too many lines, it first discards what the client is still sending. Otherwise
+// the kernel would reset the connection, and the client could lose the refusal.
+func (c *conn) Close() error {
+	if c.refused.Swap(false) && c.CloseWrite() == nil && c.socket.SetReadDeadline(time.Now().Add(lingerMax)) == nil {
+		_, _ = io.Copy(io.Discard, c.socket)
+	}
+	return c.Conn.Close()
 }
 
 // CloseWrite lets package http deliver a refusal to a client that is still sending.
