@@ -120,8 +120,7 @@ func (c *Config) with(d Dynamic) (*security, error) {
 		}
 		above[name] = value{Text: text, Origin: dynamicOrigin, Rank: fromMetadata}
 	}
-	g, err := merge(start.given.values, above)
-	return &security{given: g, strict: start.strict, used: make(map[string]bool)}, err
+	return &security{given: merge(start.given.values, above), strict: start.strict, used: make(map[string]bool)}, nil
 }
 
 // dynamicText checks a dynamic value, and fills in its placeholders. A client has chosen it, so it gets no provided text

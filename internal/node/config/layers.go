@@ -1,13 +1,10 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	"github.com/knadh/koanf/v2"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
@@ -24,7 +21,7 @@ const (
 	fromMetadata // dynamic settings
 )
 
-// value is a setting's text with its origin. Its fields are exported because koanf copies values by reflection.
+// value is a setting's text with its origin.
 type value struct {
 	Text string
 	// Origin is where it was given, for errors: "--kafka-port",
@@ -40,18 +37,6 @@ type value struct {
 // layer holds the settings of one source, by name.
 type layer map[string]value
 
-// Read implements koanf.Provider.
-func (l layer) Read() (map[string]any, error) {
-	m := make(map[string]any, len(l))
-	for name, v := range l {
-		m[name] = v
-	}
-	return m, nil
-}
-
-// ReadBytes implements koanf.Provider. It is only for sources that need a parser.
-func (l layer) ReadBytes() ([]byte, error) { return nil, errors.New("a layer has no bytes") }
-
 // given holds the explicitly set values of all layers, merged.
 type given struct {
 	values layer
@@ -59,25 +44,12 @@ type given struct {
 }
 
 // merge merges layers; later ones win.
-func merge(layers ...layer) (given, error) {
-	// Kafka's names do not form a tree (log.dir has a value, and so has log.dir.failure.timeout.ms), so the delimiter
-	// is one that no name contains.
-	merged := koanf.New("\n")
+func merge(layers ...layer) given {
+	values := make(layer)
 	for _, l := range layers {
-		if len(l) == 0 {
-			continue
-		}
-		if err := merged.Load(l, nil); err != nil {
-			return given{}, fmt.Errorf("merge settings: %w", err)
-		}
+		maps.Copy(values, l)
 	}
-	// koanf copies a value on every Get, so get each only once.
-	g := given{sorted: merged.Keys()}
-	g.values = make(layer, len(g.sorted))
-	for _, name := range g.sorted {
-		g.values[name], _ = merged.Get(name).(value)
-	}
-	return g, nil
+	return given{values: values, sorted: slices.Sorted(maps.Keys(values))}
 }
 
 // get returns the value of a name. A blank value counts as unset.

@@ -105,8 +105,7 @@ func FuzzProperties(f *testing.F) {
 		if err := l.check(new(unknownNames)); err != nil {
 			return
 		}
-		g, err := merge(l)
-		require.NoError(t, err)
+		g := merge(l)
 		if listening, err := decideListeners(g, func() (string, error) { return "box", nil }); err == nil {
 			if len(listening.listeners) == 0 {
 				t.Error("no listener")

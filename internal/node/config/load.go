@@ -61,10 +61,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	if err := cmp.Or(unknown.err(), wrong); err != nil {
 		return nil, err
 	}
-	g, err := merge(from.layers...)
-	if err != nil {
-		return nil, err
-	}
+	g := merge(from.layers...)
 	listening, err := decideListeners(g, s.hostname)
 	if err != nil {
 		return nil, err

@@ -110,29 +110,23 @@ const dataMark = "meta.properties"
 // keepExistingData ignores the data directories in KAFKA_ variables, with a warning, if they are empty and the
 // directory that applies without them has data. A node that was first started by a release that ignored those
 // variables thus keeps its data.
-func (l layer) keepExistingData(file layer, nearer ...layer) ([]string, error) {
+func (l layer) keepExistingData(file layer, nearer ...layer) []string {
 	v, ok := l["log.dirs"]
 	if !ok {
 		if v, ok = l["log.dir"]; !ok {
-			return nil, nil
+			return nil
 		}
 	}
-	with, err := merge(append([]layer{file, l}, nearer...)...)
-	if err != nil {
-		return nil, err
-	}
-	without, err := merge(append([]layer{file}, nearer...)...)
-	if err != nil {
-		return nil, err
-	}
+	with := merge(append([]layer{file, l}, nearer...)...)
+	without := merge(append([]layer{file}, nearer...)...)
 	if hasData(dataDir(with)) || !hasData(dataDir(without)) {
-		return nil, nil
+		return nil
 	}
 	delete(l, "log.dirs")
 	delete(l, "log.dir")
 	return []string{fmt.Sprintf("%s=%s is ignored, since it has no data yet, and there is data in %s: move that, "+
 		"or name it in CHRONIK_LOG_DIRS",
-		v.Origin, v.Text, dataDir(without))}, nil
+		v.Origin, v.Text, dataDir(without))}
 }
 
 func hasData(dir string) bool {

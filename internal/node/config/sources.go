@@ -39,9 +39,7 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 	given := sources{clusterID: environment.clusterID}
 	given.providers = fillPlaceholders(s.Environ, file, environment.kafka, environment.own, fromFlags)
 	given.ignored = environment.kafka.dropOverridden(environment.own, fromFlags)
-	if given.warnings, err = environment.kafka.keepExistingData(file, environment.own, fromFlags); err != nil {
-		return sources{}, err
-	}
+	given.warnings = environment.kafka.keepExistingData(file, environment.own, fromFlags)
 	environment.kafka.deriveListeners(file, environment.own, fromFlags)
 	if len(environment.others) > 0 {
 		given.ignored = append(given.ignored, Ignored{Reason: variablesReason, Names: environment.others})

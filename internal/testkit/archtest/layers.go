@@ -66,8 +66,6 @@ func restrictions() []Restriction {
 			Why: "it works on the sources, and must not depend on them"},
 		{Imports: []string{"go.etcd.io/raft/v3"}, Except: []string{"internal/metadata/quorum"}, Why: "the rest knows images, not Raft"},
 		{Imports: []string{"github.com/spf13/cobra"}, Except: []string{"cmd", "internal/tools/cli"}, Why: "commands are thin"},
-		{Imports: []string{"github.com/knadh/koanf"}, Except: []string{"internal/node/config"},
-			Why: "only config reads flags, environment and files"},
 		{
 			Imports: []string{"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm"},
 			Except: []string{"internal/client", "internal/gateway", "internal/mirror", "internal/tools", "internal/testkit/brokertest",
