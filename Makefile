@@ -22,39 +22,15 @@ BROKER ?=
 SUITE ?=
 DATA_DIR ?=
 
-# How often each figure is taken.
-RUNS ?= 5
-
-# How often each failure is injected, which client measures it, and on which system.
-TRIALS ?= 20
-CLIENT ?= both
-TARGET ?= chronik
-
 # More flags for the program behind a target.
 ARGS ?=
 
-# How many GiB a node misses before it comes back, and a lagging consumer reads.
-GIB ?= 10
-
-# What is profiled, for how long, and where it is kept (empty: .cache/profile/SHAPE).
-SHAPE ?= callers
-LENGTH ?= 10
-OUT ?=
-
-# Which benchmarks run, how long each, and the commit that they are compared with.
-BASE ?= HEAD
-BENCH ?= .
-BENCHTIME ?= 100ms
-
-# Which workloads put nodes under stress (empty: all), and what share of partitions,
-# producers, connections and consumers they have.
-ONLY ?=
-SHARE ?= 1
-
-# What the fault harness runs: the first seed, how long each run is loaded, and which
-# faults (empty: all).
+# What the fault harness and the measurements run: the first seed, how many runs, how long each is loaded, on which
+# system, and which faults (empty: all).
 SEED ?= 1
+RUNS ?= 5
 SECONDS ?= 60
+TARGET ?= chronik
 FAULTS ?=
 
 # What a release is built for, as os/arch,os/arch (empty: all), and where it goes.
@@ -71,6 +47,9 @@ PACKAGES ?= .
 # How long each of the nightly searches runs.
 MINUTES ?= 60
 
+# Which steps of nightly run, or which workloads of stress (empty: all).
+ONLY ?=
+
 # Not empty: also the checks that take minutes.
 LONG ?=
 
@@ -78,17 +57,15 @@ LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 RUFF := .cache/ruff-$(RUFF_VERSION)/bin/ruff
 
 .DEFAULT_GOAL := help
-.PHONY: help build release packages test race structure lint format web web-check console screenshots console-figures interop acceptance failover catchup figures figures-schemas figures-retries figures-many operator compare compare-tiering compare-mirror stress profile pgo bench guard faults fuzz crash sim model plants explore nightly apis extensions metrics settings clean
+.PHONY: help build release packages test race structure lint format web web-check console screenshots interop acceptance \
+	faults fuzz crash sim model plants explore nightly apis extensions metrics settings clean
 
 help: ## list the tasks
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
-
-# The programs of a release take the same profile, so what they share is compiled once.
-RELEASED := ./cmd/chronik ./cmd/chronik-server
+	@awk -F ':.*## ' 'FNR == 1 { print (NR == 1 ? "Build and test" : "\nMeasure") } \
+		/^[a-z-]+:.*## / { printf "  make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## build the programs into bin/
-	CGO_ENABLED=0 go build -trimpath -pgo=cmd/chronik-server/default.pgo -o bin/ $(RELEASED)
-	CGO_ENABLED=0 go build -trimpath -o bin/ $(filter-out $(RELEASED),$(wildcard ./cmd/*))
+	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
 
 release: ## build archives, .deb, .rpm, images and the chart of a tag, or else a snapshot: PLATFORMS=linux/amd64 DIST=dist
 	CGO_ENABLED=0 go -C packaging run -trimpath . -platforms '$(PLATFORMS)' -out '$(abspath $(DIST))'
@@ -139,115 +116,18 @@ web-check: $(NODE_MODULES) ## check the sources in web/, and that internal/gatew
 	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && cp -R internal/gateway/console/dist "$$before" && $(MAKE) -s web && \
 	{ diff -rq "$$before/dist" internal/gateway/console/dist || { echo 'internal/gateway/console/dist was out of date, and is now rebuilt: commit it'; exit 1; }; }
 
-# These three install what they need: Chromium, a font, kcat and npm's packages.
+# These two install what they need: Chromium, a font, kcat and npm's packages.
 console: build ## click through the console in Chromium, against real nodes: SPEC="topics groups"
 	go run ./test console $(SPEC)
 
 screenshots: build ## take pictures of the console's pages, into .cache/console/screenshots: PAGE=regexp
 	go run ./test console -task -screenshots -grep '$(PAGE)' screenshots
 
-console-figures: build ## measure the console's first view, and search and tail over ten million records: ARGS="-records 100000"
-	go run ./test console -task -runs $(RUNS) $(ARGS) figures
-
 interop: build ## run Kafka's tools and other clients against chronik: BROKER=host:port SUITE=name,name ARGS=-ci|-long
 	go run ./test interop -server bin/chronik-server -broker '$(BROKER)' -suite '$(SUITE)' -data-dir '$(DATA_DIR)' $(ARGS)
 
 acceptance: build ## check what three nodes guarantee, step by step, with Kafka's tools
 	go run ./test acceptance -server bin/chronik-server
-
-failover: build ## measure how long clients are held up when a node dies, is paused, restarts: TRIALS=20 CLIENT=java|franz|both TARGET=chronik|kafka
-	go run ./test measure failover -server bin/chronik-server -trials $(TRIALS) -client '$(CLIENT)' -target '$(TARGET)'
-
-catchup: build ## measure a node that comes back and has missed a lot, and clients meanwhile: GIB=10
-	go run ./test measure catchup -server bin/chronik-server -gib $(GIB)
-
-figures: build ## measure start, idle memory and CPU, connections, commits, of one node and of three: RUNS=5
-	go run ./test measure figures -server bin/chronik-server -runs $(RUNS)
-
-operator: build ## measure how fast chronik answers, and topic grep over ten million records
-	go run ./test measure operator -server bin/chronik-server -chronik bin/chronik
-
-figures-retries: build ## measure what failing records cost a share group: RUNS=5
-	go run ./test measure retries -server bin/chronik-server -runs $(RUNS) $(ARGS)
-
-figures-schemas: build ## measure the schema registry, and the validation of records: RUNS=5
-	go run ./test measure figures-schemas -server bin/chronik-server -runs $(RUNS) $(ARGS)
-
-# 10,000 partitions take 11,112 open files a node.
-figures-many: build ## measure three nodes with 10,000 partitions × 3, and metadata of 1,000,000 partitions in a process
-	go run ./test measure figures-many -server bin/chronik-server
-	go run ./test measure metadata
-
-# With ARGS it leaves out tiered storage, which takes the longest.
-compare: build ## measure Apache Kafka and chronik in turn, three nodes each, on a machine with nothing else to do: ARGS="--turns 3 --only one,partitions"
-	@mkdir -p .cache
-	bin/chronik-bench compare --report .cache/benchmark.html --table .cache/benchmark.md $(ARGS)
-	$(if $(ARGS),,$(MAKE) compare-tiering compare-mirror)
-
-# As root, which may drop the page cache, and with 4.5 times GIB of disk. Installs MinIO.
-compare-tiering: build ## the part of compare that measures tiered storage, on a directory and on MinIO: GIB=10 ARGS="-only read -columns kafka,directory"
-	@mkdir -p .cache
-	go run ./test measure stress -tiering -gib $(GIB) -table .cache/tiering.md $(ARGS)
-
-compare-mirror: build ## the part of compare that measures a mirror beside MirrorMaker 2: ARGS="-only chronik -nodes 1 -gib 1"
-	@mkdir -p .cache
-	go run ./test measure mirroring -table .cache/mirroring.md $(ARGS)
-
-# The manual's figures are of one commit, by default the last that changed more than the manual. Its programs are built once, from
-# a clone, so the figures that one part writes into this checkout do not change what the next part measures.
-COMMIT ?= $(shell git log -1 --format=%h -- . ':!docs' ':!*.md' 2>/dev/null)
-MEASURED := .cache/performance/$(shell git rev-parse --short=12 '$(COMMIT)' 2>/dev/null)
-PARTS ?= compare tiering mirroring failover slow-disk many schemas large distant
-
-# Each part but compare is a scenario of test/measure, and writes the block of its name.
-PART_tiering := stress -tiering -bench $(MEASURED)/chronik-bench -only produce,read -columns kafka,directory -gib 1.5 -turns 1 -seconds 6
-PART_mirroring := mirroring -gib 0.5 -seconds 8
-PART_failover := failover -client java -trials 3 -kinds 'nothing,leader killed,both killed,leader paused,leader cut off,leader restarted'
-PART_slow-disk := stress -only slow-disk -seconds 10
-PART_many := figures-many -idle 10s -settle 5s
-PART_schemas := figures-schemas -runs 1 -validated 800000
-PART_large := large -chronik $(MEASURED)/chronik
-PART_distant := distant
-
-# As root, on a machine with nothing else to do. A part that fails does not stop the others.
-.PHONY: performance performance-compare
-performance: $(MEASURED)/test ## measure the manual's figures, and write them into it: PARTS="compare tiering" COMMIT=hash ARGS=flags
-	@$(if $(PARTS),$(MAKE) --no-print-directory -k -j1 COMMIT=$(notdir $(MEASURED)) $(addprefix performance-,$(PARTS)))
-
-performance-compare: $(MEASURED)/test
-	$(MEASURED)/chronik-bench compare --results $(MEASURED)/compare $(ARGS)
-	$(MEASURED)/chronik-bench compare --results $(MEASURED)/compare --render .
-
-performance-%: $(MEASURED)/test
-	$(if $(PART_$*),,$(error there is no part $*; docs/reference/performance.md lists them))
-	$< measure $(PART_$*) -server $(MEASURED)/chronik-server -table $(MEASURED)/$*.md -block $* $(ARGS)
-
-$(MEASURED)/test:
-	commit=$$(git rev-parse --verify '$(COMMIT)') && clone=$$(mktemp -d) && trap 'rm -rf "$$clone"' EXIT && \
-	git clone -q --shared --no-checkout . "$$clone" && git -C "$$clone" checkout -q --detach $$commit && \
-	GOFLAGS=-buildvcs=true make -C "$$clone" build && CGO_ENABLED=0 go -C "$$clone" build -trimpath -o bin/ ./test && \
-	mkdir -p $(@D) && mv "$$clone"/bin/* $(@D)
-
-# Counting system calls needs strace and permission to trace; without them it reports what /proc has.
-profile: build ## load three nodes, and print what a batch costs them and where: SHAPE=callers|large|small|one|consume|transactions|partitions|partitions-full LENGTH=10 OUT=dir ARGS="-rate 2000"
-	go run ./test measure profile -server bin/chronik-server -shape $(SHAPE) -seconds $(LENGTH) -out '$(OUT)' $(ARGS)
-
-# Go's compiler takes the file for every build of chronik-server. Renew it after changes on the
-# path of a record.
-pgo: build ## profile three nodes in all shapes, for Go's compiler: LENGTH=10
-	go run ./test measure profile -server bin/chronik-server -seconds $(LENGTH) -pgo cmd/chronik-server/default.pgo
-
-bench: ## run the benchmarks, briefly, with what they allocate: BENCH=regexp BENCHTIME=100ms
-	go test -run '^$$' -bench '$(BENCH)' -benchtime $(BENCHTIME) -benchmem ./chroniktest ./cmd/... ./internal/...
-
-guard: RUNS = 6
-guard: ## compare the benchmarks with those of another commit, and fail where one is slower or allocates more: BASE=commit BENCH=regexp RUNS=6 BENCHTIME=100ms
-	go run ./test measure guard -base '$(BASE)' -bench '$(BENCH)' -runs $(RUNS) -benchtime $(BENCHTIME)
-
-# With 30 GiB of disk for cold, and room for some 20,000 open files.
-stress: SECONDS = 20
-stress: build ## put three nodes under stress, and count what they keep: ONLY=name,name SECONDS=20 GIB=10 SHARE=1 TARGET=chronik|kafka
-	go run ./test measure stress -server bin/chronik-server -bench bin/chronik-bench -only '$(ONLY)' -seconds $(SECONDS) -gib $(GIB) -share $(SHARE) -target '$(TARGET)'
 
 # As root. Installs what it needs: nftables, iproute2, Java, Kafka's jars, librdkafka.
 faults: RUNS = 10
@@ -301,3 +181,5 @@ settings: ## regenerate docs/reference/settings.md from the tables of settings
 
 clean: ## remove what was built and installed
 	rm -rf bin dist .cache
+
+include test/measure/measure.mk

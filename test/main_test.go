@@ -33,8 +33,10 @@ func TestNamesAreListed(t *testing.T) {
 func TestMakeKnowsAll(t *testing.T) {
 	makefile, err := os.ReadFile("../Makefile")
 	require.NoError(t, err)
+	included, err := os.ReadFile("measure/measure.mk")
+	require.NoError(t, err)
 	for _, p := range programs() {
-		if !strings.Contains(string(makefile), "test "+p.name) {
+		if !strings.Contains(string(makefile)+string(included), "test "+p.name) {
 			t.Errorf("no target runs %s", p.name)
 		}
 	}

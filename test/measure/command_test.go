@@ -76,7 +76,7 @@ func TestCommandLinesAreChecked(t *testing.T) {
 }
 
 func TestMakeRunsEveryScenario(t *testing.T) {
-	makefile, err := os.ReadFile("../../Makefile")
+	makefile, err := os.ReadFile("measure.mk")
 	require.NoError(t, err)
 	for _, s := range scenarios() {
 		if !regexp.MustCompile(`(test measure|PART_\S+ :=) ` + s.name + `\s`).Match(makefile) {
