@@ -3,6 +3,7 @@ package codec
 import (
 	"bytes"
 	"fmt"
+	"strings"
 	"testing"
 )
 
@@ -32,5 +33,13 @@ func TestValueIsReadWholeOrRefused(t *testing.T) {
 		if got, err := read(b); err == nil {
 			t.Errorf("%v is read as %s", b, got)
 		}
+	}
+}
+
+func TestTextLongerThanKafkasStringsIsReadBack(t *testing.T) {
+	long := strings.Repeat("x", 1<<15)
+	r := NewReader(Writer{}.Text(long).Int8(7))
+	if text, next := r.Text(), r.Int8(); text != long || next != 7 || r.Err() != nil {
+		t.Errorf("read are %d bytes and %d, %v", len(text), next, r.Err())
 	}
 }

@@ -32,8 +32,8 @@ func (w Writer) Int64(n int64) Writer { return kbin.AppendInt64(w, n) }
 // UUID appends an id.
 func (w Writer) UUID(id [16]byte) Writer { return append(w, id[:]...) }
 
-// Text appends a string.
-func (w Writer) Text(s string) Writer { return kbin.AppendCompactString(w, s) }
+// Text appends a string of any length. kbin would leave out one of more than 32767 bytes, such as a long URL or error message.
+func (w Writer) Text(s string) Writer { return append(w.Count(len(s)), s...) }
 
 // TextOrNull appends a string, or null for an empty one.
 func (w Writer) TextOrNull(s string) Writer {
