@@ -143,7 +143,8 @@ func zstdEncoder(level int) (*zstd.Encoder, *sync.Pool) {
 	if level == 0 || level == LevelDefault {
 		level = zstdLevelDefault
 	}
-	speed := zstd.EncoderLevelFromZstd(level)
+	// From level 18 on the library would choose an encoder that is up to 40 times slower, and holds 30 MB.
+	speed := min(zstd.EncoderLevelFromZstd(level), zstd.SpeedBestCompression)
 	e, ok := zstdEncoders[speed].Get().(*zstd.Encoder)
 	if !ok {
 		var err error
