@@ -25,9 +25,9 @@ func (e *MalformedError) Error() string {
 // allocate. It returns a *MalformedError if the body is malformed, or would cost more than 1 MiB plus four times its
 // length.
 //
-// The check is needed because kmsg accepts an array length if that many bytes are left, and allocates the whole array
-// of structs before it reads the first: 300 MiB for a frame of 4 MiB. With a wrong count of tagged fields, five bytes
-// make it loop four billion times.
+// The check is needed because kmsg accepts an array length if that many of the shortest elements fit into the bytes that
+// are left, and allocates the whole array of structs before it reads the first. Nested arrays may all claim the same
+// bytes: over 200 MiB for a frame of 4 MiB.
 //
 // The check is stricter than Kafka 4.4 in three ways that affect no client: tags must ascend, a tagged field must be
 // exactly as long as it declares, and null is -1, not any negative length. Bytes after the body are ignored, as in

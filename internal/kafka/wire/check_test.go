@@ -2,6 +2,7 @@ package wire
 
 import (
 	"bytes"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"testing"
@@ -104,10 +105,9 @@ const fetchHead = "\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\
 
 func TestStringsAreAtMost32767Bytes(t *testing.T) {
 	for size, ok := range map[int]bool{stringMax: true, stringMax + 1: false} {
-		r := kmsg.NewPtrHeartbeatRequest()
-		r.Version = 4
-		r.Group = string(make([]byte, size))
-		if _, err := CheckBody(r.Key(), r.Version, r.AppendTo(nil)); (err == nil) != ok {
+		// By hand, since kmsg does not encode the longer one: group id, generation, member id, instance id, tags.
+		body := append(binary.AppendUvarint(nil, uint64(size+1)), make([]byte, size)...)
+		if _, err := CheckBody(kmsg.Heartbeat.Int16(), 4, append(body, 0, 0, 0, 0, 1, 0, 0)); (err == nil) != ok {
 			t.Errorf("a group id of %d bytes: %v", size, err)
 		}
 	}

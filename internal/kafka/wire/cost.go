@@ -12,7 +12,7 @@ const (
 	costAllowance = 1 << 20
 
 	// costPerByte is what decoding may cost for each byte received, beyond the allowance. Most
-	// requests need 1 to 4; kmsg alone allows 80.
+	// requests need 1 to 4; kmsg alone allows over 50.
 	costPerByte = 4
 
 	// unknownTagsMax limits the unknown tagged fields of a request. Kafka 4.4 also accepts

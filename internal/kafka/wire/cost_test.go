@@ -207,20 +207,24 @@ type bomb struct {
 	body         []byte
 }
 
-// bombs returns the bodies for which kmsg alone allocates most: arrays that claim one element for each remaining byte.
+// bombs returns the bodies for which kmsg alone allocates most: arrays that claim as many of their shortest elements as
+// the remaining bytes could hold.
 func bombs(size int) []bomb {
-	claim := func(head string) []byte {
-		body := append([]byte(head), 0, 0, 0, 0)
-		binary.BigEndian.PutUint32(body[len(head):], uint32(size-len(body)))
-		return append(body, make([]byte, size-len(body))...)
+	pad := func(body []byte) []byte { return append(body, make([]byte, size-len(body))...) }
+	claim := func(head string, elementBytes int) []byte {
+		return pad(binary.BigEndian.AppendUint32([]byte(head), uint32((size-len(head)-4)/elementBytes)))
+	}
+	claimCompact := func(head []byte, elementBytes int) []byte {
+		return binary.AppendUvarint(head, uint64((size-len(head)-binary.MaxVarintLen32)/elementBytes))
 	}
 	return []bomb{
-		{"Metadata v1", 3, 1, claim("")},
-		{"IncrementalAlterConfigs v0", 44, 0, claim("")},
-		{"CreateTopics v4", 19, 4, claim("")},
-		{"AddPartitionsToTxn v0", 24, 0, claim("\x00\x01t\x00\x00\x00\x00\x00\x00\x00\x01\x00\x01")},
+		{"Metadata v1", 3, 1, claim("", 2)},
+		{"IncrementalAlterConfigs v0", 44, 0, claim("", 7)},
+		{"CreateTopics v4", 19, 4, claim("", 16)},
+		{"AddPartitionsToTxn v0", 24, 0, claim("\x00\x01t\x00\x00\x00\x00\x00\x00\x00\x01\x00\x01", 6)},
 		{"Fetch v4, one topic", 1, 4, claim(
-			"\xff\xff\xff\xff\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01\x00\x01t")},
+			"\xff\xff\xff\xff\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x00\x01\x00\x01t", 16)},
+		{"OffsetFetch v8, groups and the first one's topics", 9, 8, pad(claimCompact(append(claimCompact(nil, 3), "\x02g"...), 2))},
 	}
 }
 
