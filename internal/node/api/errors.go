@@ -120,5 +120,5 @@ func errorMessage(err error) *string {
 	if errors.As(err, &own) && own.Message != "" {
 		text = own.Message
 	}
-	return &text
+	return new(shortString(text))
 }

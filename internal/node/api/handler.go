@@ -186,5 +186,8 @@ func appendResponse(dst []byte, req *server.Request, resp kmsg.Response) []byte 
 		}
 	}
 	dst = wire.AppendResponseHeader(dst, req.Key, req.Version, req.CorrelationID)
-	return resp.AppendTo(dst)
+	if encoded := resp.AppendTo(dst); encoded != nil {
+		return encoded
+	}
+	return withShortStrings(resp).AppendTo(dst)
 }
