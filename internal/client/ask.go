@@ -30,6 +30,9 @@ func ask[R kmsg.Response](conn net.Conn, req kmsg.Request, until time.Time) (R, 
 		return none, err
 	}
 	frame := kmsg.NewRequestFormatter(kmsg.FormatterClientID("chronik")).AppendRequest(nil, req, 1)
+	if frame == nil {
+		return none, fmt.Errorf("a string of the %s request is longer than 32767 bytes", kmsg.NameForKey(req.Key()))
+	}
 	if _, err := conn.Write(frame); err != nil {
 		return none, err
 	}

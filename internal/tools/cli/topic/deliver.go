@@ -20,7 +20,7 @@ import (
 var errDelivered = errors.New("all records are delivered")
 
 // delivery counts pending and acknowledged records, and times out if the cluster acknowledges none. kgo's own timeout
-// does not work here: it counts from a record's timestamp, which the input may set years back.
+// does not work here: it spares the records that an idempotent producer has sent.
 type delivery struct {
 	timeout  time.Duration
 	stalled  *time.Timer // runs while records are pending
