@@ -2,7 +2,10 @@
 // of any package can use it.
 package require
 
-import "testing"
+import (
+	"os"
+	"testing"
+)
 
 // T is the part of testing.TB that an assertion uses.
 type T interface {
@@ -26,3 +29,15 @@ func NotShort(t testing.TB) {
 		t.Skip("nothing for the race detector")
 	}
 }
+
+// Slow skips a test unless CHRONIK_SLOW or CHRONIK_LONG is set. CI sets the first for every change. It is for a test that has
+// to wait or compute for seconds, which would add up to minutes in README's test command.
+func Slow(t testing.TB) {
+	if os.Getenv("CHRONIK_SLOW") == "" && !Long() {
+		t.Helper()
+		t.Skip("set CHRONIK_SLOW=1")
+	}
+}
+
+// Long reports whether CHRONIK_LONG is set, as it is at night. A search then tries more cases.
+func Long() bool { return os.Getenv("CHRONIK_LONG") != "" }
