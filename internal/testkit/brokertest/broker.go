@@ -41,7 +41,7 @@ type Broker struct {
 }
 
 // Start runs a broker in dir until the test ends or Stop. Settings are
-// name=value, as for --override.
+// name=value, as for --override. Its files are on a CachedDisk.
 func Start(t testing.TB, dir string, settings ...string) *Broker {
 	t.Helper()
 	return start(t, dir, logger(t), settings...)
@@ -75,10 +75,16 @@ func launch(t testing.TB, dir string, logger *slog.Logger, settings ...string) *
 	return launchWith(t, dir, broker.Options{Logger: logger}, settings...)
 }
 
+// fewOffsetsPartitions replaces the default of 50, which a test would pay for with its first group.
+const fewOffsetsPartitions = "offsets.topic.num.partitions=3"
+
 // launchWith is launch with all options but the Config.
 func launchWith(t testing.TB, dir string, o broker.Options, settings ...string) *Broker {
 	t.Helper()
-	args := []string{"--data-dir", dir}
+	args := []string{"--data-dir", dir, "--override", fewOffsetsPartitions}
+	if o.FS == nil {
+		o.FS = CachedDisk()
+	}
 	if o.Store != nil {
 		args = append(args, "--override", "remote.storage.url="+StoreURL)
 	}
@@ -158,10 +164,15 @@ func (b *Broker) Client(opts ...kgo.Opt) *kgo.Client {
 // metadataAge is how long clients cache metadata. It is short because tests poll for changes.
 const metadataAge = 50 * time.Millisecond
 
+// backoff is how long clients wait after a number of failures. It starts far below franz-go's 250 ms, since a coordinator or
+// a leader is usually there within milliseconds. It grows, so that a request's 20 retries still last for half a minute.
+func backoff(failures int) time.Duration { return 5 * time.Millisecond << min(failures, 9) }
+
 // Client is a franz-go client, closed with the test.
 func Client(t testing.TB, addr string, opts ...kgo.Opt) *kgo.Client {
 	t.Helper()
-	c, err := kgo.NewClient(append([]kgo.Opt{kgo.SeedBrokers(addr), kgo.MetadataMinAge(metadataAge)}, opts...)...)
+	defaults := []kgo.Opt{kgo.SeedBrokers(addr), kgo.MetadataMinAge(metadataAge), kgo.RetryBackoffFn(backoff)}
+	c, err := kgo.NewClient(append(defaults, opts...)...)
 	must(t, err)
 	t.Cleanup(c.Close)
 	return c

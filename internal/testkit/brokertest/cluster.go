@@ -56,7 +56,7 @@ type Cluster struct {
 	Nodes [clusterSize]*Broker // nil: not started
 	// Stores has the object store that each node gets at its next start; nil: none, unless a setting names one.
 	Stores [clusterSize]objstore.Store
-	// Disks has the file system that each node gets at its next start; nil: the machine's.
+	// Disks has the file system that each node gets at its next start; nil: a CachedDisk.
 	Disks [clusterSize]vfs.FS
 
 	t        testing.TB
