@@ -3,6 +3,8 @@ package scan
 import (
 	"sync"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/tokens"
 )
 
 const (
@@ -14,19 +16,17 @@ const (
 
 // Budget is a token bucket. Readers that share one share their byte rate, and one CPU for decoding.
 type Budget struct {
-	mu  sync.Mutex
-	due time.Time // when all reading so far is paid for
+	mu     sync.Mutex
+	bucket tokens.Bucket // has no rate, since each reader has its own
 }
 
 // spend charges the greater of cost and work, the time that a read has just taken. It returns how far the budget is overdrawn.
 func (b *Budget) spend(now time.Time, cost, work time.Duration) time.Duration {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if began := now.Add(-work); b.due.Before(began) {
-		b.due = began
-	}
-	b.due = b.due.Add(max(cost, work))
-	return b.due.Sub(now)
+	b.bucket.Credit = work // that time has passed already
+	b.bucket.SpendTime(max(cost, work), now)
+	return b.bucket.Delay(now)
 }
 
 // pace is how one reader spends a budget.

@@ -2,74 +2,56 @@ package partition
 
 import (
 	"context"
-	"math"
 	"strconv"
 	"sync"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/tokens"
 )
 
 // moveRate is the setting for how fast logs move to other directories, all together.
 const moveRate = "replica.alter.log.dirs.io.max.bytes.per.second"
 
-const unlimited = math.MaxInt64
-
 // RateLimiter limits how fast logs are copied, to another directory or to the object store. The rate may change at any time.
 type RateLimiter struct {
-	mu             sync.Mutex
-	bytesPerSecond int64
-	next           time.Time     // when more may be copied
-	changed        chan struct{} // closed when the rate changes
+	mu      sync.Mutex
+	bytes   tokens.Bucket
+	changed chan struct{} // closed when the rate changes
 }
 
 // NewRateLimiter returns a limiter without a limit.
 func NewRateLimiter() *RateLimiter {
-	return &RateLimiter{bytesPerSecond: unlimited, changed: make(chan struct{})}
+	return &RateLimiter{bytes: tokens.Bucket{Rate: tokens.Unlimited}, changed: make(chan struct{})}
 }
 
 // Wait counts bytes that were copied, and returns when more may be copied.
 func (p *RateLimiter) Wait(ctx context.Context, bytes int) error {
 	p.mu.Lock()
-	if p.bytesPerSecond == unlimited {
-		p.mu.Unlock()
-		return ctx.Err()
-	}
 	now := time.Now()
-	if p.next.Before(now) {
-		p.next = now
-	}
-	if p.bytesPerSecond > 0 {
-		p.next = p.next.Add(time.Duration(float64(bytes) / float64(p.bytesPerSecond) * float64(time.Second)))
-	}
-	delay, changed := time.Until(p.next), p.changed
-	stopped := p.bytesPerSecond == 0
+	p.bytes.Spend(bytes, now)
+	delay, changed := p.bytes.Delay(now), p.changed
 	p.mu.Unlock()
-	var due <-chan time.Time
-	if !stopped {
-		timer := time.NewTimer(delay)
-		defer timer.Stop()
-		due = timer.C
-	}
-	select {
-	case <-due:
-	case <-changed:
-	case <-ctx.Done():
+	if delay > 0 {
+		select {
+		case <-time.After(delay):
+		case <-changed:
+		case <-ctx.Done():
+		}
 	}
 	return ctx.Err()
 }
 
-// Set changes the rate, and ends all waits.
+// Set changes the rate, and ends all waits. 0 pauses the copying.
 func (p *RateLimiter) Set(bytesPerSecond int64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.bytesPerSecond == bytesPerSecond {
-		return
+	if rate := float64(bytesPerSecond); rate != p.bytes.Rate {
+		p.bytes = tokens.Bucket{Rate: rate}
+		close(p.changed)
+		p.changed = make(chan struct{})
 	}
-	p.bytesPerSecond, p.next = bytesPerSecond, time.Time{}
-	close(p.changed)
-	p.changed = make(chan struct{})
 }
 
 // setMoveRate takes the rate from the settings.

@@ -68,7 +68,7 @@ func (g *Gate[K]) Admit(k K, f Flow, now time.Time) (bytesMax int, ok bool) {
 // Sent counts what an admitted flow has sent.
 func (g *Gate[K]) Sent(f Flow, bytes int, now time.Time) {
 	for l := range g.queues(f) {
-		l.spend(bytes, now)
+		l.Spend(bytes, now)
 	}
 }
 
@@ -83,10 +83,10 @@ func (g *Gate[K]) Leave(k K, follower model.NodeID) {
 
 // SetRates changes the rates at once. Waiting flows keep their places.
 func (g *Gate[K]) SetRates(r Rates, now time.Time) {
-	g.leader.set(r.Leader, now)
+	g.leader.Reprice(float64(r.Leader), now)
 	for node, l := range g.followers {
 		if _, limited := r.Followers[node]; !limited {
-			l.set(Unlimited, now)
+			l.Reprice(Unlimited, now)
 		}
 	}
 	for node, rate := range r.Followers {
@@ -95,12 +95,14 @@ func (g *Gate[K]) SetRates(r Rates, now time.Time) {
 			l = newQueue[K]()
 			g.followers[node] = l
 		}
-		l.set(rate, now)
+		l.Reprice(float64(rate), now)
 	}
 }
 
 // SetPace changes the rate for the balancer's moves, for all of this leader's together.
-func (g *Gate[K]) SetPace(bytesPerSecond int64, now time.Time) { g.paced.set(bytesPerSecond, now) }
+func (g *Gate[K]) SetPace(bytesPerSecond int64, now time.Time) {
+	g.paced.Reprice(float64(bytesPerSecond), now)
+}
 
 // all yields every queue: the leader's, the balancer's, then the followers' by node id.
 func (g *Gate[K]) all(yield func(*queue[K]) bool) {

@@ -1,16 +1,38 @@
 package throttle
 
-import "time"
+import (
+	"time"
+
+	"github.com/chronik/chronik/internal/platform/tokens"
+)
+
+// Unlimited is the rate without a limit: Kafka's default.
+const Unlimited = tokens.Unlimited
+
+const (
+	// delayMax is the longest delay that sent bytes can cause.
+	delayMax = 10 * time.Second
+	// credit is how much idle time may be made up for, since a timer expires a little late.
+	credit = 100 * time.Millisecond
+)
+
+// How much may be sent at a time: a tenth of a second's bytes, within bounds. Less would cost
+// more messages, and more would be a burst.
+const (
+	pieceBytesMin = 16 << 10
+	pieceBytesMax = 1 << 20
+	pieces        = 10 // a second
+)
 
 // callMax is how long a woken flow has to send before the next one is woken. It may have nothing to send any more, or
 // its stream may be stuck.
 const callMax = 5 * time.Millisecond
 
-// queue is a bucket with a FIFO queue of the flows that wait for it.
+// queue is a token bucket for bytes, with a FIFO queue of the flows that wait for it.
 //
 // Invariant: no flow is both waiting and woken (called).
 type queue[K comparable] struct {
-	bucket
+	tokens.Bucket
 	// waits has the waiting flows, with their ticket numbers.
 	waits map[K]uint64
 	// order has the tickets, oldest first. A ticket is stale if its flow has left the queue or has got a newer one.
@@ -27,14 +49,18 @@ type ticket[K comparable] struct {
 }
 
 func newQueue[K comparable]() *queue[K] {
-	return &queue[K]{bucket: bucket{rate: Unlimited}, waits: make(map[K]uint64), called: make(map[K]struct{})}
+	bucket := tokens.Bucket{Rate: Unlimited, Credit: credit, DelayMax: delayMax}
+	return &queue[K]{Bucket: bucket, waits: make(map[K]uint64), called: make(map[K]struct{})}
 }
+
+// piece returns roughly how many bytes may be sent at a time.
+func (l *queue[K]) piece() int { return int(min(max(l.Rate/pieces, pieceBytesMin), pieceBytesMax)) }
 
 // admit reports whether k may send now. If not, k is queued.
 func (l *queue[K]) admit(k K, now time.Time) bool {
 	_, called := l.called[k]
 	delete(l.called, k)
-	if l.hasRoom(now) && (called || len(l.waits) == 0) {
+	if l.Delay(now) == 0 && (called || len(l.waits) == 0) {
 		delete(l.waits, k)
 		return true
 	}
@@ -60,7 +86,7 @@ func (l *queue[K]) next() (at time.Time, ok bool) {
 	if len(l.waits) == 0 {
 		return time.Time{}, false
 	}
-	at = l.paid
+	at = l.Ready()
 	if deadline := l.calledAt.Add(callMax); len(l.called) > 0 && deadline.After(at) {
 		at = deadline
 	}

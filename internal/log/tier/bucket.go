@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/tokens"
 )
 
 // Options configures a Bucket. Only Store is required.
@@ -70,6 +71,8 @@ func New(o Options) *Bucket {
 	b.probes, b.deepReads = semaphore.NewWeighted(probesMax), semaphore.NewWeighted(deepReadsMax)
 	b.blockBytes = min(blockBytesMax, b.objectBytes/4+1)
 	b.cache.setUp(cmp.Or(o.CacheBytes, defaultCacheBytes), &b.buffers, cmp.Or(o.Logger, slog.New(slog.DiscardHandler)))
+	b.cache.quota.Credit = time.Second
+	b.cache.quota.Reset(time.Now())
 	b.SetLimits(o.Readers, o.FetchBytesPerSecond)
 	return b
 }
@@ -88,7 +91,10 @@ func (b *Bucket) SetLimits(readers int, fetchBytesPerSecond int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.readers = max(1, cmp.Or(readers, defaultReaders))
-	c.quota.setRate(fetchBytesPerSecond)
+	if fetchBytesPerSecond <= 0 {
+		fetchBytesPerSecond = tokens.Unlimited
+	}
+	c.quota.Reprice(float64(fetchBytesPerSecond), time.Now())
 	c.scheduleLocked()
 }
 

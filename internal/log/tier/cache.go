@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/tokens"
 )
 
 // A lease protects a cached item from eviction for a limited time.
@@ -122,11 +123,11 @@ type cache struct {
 	reserved   int64     // the memory of the items in recent and ahead
 	aheadBytes int64     // the memory of the items in ahead
 
-	waiting []*item // items that wait for memory, oldest first
-	queued  []*item // items that wait for a download slot or for the quota, oldest first
-	readers int     // the limit of concurrent downloads
-	loading int     // downloads in progress
-	quota   quota
+	waiting []*item       // items that wait for memory, oldest first
+	queued  []*item       // items that wait for a download slot or for the quota, oldest first
+	readers int           // the limit of concurrent downloads
+	loading int           // downloads in progress
+	quota   tokens.Bucket // of downloaded bytes
 
 	timer       *time.Timer
 	timerAt     time.Time // zero if the timer is not set

@@ -53,12 +53,12 @@ func (c *cache) startNextLocked(now time.Time) bool {
 		return false // an eighth of the download slots is reserved for requested items
 	}
 	if it.priority < forLookup {
-		if delay := c.quota.delay(now); delay > 0 {
+		if delay := c.quota.Delay(now); delay > 0 {
 			it.throttled = true
 			c.setTimerLocked(now, delay)
 			return false
 		}
-		c.quota.charge(it.bytes)
+		c.quota.Spend(it.bytes, now)
 	}
 	if it.throttled {
 		c.stats.Throttled++

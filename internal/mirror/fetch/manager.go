@@ -26,7 +26,7 @@ const (
 type manager struct {
 	*Service
 	mirror  *meta.Mirror
-	limiter rateLimiter
+	limiter *rateLimiter
 	wake    chan struct{}
 	cancel  context.CancelFunc
 	group   sync.WaitGroup
@@ -48,7 +48,9 @@ type manager struct {
 }
 
 func newManager(s *Service, mirror *meta.Mirror) *manager {
-	m := &manager{Service: s, mirror: mirror, wake: make(chan struct{}, 1), auditSlots: make(chan struct{}, auditsMax)}
+	m := &manager{
+		Service: s, mirror: mirror, limiter: newRateLimiter(), wake: make(chan struct{}, 1), auditSlots: make(chan struct{}, auditsMax),
+	}
 	m.queue.fetchers = make(map[string][]*fetcher)
 	return m
 }

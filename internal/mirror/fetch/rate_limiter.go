@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/platform/tokens"
 )
 
 const (
@@ -19,29 +20,29 @@ const (
 )
 
 // rateLimiter limits a manager's fetchers to this node's share of the mirror's rate. The size of a response is not
-// known in advance, so each response delays the following requests: at 1 MB/s, a response of 2 MB adds 2 s to
-// nextFetch.
+// known in advance, so each response delays the following requests: at 1 MB/s, a response of 2 MB by 2 s.
 type rateLimiter struct {
-	mu        sync.Mutex // no other lock is taken while this one is held
-	rate      float64    // bytes per second; 0 is unlimited
-	nextFetch time.Time  // the earliest time for the next request
+	mu    sync.Mutex // no other lock is taken while this one is held
+	bytes tokens.Bucket
+}
+
+// newRateLimiter returns a limiter without a limit.
+func newRateLimiter() *rateLimiter {
+	return &rateLimiter{bytes: tokens.Bucket{Rate: tokens.Unlimited, Credit: burstWindow, DelayMax: 24 * time.Hour}}
 }
 
 // setRate sets this node's share of the cluster-wide rate, in proportion to the partitions that the node leads.
 func (l *rateLimiter) setRate(rate int64, ledPartitions, allPartitions int) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.rate = float64(rate) * float64(ledPartitions) / float64(allPartitions)
+	l.bytes.Rate = float64(rate) * float64(ledPartitions) / float64(allPartitions)
 }
 
 // allowance returns when the next fetch may be sent, and how many bytes it may ask for.
 func (l *rateLimiter) allowance() (from time.Time, bytes int32) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.rate == 0 {
-		return time.Time{}, responseBytesMax
-	}
-	return l.nextFetch, int32(min(max(l.rate/fetchersPerBroker, responseBytesMin), responseBytesMax))
+	return l.bytes.Ready(), int32(min(max(l.bytes.Rate/fetchersPerBroker, responseBytesMin), responseBytesMax))
 }
 
 // wait blocks until the rate allows the next fetch, and at least until notBefore.
@@ -58,10 +59,7 @@ func (l *rateLimiter) wait(ctx context.Context, notBefore time.Time) error {
 func (l *rateLimiter) record(bytes int, now time.Time) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.rate > 0 && bytes > 0 {
-		seconds := min(float64(bytes)/l.rate, (24 * time.Hour).Seconds())
-		l.nextFetch = later(l.nextFetch, now.Add(-burstWindow)).Add(time.Duration(seconds * float64(time.Second)))
-	}
+	l.bytes.Spend(bytes, now)
 }
 
 func later(a, b time.Time) time.Time {
