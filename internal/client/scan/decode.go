@@ -1,21 +1,18 @@
 package scan
 
 import (
-	"cmp"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
 // decompressedBytesMax bounds a batch. It is twice the default of max.decompressed.message.bytes.
 const decompressedBytesMax = 512 << 20
-
-type abortedTxn = kmsg.FetchResponseTopicPartitionAbortedTransaction
 
 // limits are Reader.BatchBytesMax and Reader.Reserve.
 type limits struct {
@@ -38,10 +35,7 @@ func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, l limits, v Vis
 		LogStartOffset: answer.LogStartOffset,
 	}
 	visit := func(one *kgo.Record) error { return v.Record(&marks, one) }
-	ahead := slices.SortedFunc(slices.Values(answer.AbortedTransactions), func(a, b abortedTxn) int {
-		return cmp.Compare(a.FirstOffset, b.FirstOffset)
-	})
-	aborted := map[int64]bool{} // by producer: its open transaction will be aborted
+	committed := record.NewCommittedFilter(client.AbortedIn(answer))
 	for rest := answer.RecordBatches; len(rest) > 0 && r.From < r.To; {
 		batch, behind, err := record.SplitUpgrading(rest, record.Limits{DecompressedBytesMax: l.bytesMax})
 		if errors.Is(err, record.ErrTruncated) { // a broker may truncate its response at any byte
@@ -59,13 +53,7 @@ func (r *Range) decode(answer *kmsg.FetchResponseTopicPartition, l limits, v Vis
 			}
 		}
 		next := min(max(r.From, int64(batch.NextOffset())), r.To)
-		for len(ahead) > 0 && ahead[0].FirstOffset <= int64(batch.LastOffset()) {
-			aborted[ahead[0].ProducerID], ahead = true, ahead[1:]
-		}
-		switch producer, a := int64(batch.ProducerID()), batch.Attributes(); {
-		case a.Control():
-			delete(aborted, producer)
-		case v.Record != nil && (!a.Transactional() || !aborted[producer]):
+		if committed.Admits(batch) && v.Record != nil {
 			if err := r.decodeBatch(batch, l, visit); v.Oversized != nil && errors.Is(err, record.ErrTooLarge) {
 				v.Oversized(Range{r.Topic, r.Partition, min(max(r.From, int64(batch.BaseOffset())), next), next})
 			} else if err != nil {

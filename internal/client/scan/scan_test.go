@@ -40,7 +40,8 @@ func TestDecodingPassesOffsetsWithoutRecords(t *testing.T) {
 		t.Helper()
 		var got []int64
 		err := r.decode(&kmsg.FetchResponseTopicPartition{
-			RecordBatches: data, AbortedTransactions: []abortedTxn{{ProducerID: 7, FirstOffset: 8}, {ProducerID: 7}},
+			RecordBatches:       data,
+			AbortedTransactions: []kmsg.FetchResponseTopicPartitionAbortedTransaction{{ProducerID: 7, FirstOffset: 8}, {ProducerID: 7}},
 		}, limits{bytesMax: decompressedBytesMax}, Visitor{
 			Record: func(_ *kgo.FetchPartition, r *kgo.Record) error { got = append(got, r.Offset); return nil },
 		})

@@ -2,12 +2,10 @@ package relay
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
 )
 
 const (
@@ -87,7 +85,7 @@ func (s *scanner) step(read func(partition.Read) (partition.ReadResult, error), 
 			s.spare = r.MaxBytes - len(got.Batches)
 		}
 		s.buffer = got.Batches
-		return got.Remote, s.addBatches(got.Batches, got.Aborted)
+		return got.Remote, s.addBatches(got.Batches, record.NewCommittedFilter(got.Aborted))
 	case s.count == 0: // compaction has left nothing
 		s.next = o.Bound(r.Isolation)
 		return false, nil
@@ -95,17 +93,14 @@ func (s *scanner) step(read func(partition.Read) (partition.ReadResult, error), 
 	return got.Remote, nil
 }
 
-func (s *scanner) addBatches(batches []byte, aborted []storage.Aborted) error {
+func (s *scanner) addBatches(batches []byte, committed record.CommittedFilter) error {
 	for len(batches) > 0 && s.next < s.end {
 		b, rest, err := record.Split(batches)
 		if err != nil {
 			return err
 		}
-		covers := func(a storage.Aborted) bool { return a.ProducerID == b.ProducerID() && a.FirstOffset <= b.LastOffset() }
 		switch {
-		case b.Attributes().Control():
-			aborted = slices.DeleteFunc(aborted, covers)
-		case b.Count() == 0, b.Attributes().Transactional() && slices.ContainsFunc(aborted, covers):
+		case !committed.Admits(b), b.Count() == 0:
 		case s.count > 0:
 			s.count += int64(b.Count())
 		default:

@@ -1,10 +1,8 @@
 package share
 
 import (
-	"cmp"
 	"context"
 	"iter"
-	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -76,20 +74,10 @@ func batchesOf(read []byte) iter.Seq[record.Batch] {
 // listBatches lists the batches of a read, and marks those to skip. Share consumers are not told of aborted
 // transactions, so the broker has to skip their batches.
 func listBatches(read *partition.ReadResult) (batches []inflight.Batch) {
-	coming := read.Aborted
-	slices.SortFunc(coming, func(a, b storage.Aborted) int { return cmp.Compare(a.FirstOffset, b.FirstOffset) })
-	aborting := make(map[model.ProducerID]bool)
+	committed := record.NewCommittedFilter(read.Aborted)
 	for b := range batchesOf(read.Batches) {
-		for ; len(coming) > 0 && coming[0].FirstOffset <= b.LastOffset(); coming = coming[1:] {
-			aborting[coming[0].ProducerID] = true
-		}
-		control := b.Attributes().Control()
-		if control {
-			delete(aborting, b.ProducerID())
-		}
-		aborted := b.Attributes().Transactional() && aborting[b.ProducerID()]
 		batches = append(batches, inflight.Batch{
-			First: b.BaseOffset(), Last: b.LastOffset(), Skip: control || aborted || b.Count() == 0, Timestamp: b.MaxTimestamp(),
+			First: b.BaseOffset(), Last: b.LastOffset(), Skip: !committed.Admits(b) || b.Count() == 0, Timestamp: b.MaxTimestamp(),
 		})
 	}
 	return batches

@@ -86,8 +86,42 @@ func ControlBatch(m Marker) Batch {
 	return b.Build()
 }
 
-// ParseControl reads a record of a control batch. The coordinator's epoch is -1 if the record
-// does not end a transaction. Unknown types are no error: readers skip them.
+// markerBytesMax bounds the decompression of a marker. Brokers write a few bytes, uncompressed.
+const markerBytesMax = 1 << 20
+
+// Marker is the inverse of ControlBatch. ok is false for a batch that is no readable marker: one of data, one with
+// another kind of control record, or one that compaction has emptied. Errors are those of Reader.Next and ParseControl.
+func (b Batch) Marker() (m Marker, ok bool, err error) {
+	if !b.Attributes().Control() {
+		return Marker{}, false, nil
+	}
+	records, err := b.Records(Limits{DecompressedBytesMax: markerBytesMax, SkipHeaders: true})
+	if err != nil {
+		return Marker{}, false, err
+	}
+	defer records.Close()
+	r, ok, err := records.Next()
+	if !ok {
+		return Marker{}, false, err
+	}
+	kind, coordinatorEpoch, err := ParseControl(r)
+	if err != nil || !kind.EndsTransaction() {
+		return Marker{}, false, err
+	}
+	return Marker{
+		Type: kind, BaseOffset: b.BaseOffset(), LeaderEpoch: b.LeaderEpoch(), Timestamp: b.MaxTimestamp(),
+		ProducerID: b.ProducerID(), ProducerEpoch: b.ProducerEpoch(), CoordinatorEpoch: coordinatorEpoch,
+	}, true, nil
+}
+
+// Aborts reports whether the batch is a readable marker that aborts a transaction.
+func (b Batch) Aborts() bool {
+	m, ok, _ := b.Marker()
+	return ok && m.Type == ControlAbort
+}
+
+// ParseControl reads a record of a control batch, of any type; Batch.Marker is simpler for the end of a transaction. The
+// coordinator's epoch is -1 if the record does not end one. Unknown types are no error: readers skip them.
 func ParseControl(r Record) (t ControlType, coordinatorEpoch int32, err error) {
 	if len(r.Key) < controlKeySize {
 		return 0, -1, fmt.Errorf("control record at %d: key of %d bytes: %w", r.Offset, len(r.Key), ErrCorrupt)

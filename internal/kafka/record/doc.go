@@ -1,7 +1,8 @@
 // Package record is Kafka's record batch, version 2 (KIP-98): a view of its
 // bytes in place, the full check of what a client sent, the streaming reader of
-// its records, the builder, control records, the codecs, and the conversion of
-// older formats for clients.
+// its records, the builder, transaction markers and other control records, the
+// filter of read_committed, the codecs, and the conversion of older formats for
+// clients.
 //
 // Nothing here trusts a length: memory grows as bytes arrive and stops at
 // Limits. A Batch, Builder and Reader belong to one caller at a time; functions

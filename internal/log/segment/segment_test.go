@@ -239,7 +239,7 @@ func TestAbortedTransactionsOfARange(t *testing.T) {
 		t.Helper()
 		var want []Aborted
 		for i := first; i < first+count; i++ {
-			want = append(want, Aborted{model.ProducerID(i), model.Offset(10 * i)})
+			want = append(want, Aborted{ProducerID: model.ProducerID(i), FirstOffset: model.Offset(10 * i)})
 		}
 		if got, done, err := x.Find(from, to, nil); !slices.Equal(got, want) || done != wantDone || err != nil {
 			t.Errorf("[%d, %d): %v, done %t, %v; want %v", from, to, got, done, err, want)

@@ -7,6 +7,7 @@ import (
 	"sort"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 )
 
 // TxnEntrySize is the size of an entry of a .txnindex file, which lists the aborted transactions whose marker is
@@ -57,10 +58,7 @@ func DecodeTxnEntry(b []byte) (TxnEntry, error) {
 }
 
 // Aborted is an aborted transaction as a Fetch response lists it.
-type Aborted struct {
-	ProducerID  model.ProducerID
-	FirstOffset model.Offset
-}
+type Aborted = record.Aborted
 
 // TxnIndex searches a .txnindex file. The zero TxnIndex is empty, like that of most segments.
 type TxnIndex struct {
@@ -99,7 +97,7 @@ func (x TxnIndex) Find(from, to model.Offset, out []Aborted) (_ []Aborted, done 
 		entries, err = x.read(buf[:min(txnChunkEntries, x.Entries-i)*TxnEntrySize], i)
 		for _, e := range entries {
 			if e.First < to && !e.IsZeroed() {
-				out = append(out, Aborted{e.Producer, e.First})
+				out = append(out, Aborted{ProducerID: e.Producer, FirstOffset: e.First})
 			}
 			if e.LastStable >= to { // all later entries begin at or after to
 				return out, true, nil

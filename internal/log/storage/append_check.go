@@ -33,7 +33,7 @@ func (l *Log) validate(batches []byte, c *Config, a Append) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		if err := checkControl(b); err != nil {
+		if _, _, err := b.Marker(); err != nil { // so that replay cannot fail
 			return nil, err
 		}
 		attributes := b.Attributes()
@@ -211,8 +211,8 @@ func replay(t *producerTable, b record.Batch, now model.Timestamp) (aborted segm
 		t.addData(b, now)
 		return segment.TxnEntry{}, false
 	}
-	m, isMarker, err := markerOf(b)
-	if err != nil || !isMarker { // checkControl has ruled out errors; older files may hold other control records
+	m, isMarker, err := b.Marker()
+	if err != nil || !isMarker { // the append has ruled out errors; older files may hold other control records
 		return segment.TxnEntry{}, false
 	}
 	return t.addMarker(b, m)

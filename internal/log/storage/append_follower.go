@@ -132,7 +132,7 @@ func (l *Log) checkContinues(batches []byte) (compactedTo model.Offset, err erro
 		case b.LeaderEpoch() < epoch:
 			return 0, fmt.Errorf("batch at %d has epoch %d after %d: %w", b.BaseOffset(), b.LeaderEpoch(), epoch, ErrEpochBackwards)
 		}
-		if err := checkControl(b); err != nil {
+		if _, _, err := b.Marker(); err != nil { // so that replay cannot fail
 			return 0, err
 		}
 		compactedTo = max(compactedTo, compactedEnd(want, b))

@@ -69,7 +69,7 @@ func table(t tester, b *fixture) map[string]string {
 				aborted = aborted[1:]
 			}
 			if batch.Attributes().Control() {
-				if m, ok, _ := markerOf(batch); ok && m.abort {
+				if batch.Aborts() {
 					delete(open, batch.ProducerID())
 				}
 				continue

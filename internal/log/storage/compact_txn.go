@@ -54,13 +54,13 @@ func (t *cleanTxns) data(b record.Batch) bool {
 // a transaction that still has batches, ended is the entry for the cleaned segment's transaction index.
 func (t *cleanTxns) marker(b record.Batch) (unneeded bool, ended *segment.TxnEntry) {
 	t.reach(b.LastOffset())
-	m, ok, err := markerOf(b)
+	m, ok, err := b.Marker()
 	switch {
 	case err != nil:
 		return false, nil
 	case !ok:
 		return b.Count() == 0, nil // other control records stay
-	case m.abort:
+	case m.Type == record.ControlAbort:
 		a, open := t.aborted[b.ProducerID()]
 		delete(t.aborted, b.ProducerID())
 		if open && a.seen {

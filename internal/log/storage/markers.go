@@ -29,40 +29,6 @@ func (e MarkerInfo) isOutdated(p *producer) bool {
 		p.windowLen > 0 && p.window[p.windowLen-1].lastOffset >= e.Seen)
 }
 
-// marker is the end of a transaction.
-type marker struct {
-	coordinatorEpoch int32
-	abort            bool
-}
-
-// markerOf reads the end-transaction marker of a control batch; ok is false for
-// control records of other kinds.
-func markerOf(b record.Batch) (m marker, ok bool, err error) {
-	r, err := b.Records(record.Limits{})
-	if err != nil {
-		return marker{}, false, err
-	}
-	defer r.Close()
-	rec, more, err := r.Next()
-	if err != nil || !more { // without a record: compacted away
-		return marker{}, false, err
-	}
-	kind, coordinatorEpoch, err := record.ParseControl(rec)
-	if err != nil || !kind.EndsTransaction() {
-		return marker{}, false, err
-	}
-	return marker{coordinatorEpoch, kind == record.ControlAbort}, true, nil
-}
-
-// checkControl checks that a control batch can be read. After that replay cannot fail.
-func checkControl(b record.Batch) error {
-	if !b.Attributes().Control() {
-		return nil
-	}
-	_, _, err := markerOf(b)
-	return err
-}
-
 // checkMarker checks a control batch of a known producer. It returns a result without a base offset if the marker is
 // late: its transaction has already ended, and it must not end the one that is open now. A marker is late if
 //
@@ -71,12 +37,12 @@ func checkControl(b record.Batch) error {
 //   - the coordinator's id of the open transaction is later than the marker's
 //   - it is not from a coordinator, and the transaction has changed since the sender inspected it
 func (t *producerTable) checkMarker(p *producer, b record.Batch, ending MarkerInfo, end model.Offset) (*originalBatch, error) {
-	m, isMarker, err := markerOf(b)
+	m, isMarker, err := b.Marker()
 	if err != nil || !isMarker {
 		return nil, err
 	}
-	if m.coordinatorEpoch < p.coordinatorEpoch && !ending.OfSource {
-		return nil, fmt.Errorf("marker of coordinator epoch %d after %d: %w", m.coordinatorEpoch, p.coordinatorEpoch, ErrCoordinatorFenced)
+	if m.CoordinatorEpoch < p.coordinatorEpoch && !ending.OfSource {
+		return nil, fmt.Errorf("marker of coordinator epoch %d after %d: %w", m.CoordinatorEpoch, p.coordinatorEpoch, ErrCoordinatorFenced)
 	}
 	epoch := b.ProducerEpoch()
 	current := epoch > p.epoch || epoch == p.epoch && !ending.Raised && !ending.Txn.Before(t.idOfOpen(p))
@@ -107,10 +73,10 @@ func (t *producerTable) lostMarker(b record.Batch, a *Append) record.Batch {
 
 // addMarker applies an end-transaction marker that is in the log. It returns the transaction if
 // that was aborted.
-func (t *producerTable) addMarker(b record.Batch, m marker) (aborted segment.TxnEntry, ok bool) {
+func (t *producerTable) addMarker(b record.Batch, m record.Marker) (aborted segment.TxnEntry, ok bool) {
 	p := t.getOrCreate(b.ProducerID())
 	p.setEpoch(b.ProducerEpoch())
-	p.coordinatorEpoch, p.lastTimestamp, p.marker = m.coordinatorEpoch, b.MaxTimestamp(), b.LastOffset()
+	p.coordinatorEpoch, p.lastTimestamp, p.marker = m.CoordinatorEpoch, b.MaxTimestamp(), b.LastOffset()
 	first := p.txnFirst
 	if first == model.NoOffset {
 		return segment.TxnEntry{}, false
@@ -121,5 +87,5 @@ func (t *producerTable) addMarker(b record.Batch, m marker) (aborted segment.Txn
 	if len(t.open) > 0 {
 		lastStable = t.open[0].first
 	}
-	return segment.TxnEntry{Producer: p.id, First: first, Last: b.LastOffset(), LastStable: lastStable}, m.abort
+	return segment.TxnEntry{Producer: p.id, First: first, Last: b.LastOffset(), LastStable: lastStable}, m.Type == record.ControlAbort
 }

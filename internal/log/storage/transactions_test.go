@@ -380,7 +380,7 @@ func shown(t tester, r ReadResult) (offsets []model.Offset) {
 		})
 		switch {
 		case b.Attributes().Control():
-			if m, ok, _ := markerOf(b); ok && m.abort {
+			if b.Aborts() {
 				delete(aborted, b.ProducerID())
 			}
 		case !b.Attributes().Transactional() || !aborted[b.ProducerID()]:

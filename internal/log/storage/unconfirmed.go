@@ -74,7 +74,7 @@ func OpenAside(fsys vfs.FS, dir string) *AsideReader {
 		switch {
 		case b.Attributes().Control():
 			delete(open, b.ProducerID())
-			if m, ok, _ := markerOf(b); isOpen && ok && m.abort {
+			if isOpen && b.Aborts() {
 				r.aborted = append(r.aborted, abortedUntil{Aborted{ProducerID: b.ProducerID(), FirstOffset: first}, b.BaseOffset()})
 			}
 		case b.Attributes().Transactional() && !isOpen:

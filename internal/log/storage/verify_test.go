@@ -334,11 +334,11 @@ func (w *txnModel) check(n *txnNode) {
 	for _, b := range splitBatches(w.t, r.Batches) {
 		id := b.ProducerID()
 		if b.Attributes().Control() {
-			m, _, err := markerOf(b)
+			_, _, err := b.Marker()
 			n.must(err)
 			for _, name := range open[id] {
-				if aborted := w.decided[name] == record.ControlAbort; aborted != m.abort {
-					w.t.Fatalf("%+v: aborted %t, and its marker at %d says %t", name, aborted, b.BaseOffset(), m.abort)
+				if aborted := w.decided[name] == record.ControlAbort; aborted != b.Aborts() {
+					w.t.Fatalf("%+v: aborted %t, and its marker at %d says %t", name, aborted, b.BaseOffset(), b.Aborts())
 				}
 			}
 			delete(open, id)

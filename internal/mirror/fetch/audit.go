@@ -233,11 +233,7 @@ func (a *audit) eachLocal(ctx context.Context, from, to model.Offset, do func(re
 		if err != nil || len(read.Batches) == 0 {
 			return err
 		}
-		aborted := make([]rules.Txn, len(read.Aborted))
-		for i, txn := range read.Aborted {
-			aborted[i] = rules.Txn{Producer: txn.ProducerID, First: txn.FirstOffset}
-		}
-		err = rules.EachCommitted(read.Batches, aborted, func(r record.Record) error {
+		err = rules.EachCommitted(read.Batches, read.Aborted, func(r record.Record) error {
 			if r.Offset < from || r.Offset >= to {
 				return nil
 			}

@@ -37,8 +37,8 @@ func (l log) read(from model.Offset, committed bool) (f fetched, _ error) {
 		first, isOpen := open[b.ProducerID()]
 		switch {
 		case b.Attributes().Control():
-			if committed && isOpen && isAbortMarker(b) && b.BaseOffset() >= from {
-				f.aborted = append(f.aborted, abortedTransaction{b.ProducerID(), first})
+			if committed && isOpen && b.Aborts() && b.BaseOffset() >= from {
+				f.aborted = append(f.aborted, record.Aborted{ProducerID: b.ProducerID(), FirstOffset: first})
 			}
 			delete(open, b.ProducerID())
 		case b.Attributes().Transactional() && !isOpen:

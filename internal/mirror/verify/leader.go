@@ -145,7 +145,7 @@ func (r *round) stopFor(c *comparison) func() bool {
 	return func() bool {
 		full := r.keys.Add(int64(len(c.Keys)-counted)) >= keysPerRound
 		counted = len(c.Keys)
-		drained := len(c.logs[atSource].rest.batches) == 0
+		drained := len(c.logs[atSource].rest) == 0
 		return full || (drained && r.isOver())
 	}
 }
@@ -189,9 +189,5 @@ func read(ctx context.Context, p *partition.Partition, epoch model.LeaderEpoch, 
 	if err == nil {
 		err = p.CheckLeader(epoch) // a concurrent truncation changes the epoch, and must not count as a difference
 	}
-	found := fetched{batches: result.Batches}
-	for _, a := range result.Aborted {
-		found.aborted = append(found.aborted, abortedTransaction{a.ProducerID, a.FirstOffset})
-	}
-	return found, err
+	return fetched{result.Batches, result.Aborted}, err
 }

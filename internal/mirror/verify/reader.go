@@ -1,9 +1,7 @@
 package verify
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -25,12 +23,7 @@ type bounds struct{ Start, Stable, End model.Offset }
 // level read_committed, it has the aborted transactions among them.
 type fetched struct {
 	batches []byte
-	aborted []abortedTransaction
-}
-
-type abortedTransaction struct {
-	producer    model.ProducerID
-	firstOffset model.Offset
+	aborted []record.Aborted
 }
 
 // logReader reads the batches of one log in order, within its bounds. Below Stable it tells aborted batches from
@@ -40,12 +33,11 @@ type logReader struct {
 	side int
 	read func(from model.Offset, committed bool) (fetched, error)
 
-	batch   record.Batch // the current batch, whose CRC has been checked
-	aborted bool         // the current batch belongs to an aborted transaction
-	rest    fetched      // what is buffered after the current batch; aborted is sorted by offset
-	// aborting has the producers whose aborted transaction has begun at the current batch, and has not ended.
-	aborting map[model.ProducerID]bool
-	ended    bool
+	batch   record.Batch           // the current batch, whose CRC has been checked
+	aborted bool                   // the current batch belongs to an aborted transaction
+	rest    []byte                 // the batches that are buffered after the current one
+	filter  record.CommittedFilter // of the buffered read
+	ended   bool
 }
 
 // at returns the batch that contains an offset, or else the next batch, or nil at the end of the log. The offset must
@@ -60,7 +52,7 @@ func (r *logReader) at(offset model.Offset) (_ record.Batch, err error) {
 			break
 		}
 		switch {
-		case len(r.rest.batches) > 0:
+		case len(r.rest) > 0:
 			err = r.nextBatch()
 		case asked:
 			err = fmt.Errorf("the read has returned only earlier batches: %w", record.ErrCorrupt)
@@ -80,50 +72,27 @@ func (r *logReader) failure(offset model.Offset, err error) error {
 }
 
 // fill replaces the buffer with the batches from an offset on.
-func (r *logReader) fill(offset model.Offset) (err error) {
+func (r *logReader) fill(offset model.Offset) error {
 	committed := offset < r.Stable
-	r.rest, err = r.read(offset, committed)
-	if err == nil && committed && len(r.rest.batches) == 0 && r.Stable < r.End { // compaction has left nothing below Stable
-		r.rest, err = r.read(r.Stable, false)
+	got, err := r.read(offset, committed)
+	if err == nil && committed && len(got.batches) == 0 && r.Stable < r.End { // compaction has left nothing below Stable
+		got, err = r.read(r.Stable, false)
 	}
-	slices.SortFunc(r.rest.aborted, func(a, b abortedTransaction) int { return cmp.Compare(a.firstOffset, b.firstOffset) })
-	r.aborting = make(map[model.ProducerID]bool)
-	r.batch = nil
-	r.ended = len(r.rest.batches) == 0
+	r.batch, r.rest, r.filter = nil, got.batches, record.NewCommittedFilter(got.aborted)
+	r.ended = len(r.rest) == 0
 	return err
 }
 
 // nextBatch makes the first buffered batch the current one.
 func (r *logReader) nextBatch() (err error) {
-	if r.batch, r.rest.batches, err = record.Split(r.rest.batches); err != nil {
+	if r.batch, r.rest, err = record.Split(r.rest); err != nil {
 		return err
 	}
 	if err := r.batch.CheckCRC(); err != nil {
 		return err
 	}
-	for len(r.rest.aborted) > 0 && r.rest.aborted[0].firstOffset <= r.batch.LastOffset() {
-		r.aborting[r.rest.aborted[0].producer] = true
-		r.rest.aborted = r.rest.aborted[1:]
-	}
-	if isAbortMarker(r.batch) {
-		delete(r.aborting, r.batch.ProducerID())
-	}
-	attributes := r.batch.Attributes()
-	r.aborted = attributes.Transactional() && !attributes.Control() && r.aborting[r.batch.ProducerID()]
+	r.aborted = !r.filter.Admits(r.batch) && !r.batch.Attributes().Control()
 	return nil
-}
-
-func isAbortMarker(b record.Batch) bool {
-	if !b.Attributes().Control() {
-		return false
-	}
-	marker := openRecords(b, b.BaseOffset(), b.NextOffset())
-	defer marker.close()
-	if marker.Offset == marker.end {
-		return false
-	}
-	kind, _, err := record.ParseControl(marker.Record)
-	return err == nil && kind == record.ControlAbort
 }
 
 // has reports whether the log has a record at an offset.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -111,9 +112,5 @@ func (s *source) fetch(ctx context.Context, t *task, from model.Offset, committe
 	if err == nil && len(batches) == 0 && !compactedAway {
 		err = fmt.Errorf("the Fetch response has no batch, and the high watermark is %d", p.HighWatermark)
 	}
-	found := fetched{batches: batches}
-	for _, a := range p.AbortedTransactions {
-		found.aborted = append(found.aborted, abortedTransaction{model.ProducerID(a.ProducerID), model.Offset(a.FirstOffset)})
-	}
-	return found, err
+	return fetched{batches, client.AbortedIn(&p)}, err
 }

@@ -108,32 +108,20 @@ func addBatch(finder *cut.Finder, name model.TopicPartition, b record.Batch) err
 	if !b.Attributes().Transactional() {
 		batch.Kind = cut.NonTransactional
 	} else if b.Attributes().Control() {
-		kind, err := controlType(b)
-		if err != nil {
-			return fmt.Errorf("read %s, offset %d: %w", name, b.BaseOffset(), err)
+		m, ok, err := b.Marker()
+		if err == nil && b.Count() == 0 {
+			err = fmt.Errorf("the marker is empty: %w", record.ErrCorrupt)
 		}
-		switch kind {
-		case record.ControlCommit:
-			batch.Kind = cut.CommitMarker
-		case record.ControlAbort:
-			batch.Kind = cut.AbortMarker
-		default:
+		switch {
+		case err != nil:
+			return fmt.Errorf("read %s, offset %d: %w", name, b.BaseOffset(), err)
+		case !ok:
 			return nil
+		case m.Type == record.ControlCommit:
+			batch.Kind = cut.CommitMarker
+		default:
+			batch.Kind = cut.AbortMarker
 		}
 	}
 	return finder.AddBatch(name, batch)
-}
-
-func controlType(b record.Batch) (record.ControlType, error) {
-	records, err := b.Records(record.Limits{})
-	if err != nil {
-		return 0, err
-	}
-	defer records.Close()
-	first, _, err := records.Next()
-	if err != nil {
-		return 0, err
-	}
-	kind, _, err := record.ParseControl(first)
-	return kind, err
 }

@@ -73,17 +73,11 @@ func (s *source) outcomeOf(ctx context.Context, b record.Batch, offset int64) ou
 }
 
 // outcomeIn returns the outcome in a transaction marker, or unknown if compaction has emptied the marker.
-func outcomeIn(marker record.Batch) outcome {
-	records, err := marker.Records(record.Limits{DecompressedBytesMax: batchBytesMax})
-	if err != nil {
+func outcomeIn(b record.Batch) outcome {
+	switch m, ok, _ := b.Marker(); {
+	case !ok:
 		return unknown
-	}
-	defer records.Close()
-	first, _, _ := records.Next() // after an error the record is empty, which ParseControl rejects
-	switch kind, _, err := record.ParseControl(first); {
-	case err != nil || !kind.EndsTransaction():
-		return unknown
-	case kind == record.ControlAbort:
+	case m.Type == record.ControlAbort:
 		return aborted
 	}
 	return committed

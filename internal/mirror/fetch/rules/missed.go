@@ -9,12 +9,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// Txn is an aborted transaction of a log, with the offset of its first record.
-type Txn struct {
-	Producer model.ProducerID
-	First    model.Offset
-}
-
 // AtRisk reports whether the marker of a producer's open transaction may have been in a gap of the batches that continue the
 // log at next. The producer's next marker would then end it.
 //
@@ -28,8 +22,8 @@ func AtRisk(producer model.ProducerID, batches []byte, next model.Offset) bool {
 		if b.ProducerID() != producer {
 			continue
 		}
-		if kind, isMarker := markerOf(b); isMarker {
-			return gap && kind != record.ControlAbort
+		if m, isMarker, _ := b.Marker(); isMarker {
+			return gap && m.Type != record.ControlAbort
 		}
 	}
 	return gap
@@ -40,24 +34,22 @@ func hasGap(next model.Offset, b record.Batch) bool {
 	return b.NextOffset()-next > model.Offset(b.Count())
 }
 
-// markerOf returns the type of a batch that ends a transaction.
-func markerOf(b record.Batch) (kind record.ControlType, ok bool) {
-	if !b.Attributes().Control() {
-		return kind, false
-	}
-	err := EachRecord(b, func(r record.Record) (err error) {
-		kind, _, err = record.ParseControl(r)
-		ok = kind.EndsTransaction()
-		return err
-	})
-	return kind, ok && err == nil
-}
-
 // EachRecord calls do for the records of batches, in order.
 func EachRecord(batches []byte, do func(record.Record) error) error {
+	return eachAdmitted(batches, func(record.Batch) bool { return true }, do)
+}
+
+// EachCommitted calls do for the records of batches that a consumer sees under read_committed. aborted has the aborted
+// transactions that a read of these batches has returned, and is overwritten.
+func EachCommitted(batches []byte, aborted []record.Aborted, do func(record.Record) error) error {
+	committed := record.NewCommittedFilter(aborted)
+	return eachAdmitted(batches, committed.Admits, do)
+}
+
+func eachAdmitted(batches []byte, admits func(record.Batch) bool, do func(record.Record) error) error {
 	for len(batches) > 0 {
 		b, rest, err := record.Split(batches)
-		if err == nil {
+		if err == nil && admits(b) {
 			err = eachInBatch(b, do)
 		}
 		if err != nil {
@@ -83,37 +75,6 @@ func eachInBatch(b record.Batch, do func(record.Record) error) error {
 			return err
 		}
 	}
-}
-
-// EachCommitted calls do for the records of batches that a consumer sees under read_committed. aborted has the aborted
-// transactions that a read of these batches has returned.
-func EachCommitted(batches []byte, aborted []Txn, do func(record.Record) error) error {
-	firsts := make(map[model.ProducerID][]model.Offset)
-	for _, t := range aborted {
-		firsts[t.Producer] = append(firsts[t.Producer], t.First)
-	}
-	for _, list := range firsts {
-		slices.Sort(list)
-	}
-	for len(batches) > 0 {
-		b, rest, err := record.Split(batches)
-		if err != nil {
-			return err
-		}
-		batches = rest
-		list := firsts[b.ProducerID()]
-		inAborted := b.Attributes().Transactional() && len(list) > 0 && list[0] <= b.LastOffset()
-		if _, isMarker := markerOf(b); isMarker && inAborted {
-			firsts[b.ProducerID()] = list[1:]
-		}
-		if inAborted || b.Attributes().Control() {
-			continue
-		}
-		if err := eachInBatch(b, do); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // Orphans has the values that the source has compacted away and the local log still has, by a hash of their key, until

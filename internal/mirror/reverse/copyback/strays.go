@@ -52,8 +52,8 @@ func (c *Copier) findStrays(ctx context.Context, partitions []*partition) error 
 		Batch: func(r scan.Range, b record.Batch) error {
 			markers := c.partitions[partitionKey{r.Topic, r.Partition}].strays.markers
 			_, seen := markers[b.ProducerID()]
-			if outcome, ok := outcomeOf(b); ok && !seen {
-				markers[b.ProducerID()] = outcome
+			if m, ok, _ := b.Marker(); ok && !seen {
+				markers[b.ProducerID()] = m.Type
 			}
 			return nil
 		},
@@ -84,25 +84,7 @@ func (s *strays) compareMarker(b record.Batch) {
 		return
 	}
 	delete(s.markers, b.ProducerID())
-	if ours, ok := outcomeOf(b); ok && ours != theirs {
+	if ours, ok, _ := b.Marker(); ok && ours.Type != theirs {
 		s.disputed++
 	}
-}
-
-// outcomeOf returns whether a marker commits or aborts. ok is false for any other batch.
-func outcomeOf(b record.Batch) (outcome record.ControlType, ok bool) {
-	if !b.Attributes().Control() {
-		return outcome, false
-	}
-	records, err := b.Records(record.Limits{DecompressedBytesMax: len(b)})
-	if err != nil {
-		return outcome, false
-	}
-	defer records.Close()
-	r, ok, err := records.Next()
-	if err != nil || !ok {
-		return outcome, false
-	}
-	outcome, _, err = record.ParseControl(r)
-	return outcome, err == nil && outcome.EndsTransaction()
 }

@@ -197,15 +197,11 @@ func (s *markerScan) addMarker(l segment.Log, at segment.Span) error {
 	if err != nil {
 		return err
 	}
-	return visitBatches(batch, func(b record.Batch, r record.Record) error {
-		kind, coordinatorEpoch, err := record.ParseControl(r)
-		if err == nil && kind.EndsTransaction() {
-			m := LoggedMarker{
-				kind == record.ControlCommit, b.ProducerEpoch(), coordinatorEpoch, b.LeaderEpoch(), b.MaxTimestamp(),
-			}
-			older := s.markers[b.ProducerID()]
-			s.markers[b.ProducerID()] = append([]LoggedMarker{m}, older[:min(len(older), markersKeptMax-1)]...)
-		}
-		return err
-	})
+	m, ok, err := record.Batch(batch).Marker()
+	if ok {
+		newest := LoggedMarker{m.Type == record.ControlCommit, m.ProducerEpoch, m.CoordinatorEpoch, m.LeaderEpoch, m.Timestamp}
+		older := s.markers[m.ProducerID]
+		s.markers[m.ProducerID] = append([]LoggedMarker{newest}, older[:min(len(older), markersKeptMax-1)]...)
+	}
+	return err
 }

@@ -200,7 +200,7 @@ func (x *examination) readBatches(ctx context.Context, s *segmentPlan) (validEnd
 			x.noteDamage(s, p.Position)
 			continue
 		}
-		current = seen{header: [record.HeaderSize]byte(p.Batch), position: p.Position, aborts: aborts(p.Batch)}
+		current = seen{header: [record.HeaderSize]byte(p.Batch), position: p.Position, aborts: p.Batch.Aborts()}
 		if waiting {
 			x.judge(s, &before, current.batch(), false)
 		}
@@ -211,18 +211,6 @@ func (x *examination) readBatches(ctx context.Context, s *segmentPlan) (validEnd
 		x.judge(s, &before, nil, true)
 	}
 	return validEnd, nil
-}
-
-func aborts(b record.Batch) (abort bool) {
-	if !b.Attributes().Control() {
-		return false
-	}
-	_ = inspect.Records(b, func(r record.Record) error { // its checksum is valid, and the node has read it before
-		kind, _, err := record.ParseControl(r)
-		abort = kind == record.ControlAbort
-		return err
-	})
-	return abort
 }
 
 func (x *examination) noteDamage(s *segmentPlan, position int64) {
