@@ -1,8 +1,8 @@
 package restore
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -173,18 +174,11 @@ func (s *Service) pollNodes(
 }
 
 // call sends one request to a node, which may be this node. A Failure in the response is returned as an error.
-func (s *Service) call(ctx context.Context, node model.NodeID, r request) (resp response, err error) {
-	if node == s.Relay.Node {
-		resp = s.serve(ctx, r)
-		err = ctx.Err()
-	} else {
-		ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-		defer cancel()
-		body, _ := json.Marshal(r) // cannot fail for these field types
-		if body, err = s.Relay.Send(ctx, model.Protocol4, node, membership.KindRestore, body); err == nil {
-			err = json.Unmarshal(body, &resp)
-		}
-	}
+func (s *Service) call(ctx context.Context, node model.NodeID, r request) (response, error) {
+	limited, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	resp, err := s.peerCall().Send(limited, node, r)
+	err = cmp.Or(err, ctx.Err()) // serve reports the end of ctx as a lack of progress
 	if err == nil && resp.Damaged {
 		err = fmt.Errorf("%w: %s", errDamaged, resp.Failure)
 	} else if err == nil && resp.Failure != "" {
@@ -195,11 +189,14 @@ func (s *Service) call(ctx context.Context, node model.NodeID, r request) (resp 
 
 // Handle serves membership.KindRestore.
 func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
-	var r request
-	if err := json.Unmarshal(body, &r); err != nil {
-		return nil, fmt.Errorf("decode restore request: %w", err)
+	return s.peerCall().Handle(ctx, body)
+}
+
+func (s *Service) peerCall() relay.Call[request, response] {
+	return relay.Call[request, response]{
+		Relay: s.Relay, Kind: membership.KindRestore, Since: model.Protocol4, Format: relay.JSON[request, response](),
+		Serve: func(ctx context.Context, r request) (response, error) { return s.serve(ctx, r), nil },
 	}
-	return json.Marshal(s.serve(ctx, r))
 }
 
 // serve executes a request. It returns when the work has finished, or with the progress so far after longPollWait.

@@ -5,6 +5,7 @@ import (
 	"sync"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
+	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
@@ -29,7 +30,7 @@ func (s *Service) callAll(ctx context.Context, r request, tasks map[model.NodeID
 		own := r
 		own.tasks = tasks[node]
 		calls.Go(func() {
-			resp, err := s.call(ctx, node, &own)
+			resp, err := s.peerCall().Send(ctx, node, &own)
 			mu.Lock()
 			defer mu.Unlock()
 			results[node] = result{resp, err}
@@ -39,13 +40,10 @@ func (s *Service) callAll(ctx context.Context, r request, tasks map[model.NodeID
 	return results
 }
 
-func (s *Service) call(ctx context.Context, node model.NodeID, r *request) (response, error) {
-	if node == s.Relay.Node {
-		return s.serve(ctx, r)
+func (s *Service) peerCall() relay.Call[*request, response] {
+	return relay.Call[*request, response]{
+		Relay: s.Relay, Kind: membership.KindRestorePoint, Since: model.Protocol4, Serve: s.serve,
+		Format: relay.Binary((*request).encode, decodeRequest, func(resp response) []byte { return resp.encode() },
+			func(r *request, body []byte) (response, error) { return decodeResponse(body, len(r.tasks)) }),
 	}
-	body, err := s.Relay.Send(ctx, model.Protocol4, node, membership.KindRestorePoint, r.encode())
-	if err != nil {
-		return response{}, err
-	}
-	return decodeResponse(body, len(r.tasks))
 }

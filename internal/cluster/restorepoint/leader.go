@@ -25,12 +25,7 @@ func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
 	if s == nil {
 		return nil, errors.New("the node has no remote.storage.url")
 	}
-	r, err := decodeRequest(body)
-	if err != nil {
-		return nil, err
-	}
-	resp, err := s.serve(ctx, r)
-	return resp.encode(), err
+	return s.peerCall().Handle(ctx, body)
 }
 
 // serve carries out one step of a round for the partitions that this node leads.

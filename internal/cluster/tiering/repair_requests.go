@@ -2,9 +2,7 @@ package tiering
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"slices"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
@@ -37,7 +35,7 @@ type repairResponse struct {
 
 // RequestRepair sends a request to a partition's leader, which may be this node.
 func (c *Copier) RequestRepair(ctx context.Context, leader model.NodeID, r RepairRequest) error {
-	response, err := c.send(ctx, leader, r)
+	response, err := c.repairCall().Send(ctx, leader, r)
 	if response.OtherLoss {
 		return ErrOtherLoss
 	}
@@ -46,19 +44,15 @@ func (c *Copier) RequestRepair(ctx context.Context, leader model.NodeID, r Repai
 
 // KnownDamage returns the offsets that a node knows to be damaged, and has the node check them again.
 func (c *Copier) KnownDamage(ctx context.Context, node model.NodeID) ([]RepairRequest, error) {
-	response, err := c.send(ctx, node, RepairRequest{})
+	response, err := c.repairCall().Send(ctx, node, RepairRequest{})
 	return response.Known, err
 }
 
-func (c *Copier) send(ctx context.Context, node model.NodeID, r RepairRequest) (response repairResponse, err error) {
-	if node == c.options.Node {
-		return c.serveRepair(ctx, r)
+func (c *Copier) repairCall() relay.Call[RepairRequest, repairResponse] {
+	return relay.Call[RepairRequest, repairResponse]{
+		Relay: c.options.Relay, Kind: membership.KindRepair, Since: model.Protocol5,
+		Format: relay.JSON[RepairRequest, repairResponse](), Serve: c.serveRepair,
 	}
-	body, _ := json.Marshal(r) // cannot fail for these field types
-	if body, err = c.options.Relay.Send(ctx, model.Protocol5, node, membership.KindRepair, body); err == nil {
-		err = json.Unmarshal(body, &response)
-	}
-	return response, err
 }
 
 // HandleRepair serves membership.KindRepair. c is nil on a node without an object store.
@@ -66,15 +60,7 @@ func (c *Copier) HandleRepair(ctx context.Context, body []byte) ([]byte, error) 
 	if c == nil {
 		return nil, errors.New("the partition's leader has no remote.storage.url")
 	}
-	var r RepairRequest
-	if err := json.Unmarshal(body, &r); err != nil {
-		return nil, fmt.Errorf("decode repair request: %w", err)
-	}
-	response, err := c.serveRepair(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(response)
+	return c.repairCall().Handle(ctx, body)
 }
 
 func (c *Copier) serveRepair(ctx context.Context, r RepairRequest) (response repairResponse, err error) {

@@ -218,12 +218,13 @@ func (s *Service) ask(ctx context.Context, c *call) ([]outcome, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer relay.CancelWhenReplaced(ctx, cancel, s.Relay, c).Stop()
-	if c.node == s.Relay.Node {
-		return s.serve(ctx, &c.request)
+	return s.peerCall().Send(ctx, c.node, &c.request)
+}
+
+func (s *Service) peerCall() relay.Call[*request, []outcome] {
+	return relay.Call[*request, []outcome]{
+		Relay: s.Relay, Kind: membership.KindMirrorLeaders, Since: model.Protocol4, Serve: s.serve,
+		Format: relay.Binary((*request).encode, decodeRequest, encodeResponse,
+			func(r *request, body []byte) ([]outcome, error) { return decodeResponse(body, len(r.items)) }),
 	}
-	body, err := s.Relay.Send(ctx, model.Protocol4, c.node, membership.KindMirrorLeaders, c.encode())
-	if err != nil {
-		return nil, err
-	}
-	return decodeResponse(body, len(c.items))
 }

@@ -15,12 +15,7 @@ import (
 // Handle serves a request of the kind membership.KindMirrorLeaders, which the active controller sends to the leaders of
 // mirrored partitions.
 func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
-	r, err := decodeRequest(body)
-	if err != nil {
-		return nil, err
-	}
-	outcomes, err := s.serve(ctx, r)
-	return encodeResponse(outcomes), err
+	return s.peerCall().Handle(ctx, body)
 }
 
 // serve carries out a request for partitions that this node leads.

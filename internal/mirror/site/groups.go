@@ -1,16 +1,12 @@
 package site
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
-	"fmt"
 	"maps"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
@@ -111,7 +107,7 @@ func (g *Groups) send(ctx context.Context, r commitRequest) map[string]verdict {
 		for leader, parts := range r.split(image, topic, todo) {
 			sending.Go(func() {
 				for _, part := range parts {
-					if answer, err := ask(ctx, g, leader, part, g.write); err == nil {
+					if answer, err := peerCall(g, g.write).Ask(ctx, leader, part); err == nil {
 						mu.Lock()
 						maps.Copy(verdicts, answer)
 						mu.Unlock()
@@ -152,47 +148,24 @@ func (r commitRequest) split(image *meta.Image, offsets *meta.Topic, ids []strin
 	return parts
 }
 
-// ask sends a request to a coordinator's node, and decodes the response. If this node is the coordinator, ask calls
-// local instead.
-func ask[A any](
-	ctx context.Context, g *Groups, to relay.Target, r commitRequest, local func(context.Context, commitRequest) (A, error),
-) (result A, err error) {
-	switch to.Leader {
-	case model.NoNode:
-		return result, kerr.CoordinatorNotAvailable
-	case g.relay.Node:
-		return local(ctx, r)
+// peerCall returns the call that serve answers. The type of the response depends on commitRequest.Read.
+func peerCall[A any](g *Groups, serve func(context.Context, commitRequest) (A, error)) relay.Call[commitRequest, A] {
+	return relay.Call[commitRequest, A]{
+		Relay: g.relay, Kind: membership.KindMirrorGroups, Since: model.Protocol3, Format: relay.Gob[commitRequest, A](), Serve: serve,
 	}
-	var body bytes.Buffer
-	if err := gob.NewEncoder(&body).Encode(r); err != nil {
-		return result, err
-	}
-	answer, err := g.relay.Ask(ctx, to, membership.KindMirrorGroups, body.Bytes())
-	if err == nil {
-		err = gob.NewDecoder(bytes.NewReader(answer)).Decode(&result)
-	}
-	return result, err
 }
 
 // Handle serves a request of the kind membership.KindMirrorGroups, which reads or writes the offsets of groups that
 // this node coordinates.
 func (g *Groups) Handle(ctx context.Context, body []byte) ([]byte, error) {
-	var r commitRequest
-	if err := gob.NewDecoder(bytes.NewReader(body)).Decode(&r); err != nil {
-		return nil, fmt.Errorf("mirrored offsets: %w", err)
-	}
 	ctx, cancel := context.WithTimeout(ctx, commitTimeout)
 	defer cancel()
-	if r.Read {
-		return g.handleRead(ctx, r)
-	}
-	verdicts, err := g.write(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	var answer bytes.Buffer
-	err = gob.NewEncoder(&answer).Encode(verdicts)
-	return answer.Bytes(), err
+	return peerCall(g, func(ctx context.Context, r commitRequest) (any, error) {
+		if r.Read {
+			return g.read(ctx, r)
+		}
+		return g.write(ctx, r)
+	}).Handle(ctx, body)
 }
 
 // write writes groups that this node coordinates, and returns a verdict for each.

@@ -1,9 +1,7 @@
 package site
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"maps"
@@ -146,8 +144,13 @@ func (g *Groups) readAll(ctx context.Context, mirror string, phase model.MirrorP
 			if slices.ContainsFunc(targets[:i], func(t relay.Target) bool { return t.Leader == to.Leader }) {
 				continue
 			}
+			if to.Leader == model.NoNode {
+				err = kerr.CoordinatorNotAvailable
+				return false
+			}
 			var some storedOffsets
-			if some, err = ask(ctx, g, to, commitRequest{Index: image.Index, Mirror: mirror, Phase: phase, Read: true}, g.read); err != nil {
+			r := commitRequest{Index: image.Index, Mirror: mirror, Phase: phase, Read: true}
+			if some, err = peerCall(g, g.read).Ask(ctx, to, r); err != nil {
 				return false
 			}
 			maps.Copy(all.Offsets, some.Offsets)
@@ -176,16 +179,6 @@ func coordinators(image *meta.Image) (targets []relay.Target) {
 		}
 	}
 	return targets
-}
-
-func (g *Groups) handleRead(ctx context.Context, r commitRequest) ([]byte, error) {
-	c, err := g.read(ctx, r)
-	if err != nil {
-		return nil, err
-	}
-	var answer bytes.Buffer
-	err = gob.NewEncoder(&answer).Encode(c)
-	return answer.Bytes(), err
 }
 
 // read returns the offsets of the groups that this node coordinates.

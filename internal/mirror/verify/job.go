@@ -1,16 +1,13 @@
 package verify
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"slices"
 	"sync"
 	"time"
 
-	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -162,20 +159,9 @@ func (j *job) round(ctx context.Context) (pause time.Duration) {
 
 // ask runs one round on a leader, and replaces r.Tasks with the updated tasks.
 func (j *job) ask(ctx context.Context, leader model.NodeID, r *request) error {
-	if leader == j.Relay.Node {
-		return j.serve(ctx, r)
-	}
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout+roundTime)
 	defer cancel()
-	var body bytes.Buffer
-	if err := gob.NewEncoder(&body).Encode(r); err != nil {
-		return err
-	}
-	answer, err := j.Relay.Send(ctx, model.Protocol4, leader, membership.KindMirrorVerify, body.Bytes())
-	var tasks []task
-	if err == nil {
-		err = gob.NewDecoder(bytes.NewReader(answer)).Decode(&tasks)
-	}
+	tasks, err := j.peerCall().Send(ctx, leader, r)
 	if err == nil && len(tasks) != len(r.Tasks) {
 		err = errors.New("the number of partitions in the response differs from the request's")
 	}

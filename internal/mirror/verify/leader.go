@@ -1,9 +1,7 @@
 package verify
 
 import (
-	"bytes"
 	"context"
-	"encoding/gob"
 	"errors"
 	"fmt"
 	"sync/atomic"
@@ -12,6 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -77,19 +76,17 @@ type request struct {
 
 // Handle serves membership.KindMirrorVerify.
 func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
-	var r request
-	if err := gob.NewDecoder(bytes.NewReader(body)).Decode(&r); err != nil {
-		return nil, fmt.Errorf("read a request to verify: %w", err)
-	}
-	if err := s.serve(ctx, &r); err != nil {
-		return nil, err
-	}
-	var answer bytes.Buffer
-	err := gob.NewEncoder(&answer).Encode(r.Tasks)
-	return answer.Bytes(), err
+	return s.peerCall().Handle(ctx, body)
 }
 
-// serve advances the request's tasks for one round.
+func (s *Service) peerCall() relay.Call[*request, []task] {
+	return relay.Call[*request, []task]{
+		Relay: s.Relay, Kind: membership.KindMirrorVerify, Since: model.Protocol4, Format: relay.Gob[*request, []task](),
+		Serve: func(ctx context.Context, r *request) ([]task, error) { return r.Tasks, s.serve(ctx, r) },
+	}
+}
+
+// serve advances the request's tasks for one round, in place.
 func (s *Service) serve(ctx context.Context, r *request) error {
 	ctx, cancel := context.WithTimeout(ctx, roundTimeout)
 	defer cancel()
