@@ -34,12 +34,12 @@ func TestTokensAreFetchedAsTheFileSays(t *testing.T) {
 	defer endpoint.Close()
 	trust := certtest.Write(t, t.TempDir(), "ca.pem",
 		string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: endpoint.Certificate().Raw})))
-	file := LoginFile("OAUTHBEARER", `clientId="a" clientSecret="b+" scope="c" extension_pool="p" ssl.truststore.location="`+trust+`"`) +
+	file := loginFile("OAUTHBEARER", `clientId="a" clientSecret="b+" scope="c" extension_pool="p" ssl.truststore.location="`+trust+`"`) +
 		tokenURL + "=" + endpoint.URL
 	f := func(rest, want string) {
 		t.Helper()
 		asked.Store(0)
-		login := OptionsOfFile(t, file+rest).SASL
+		login := optionsOfFile(t, file+rest).SASL
 		login.Authenticate(t.Context(), "")
 		_, message, err := login.Authenticate(t.Context(), "")
 		if got := fmt.Sprint(string(message), err); !strings.Contains(got, want) {

@@ -31,7 +31,7 @@ func tlsServer(t *testing.T, authority *certtest.Authority) (addr string, asked 
 		Certificates: []tls.Certificate{certificate}, ClientAuth: tls.VerifyClientCertIfGiven, ClientCAs: authority.Pool(),
 	}
 	asked = make(chan string, 1)
-	return Listen(t, func(c net.Conn) {
+	return listen(t, func(c net.Conn) {
 		name, secured := "failed", tls.Server(c, config)
 		if secured.Handshake() == nil {
 			name = "nobody"

@@ -14,7 +14,7 @@ import (
 func TestKcatsFileIsRead(t *testing.T) {
 	authority, dir := certtest.NewAuthority(t, "ca"), t.TempDir()
 	pair := authority.Issue(t, pkix.Name{CommonName: "alice"})
-	o := OptionsOfFile(t, "\ufeffmetadata.broker.list=a:1, b:2\r\nsecurity.protocol=sasl_ssl\r\nsasl.mechanisms=PLAIN\r\n"+
+	o := optionsOfFile(t, "\ufeffmetadata.broker.list=a:1, b:2\r\nsecurity.protocol=sasl_ssl\r\nsasl.mechanisms=PLAIN\r\n"+
 		"sasl.username=alice\r\nsasl.password=p\\u=w\\\r\nssl.endpoint.identification.algorithm=none\r\n"+
 		"ssl.ca.location="+certtest.Write(t, dir, "ca.pem", authority.PEM)+
 		"\r\nssl.certificate.location="+certtest.Write(t, dir, "alice.pem", pair.Certificate)+

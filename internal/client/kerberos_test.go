@@ -18,7 +18,7 @@ func TestKerberosLoginsAreFoundAsByJavaAndKcat(t *testing.T) {
 	t.Setenv("KAFKA_OPTS", "")
 	f := func(text, service, cache string) {
 		t.Helper()
-		l := OptionsOfFile(t, "security.protocol=SASL_PLAINTEXT\n"+text).SASL.(gssapiLogin)
+		l := optionsOfFile(t, "security.protocol=SASL_PLAINTEXT\n"+text).SASL.(gssapiLogin)
 		if l.Service != service || l.Cache != cache || cache == "" && l.Client.String() != "alice@EXAMPLE.TEST" {
 			t.Errorf("%s: %s, %s, %v", text, l.Service, l.Cache, l.Client)
 		}

@@ -10,12 +10,12 @@ import (
 )
 
 // LoginFile returns client properties with a SASL mechanism and the options of its JAAS line.
-func LoginFile(mechanism, options string) string {
+func loginFile(mechanism, options string) string {
 	return fmt.Sprintf("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=%s\nsasl.jaas.config=some.LoginModule required %s;\n",
 		mechanism, options)
 }
 
-func OptionsOfFile(t *testing.T, text string) Options {
+func optionsOfFile(t *testing.T, text string) Options {
 	t.Helper()
 	o, err := ReadCommandConfig(certtest.Write(t, t.TempDir(), "client.properties", text))
 	require.NoError(t, err)
@@ -31,14 +31,14 @@ func TestInvalidSASLSettingsAreRefused(t *testing.T) {
 	}
 	const endpoint = tokenURL + "=https://localhost/token"
 	f("security.protocol=SASL_SSL", "sasl.mechanism is missing; write PLAIN, ")
-	f(LoginFile("NTLM", ""), "sasl.mechanism is NTLM; ")
+	f(loginFile("NTLM", ""), "sasl.mechanism is NTLM; ")
 	f("security.protocol=SASL_SSL\nsasl.mechanism=PLAIN",
 		"write sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required")
-	f(LoginFile("SCRAM-SHA-256", `password="hunter2"`), "SCRAM-SHA-256 needs a name and a password")
-	f(LoginFile("PLAIN", `username="a" password "hunter2"`), "sasl.jaas.config: ")
-	f(LoginFile("OAUTHBEARER", ""), "needs "+tokenURL)
-	f(LoginFile("OAUTHBEARER", "")+tokenURL+"=https://a:hunter2@localhost:port", "needs "+tokenURL)
-	f(LoginFile("OAUTHBEARER", `clientSecret="hunter2"`)+endpoint, "needs "+clientID)
-	f(LoginFile("OAUTHBEARER", `clientId="a" clientSecret="hunter2" ssl.truststore.location="/no"`)+endpoint,
+	f(loginFile("SCRAM-SHA-256", `password="hunter2"`), "SCRAM-SHA-256 needs a name and a password")
+	f(loginFile("PLAIN", `username="a" password "hunter2"`), "sasl.jaas.config: ")
+	f(loginFile("OAUTHBEARER", ""), "needs "+tokenURL)
+	f(loginFile("OAUTHBEARER", "")+tokenURL+"=https://a:hunter2@localhost:port", "needs "+tokenURL)
+	f(loginFile("OAUTHBEARER", `clientSecret="hunter2"`)+endpoint, "needs "+clientID)
+	f(loginFile("OAUTHBEARER", `clientId="a" clientSecret="hunter2" ssl.truststore.location="/no"`)+endpoint,
 		"sasl.jaas.config: ssl.truststore.location: ")
 }
