@@ -199,7 +199,7 @@ func TestASearchFindsTheLowestSeedThatOnlyTheMistakeBreaks(t *testing.T) {
 
 // A few seeds find these planted mistakes; make plants finds all. The build with the mistakes is too slow for every run.
 func TestPlantedMistakesAreFound(t *testing.T) {
-	if os.Getenv("CHRONIK_LONG") != "1" {
+	if !require.Long() {
 		t.Skip("needs CHRONIK_LONG=1")
 	}
 	build, err := mistakes.NewBuild(t.Context(), t.TempDir())

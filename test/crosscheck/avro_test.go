@@ -2,7 +2,6 @@ package crosscheck
 
 import (
 	"flag"
-	"os"
 	"strings"
 	"testing"
 
@@ -37,7 +36,7 @@ func parseWithOther(t *rapid.T, s schema.Schema, imports []schema.Import) *other
 }
 
 func TestDataIsReadableByACompatibleSchema(t *testing.T) {
-	if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" && os.Getenv("CHRONIK_LONG") == "" {
+	if seed := flag.Lookup("rapid.seed").Value; seed.String() == "0" && !require.Long() {
 		// The same cases each time, because the other implementation could differ from Java in a rare one.
 		require.NoError(t, seed.Set("1"))
 		defer seed.Set("0")

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/url"
-	"os"
 	"slices"
 	"strconv"
 	"strings"
@@ -191,7 +190,7 @@ func TestATopicIsReadAsItsRegistryReadsIt(t *testing.T) {
 func TestManySchemasAreCopiedInPages(t *testing.T) {
 	t.Parallel()
 	n, r := 2500, start(t)
-	if os.Getenv("CHRONIK_LONG") != "" {
+	if require.Long() {
 		n = 100_000
 	}
 	var entries []stored.Entry

@@ -119,7 +119,7 @@ func TestATruncationDoesNotTakeAFlippedBaseOffsetForAGap(t *testing.T) {
 // header has to be read before that, else whole batches count as torn.
 func TestBatchesThatReachOutOfTheWindowAreWhole(t *testing.T) {
 	step := 5
-	if longRun() {
+	if require.Long() {
 		step = 1
 	}
 	for size := 0; size < 40; size += step {

@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
-	"os"
 	"sync"
 	"testing"
 
@@ -24,16 +23,13 @@ var testPartition = model.TopicPartition{Topic: "orders", Partition: 0}
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-// longRun reports whether the expensive searches run in full, as they do in make nightly.
-func longRun() bool { return os.Getenv("CHRONIK_LONG") == "1" }
-
 // checkExpensive is rapid.Check with a fifth of the cases, unless this is a long run or -rapid.checks is given. It
 // reports whether all cases were run.
 func checkExpensive(t *testing.T, property func(*rapid.T)) (full bool) {
 	t.Helper()
 	require.NotShort(t)
 	checks := flag.Lookup("rapid.checks")
-	full = longRun() || checks.Value.String() != checks.DefValue
+	full = require.Long() || checks.Value.String() != checks.DefValue
 	if !full {
 		checks.Value.Set("20")
 		defer checks.Value.Set(checks.DefValue)

@@ -295,7 +295,7 @@ func (w *journalWorld) run(steps int) {
 func TestTheJournalLosesNothingAndBringsNothingBack(t *testing.T) {
 	require.NotShort(t)
 	seen, seeds := make(map[string]int), uint64(25)
-	if longRun() {
+	if require.Long() {
 		seeds = 1000
 	}
 	for seed := range seeds {

@@ -231,7 +231,7 @@ func TestFilesWithASecondLinkAreNeverWritten(t *testing.T) {
 		b.sync()
 	}
 	seeds := uint64(len(linkedOperations(nil)))
-	if longRun() {
+	if require.Long() {
 		seeds *= 50
 	}
 	for seed := range seeds {

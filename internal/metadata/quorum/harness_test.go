@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -222,7 +221,7 @@ func (p port) Send(messages []*raftpb.Message) {
 
 // unlessLong returns short, or long if CHRONIK_LONG=1 asks for a thorough search.
 func unlessLong[T any](short, long T) T {
-	if os.Getenv("CHRONIK_LONG") == "1" {
+	if require.Long() {
 		return long
 	}
 	return short

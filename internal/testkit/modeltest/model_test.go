@@ -35,7 +35,7 @@ var (
 
 // defaultSeeds is small except in make nightly. Only 100 seeds or more are expected to exercise every operation.
 func defaultSeeds() uint64 {
-	if os.Getenv("CHRONIK_LONG") == "1" {
+	if require.Long() {
 		return 200
 	}
 	return 24

@@ -3,20 +3,18 @@ package sim
 import (
 	"bytes"
 	"cmp"
-	"os"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
-)
 
-// longRun reports whether tests search as long as they do in make nightly.
-func longRun() bool { return os.Getenv("CHRONIK_LONG") == "1" }
+	"github.com/chronik/chronik/internal/testkit/require"
+)
 
 // seedsOr returns how many seeds a test runs: usually, or in a long run.
 func seedsOr(usual, long uint64) uint64 {
-	if longRun() {
+	if require.Long() {
 		return long
 	}
 	return usual
@@ -53,7 +51,7 @@ func TestSeedsViolateNoInvariant(t *testing.T) {
 				missing = append(missing, v.Type().Field(i).Name)
 			}
 		}
-		if len(missing) == 0 && !longRun() {
+		if len(missing) == 0 && !require.Long() {
 			t.Logf("ended after seed %d", o.Seed)
 			return
 		}

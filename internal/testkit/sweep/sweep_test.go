@@ -4,7 +4,6 @@ import (
 	"errors"
 	"flag"
 	"io"
-	"os"
 	"regexp"
 	"slices"
 	"testing"
@@ -22,7 +21,7 @@ var (
 )
 
 func defaultEvery() uint64 {
-	if os.Getenv("CHRONIK_LONG") == "1" {
+	if require.Long() {
 		return 1
 	}
 	return 100

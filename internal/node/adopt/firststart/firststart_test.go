@@ -3,7 +3,6 @@ package firststart_test
 import (
 	"bytes"
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -63,7 +62,7 @@ func TestKafkasConfigurationsStartAndRestart(t *testing.T) {
 // single node before each change of its disk in turn.
 func TestAnyNodeMayCrashAtAnyStep(t *testing.T) {
 	stride := int64(41)
-	if os.Getenv("CHRONIK_LONG") != "" {
+	if require.Long() {
 		stride = 1
 	}
 	f := func(victim model.NodeID, brokers, voters nodes) {
