@@ -74,6 +74,8 @@ stop() { # INDEX
   if [ -n "${pids[$1]}" ]; then
     kill -TERM -- "-${pids[$1]}" 2>/dev/null || true
     wait "${pids[$1]}" || true
+    # go run ends before its program does.
+    while kill -0 -- "-${pids[$1]}" 2>/dev/null; do sleep 0.05; done
     pids[$1]=
   fi
 }
