@@ -63,19 +63,16 @@ func (r *release) build(p platform) (*built, error) {
 	return b, err
 }
 
-// compile builds the programs for p and returns their directory. For Linux it uses the compiler flags
-// of `make build`, to share its cache. The PGO profile was taken on Linux, so other systems do without.
+// compile builds the programs for p and returns their directory. It uses the compiler flags
+// of `make build`, to share its cache.
 func (r *release) compile(p platform) (string, error) {
-	dir, profile := filepath.Join(r.scratch, p.String()), "off"
-	if p.isLinux() {
-		profile = "cmd/chronik-server/default.pgo"
-	}
+	dir := filepath.Join(r.scratch, p.String())
 	environ := []string{
 		"GOOS=" + p.os, "GOARCH=" + p.arch, "CGO_ENABLED=0",
 		// Go settings in the builder's environment must not affect a release.
 		"GOFLAGS=-mod=readonly", "GOWORK=off", "GOAMD64=v1", "GOARM64=v8.0", "GOEXPERIMENT=", "GOFIPS140=off",
 	}
-	_, err := output(r.dir, environ, "go", "build", "-trimpath", "-pgo="+profile, "-ldflags=-s -w",
+	_, err := output(r.dir, environ, "go", "build", "-trimpath", "-ldflags=-s -w",
 		"-o", dir+"/", "./cmd/chronik", "./cmd/chronik-server")
 	return dir, err
 }

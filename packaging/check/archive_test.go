@@ -34,7 +34,7 @@ func TestGoInstallsFromAGitAddress(t *testing.T) {
 	Run(t, "env", "GOBIN="+dir, "GOMODCACHE="+t.TempDir(), "GOPRIVATE="+module, "GOSUMDB=off",
 		"GOPROXY=file://"+Run(t, "go", "env", "GOMODCACHE")+"/cache/download",
 		"GIT_CONFIG_COUNT=1", "GIT_CONFIG_KEY_0=url.file://"+repository+".insteadOf", "GIT_CONFIG_VALUE_0=https://"+module,
-		"go", "install", "-pgo=off", module+"/cmd/chronik@"+tag, module+"/cmd/chronik-server@"+tag)
+		"go", "install", module+"/cmd/chronik@"+tag, module+"/cmd/chronik-server@"+tag)
 	Contains(t, Run(t, dir+"/chronik", "--version"), "module "+tag)
 	Contains(t, Run(t, dir+"/chronik-server", "--version"), "module "+tag)
 }
