@@ -7,6 +7,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/platform/release"
+	"github.com/chronik/chronik/internal/tools/bench"
+	"github.com/chronik/chronik/internal/tools/bench/output"
 )
 
 const description = `chronik-bench measures the throughput and latency of any Kafka cluster. By default, 128
@@ -57,7 +59,7 @@ const examples = `  # 128 synchronous senders for 30 s, with acks=all
   chronik-bench --topic ci --duration 10 --idempotent --verify --require "throughput>=40000,p99<=100ms,errors=0" --format json`
 
 func newCommand() *cobra.Command {
-	var f flags
+	var f bench.Flags
 	c := &cobra.Command{
 		Use:           "chronik-bench",
 		Version:       release.Describe(),
@@ -71,7 +73,7 @@ func newCommand() *cobra.Command {
 			return measure(cmd, &f)
 		},
 	}
-	f.add(c.Flags())
+	f.Add(c.Flags())
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return &usageError{err} })
 	complete(c)
 	c.AddCommand(newCompareCommand(kafkaAndChronik), newGroupsCommand(), newLimitsCommand())
@@ -111,4 +113,13 @@ func must(err error) {
 	if err != nil {
 		panic("chronik-bench: BUG: " + err.Error())
 	}
+}
+
+// tableOrJSON reads the --format of a command whose result does not fit into CSV.
+func tableOrJSON(name string) (output.Format, error) {
+	format, err := output.ParseFormat(name)
+	if err != nil || format == output.CSV {
+		return "", fmt.Errorf("--format: %q is neither table nor json", name)
+	}
+	return format, nil
 }

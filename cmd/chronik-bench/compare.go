@@ -94,8 +94,8 @@ const compareExamples = `  # everything, in several hours
   # all output formats, and an exit code that says whether the goals were reached
   chronik-bench compare --duration 30 --report b.html --json b.json --table b.md --strict`
 
-// systems creates the systems to compare, and the Java client.
-type systems func(ctx context.Context, f *compareFlags) ([]comparison.System, javaProducers, error)
+// systems adds the systems to compare to the options, and returns the Java client.
+type systems func(ctx context.Context, f *compareFlags, o *comparison.Options) (javaProducers, error)
 
 func newCompareCommand(of systems) *cobra.Command {
 	var f compareFlags
@@ -108,22 +108,21 @@ func newCompareCommand(of systems) *cobra.Command {
 	return c
 }
 
-// kafkaAndChronik returns the real systems. Tests use fakes.
-func kafkaAndChronik(ctx context.Context, f *compareFlags) ([]comparison.System, javaProducers, error) {
-	var all []comparison.System
+// kafkaAndChronik adds the real systems. Tests use fakes.
+func kafkaAndChronik(ctx context.Context, f *compareFlags, o *comparison.Options) (javaProducers, error) {
 	if f.measures("chronik") {
 		server, err := findServer("server", f.server)
 		if err != nil {
-			return nil, nil, &usageError{err}
+			return nil, &usageError{err}
 		}
-		all = append(all, nodes.Chronik{Server: server})
+		o.Systems = append(o.Systems, nodes.Chronik{Server: server})
 	}
 	if f.measures("before") && f.before != "" {
 		server, err := findServer("before", f.before)
 		if err != nil {
-			return nil, nil, &usageError{err}
+			return nil, &usageError{err}
 		}
-		all = append(all, nodes.Chronik{Server: server, Before: true})
+		o.Systems = append(o.Systems, nodes.Chronik{Server: server, Before: true})
 	}
 	install := sync.OnceValues(func() (nodes.Kafka, error) {
 		kafka, err := nodes.InstallKafka(ctx, f.cache)
@@ -140,10 +139,11 @@ func kafkaAndChronik(ctx context.Context, f *compareFlags) ([]comparison.System,
 		return kafka.Producers(bootstrap, s), nil
 	}
 	if !f.measures("kafka") {
-		return all, java, nil
+		return java, nil
 	}
 	kafka, err := install()
-	return append([]comparison.System{kafka}, all...), java, err
+	o.Systems = append([]comparison.System{kafka}, o.Systems...)
+	return java, err
 }
 
 // compare runs the compare command.
@@ -159,8 +159,8 @@ func compare(cmd *cobra.Command, f *compareFlags, of systems) error {
 	}
 	ctx, release := cancelOnSignal(cmd.Context(), note)
 	defer release()
-	var java javaProducers
-	if o.Systems, java, err = of(ctx, f); err != nil {
+	java, err := of(ctx, f, &o)
+	if err != nil {
 		return bench.OrCause(ctx, err)
 	}
 	if err := os.MkdirAll(f.results, 0o755); err != nil {
@@ -168,7 +168,7 @@ func compare(cmd *cobra.Command, f *compareFlags, of systems) error {
 	}
 	if f.withLimits {
 		effort := limits.DefaultEffort()
-		effort.Each = min(effort.Each, f.duration.duration())
+		effort.Each = min(effort.Each, f.duration.Duration())
 		if o.Limits, err = effort.Measure(ctx, os.TempDir(), func(what string) { note("the machine itself: " + what) }); err != nil {
 			return bench.OrCause(ctx, err)
 		}

@@ -56,7 +56,7 @@ func (s testSystem) DropCaches(context.Context) error                  { return 
 func (s testSystem) KillLeader(context.Context) (time.Duration, error) { return time.Second / 4, nil }
 func (s testSystem) Close() error                                      { return nil }
 
-// runCompare runs the compare command on the given systems.
+// runCompare runs the compare command on the given systems. Its loads end after a few records.
 func runCompare(ctx context.Context, t *testing.T, all []comparison.System, line ...string) (code int, stdout, stderr string) {
 	var out bytes.Buffer
 	var errs logtest.Buffer
@@ -66,8 +66,14 @@ func runCompare(ctx context.Context, t *testing.T, all []comparison.System, line
 			c.RemoveCommand(sub)
 		}
 	}
-	c.AddCommand(newCompareCommand(func(context.Context, *compareFlags) ([]comparison.System, javaProducers, error) {
-		return all, nil, nil
+	c.AddCommand(newCompareCommand(func(_ context.Context, _ *compareFlags, o *comparison.Options) (javaProducers, error) {
+		o.Systems = all
+		for _, scenario := range o.Scenarios {
+			for i := range scenario.Shapes {
+				scenario.Shapes[i].Records = 500
+			}
+		}
+		return nil, nil
 	}))
 	code = execute(ctx, c, append([]string{"compare", "--limits=false", "--settle", "0", "--results", t.TempDir()}, line...), &out, &errs)
 	return code, out.String(), errs.String()
@@ -75,6 +81,7 @@ func runCompare(ctx context.Context, t *testing.T, all []comparison.System, line
 
 // Two systems are loaded with real records, and the results are written in every format.
 func TestCompare(t *testing.T) {
+	t.Parallel()
 	cluster := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3})
 	var addrs []string
 	for _, b := range cluster.Nodes {
@@ -83,7 +90,7 @@ func TestCompare(t *testing.T) {
 	dir := t.TempDir()
 	page, table, data := filepath.Join(dir, "c.html"), filepath.Join(dir, "c.md"), filepath.Join(dir, "c.json")
 	systems := []comparison.System{testSystem{name: "Kafka", addrs: addrs}, testSystem{name: "chronik", addrs: addrs}}
-	line := []string{"--only", "read,failover", "--turns", "1", "--duration", "1", "--warm-up", "0", "--losses", "2"}
+	line := []string{"--only", "read,failover", "--turns", "1", "--duration", "60", "--warm-up", "0", "--losses", "2"}
 
 	code, out, errs := runCompare(t.Context(), t, systems, append(line, "--report", page, "--table", table, "--json", data)...)
 	if code != exitOK {
@@ -92,7 +99,7 @@ func TestCompare(t *testing.T) {
 	wantContains(t, out, "1 KiB, at full speed, 12 partitions, records/s\n  Kafka ", "read 1 KiB, hot",
 		"longest of 2 a turn, s\n", " × Kafka", "all whole.")
 	wantContains(t, errs, "turn 1 of 1, chronik: kill -9 of a leader, 2 of 2 (0s or more to go)",
-		"turn 1 of 1, Kafka: start (2s or more to go)", "topic large-g0 was created", "reading back")
+		"turn 1 of 1, Kafka: start (2m0s or more to go)", "topic large-g0 was created", "reading back")
 	var found report.Comparison
 	text, err := os.ReadFile(data)
 	if err := errors.Join(err, json.Unmarshal(text, &found)); err != nil || len(found.Runs) != 4 || found.Unfinished != "" {
@@ -174,7 +181,7 @@ func TestShapesAreCommandLines(t *testing.T) {
 			}
 			continue
 		}
-		o, err := shapeOptions([]string{"a:1", "b:2", "c:3"}, s)
+		o, err := s.Options([]string{"a:1", "b:2", "c:3"})
 		p := o.Plan
 		if err != nil || o.Name != s.Name || o.Topic != s.Topic || len(o.Servers) != 3 ||
 			o.Partitions != s.Partitions || o.Replication != 3 ||
@@ -235,6 +242,7 @@ func TestWrongComparisons(t *testing.T) {
 
 // A very short measurement is enough to run every step.
 func TestLimits(t *testing.T) {
+	t.Parallel()
 	short := []string{"limits", "--dir", t.TempDir(), "--each", "5ms", "--file-size", "2"}
 	code, out, errs := command(t, append(short, "--format", "json")...)
 	var found struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronik/chronik/internal/tools/bench"
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/saved"
 	"github.com/chronik/chronik/internal/tools/bench/warmup"
@@ -19,8 +20,8 @@ import (
 type compareFlags struct {
 	server, before, cache       string
 	turns, losses               int
-	duration, warmUp, long      seconds
-	settle, jitWarmUp, jitLimit seconds
+	duration, warmUp, long      bench.Seconds
+	settle, jitWarmUp, jitLimit bench.Seconds
 	only, systems               []string
 	report, json, table         string
 	results, render             string
@@ -38,8 +39,8 @@ func (f *compareFlags) measures(system string) bool {
 // add adds the flags to a command, in the order that --help shows them in.
 func (f *compareFlags) add(c *cobra.Command) {
 	sizes := comparison.DefaultSizes()
-	f.duration, f.warmUp, f.long = seconds(sizes.Length), seconds(sizes.WarmUp), seconds(sizes.Long)
-	f.settle, f.jitWarmUp, f.jitLimit = seconds(2*time.Second), seconds(warmup.DefaultMin), seconds(2*time.Minute)
+	f.duration, f.warmUp, f.long = bench.Seconds(sizes.Length), bench.Seconds(sizes.WarmUp), bench.Seconds(sizes.Long)
+	f.settle, f.jitWarmUp, f.jitLimit = bench.Seconds(2*time.Second), bench.Seconds(warmup.DefaultMin), bench.Seconds(2*time.Minute)
 	names := comparison.Names(comparison.Scenarios(sizes))
 	set := c.Flags()
 	set.SortFlags = false
@@ -72,8 +73,8 @@ func (f *compareFlags) add(c *cobra.Command) {
 // parse validates the flags and converts them to options. Systems and Load are left unset.
 func (f *compareFlags) parse() (comparison.Options, error) {
 	o := comparison.Options{
-		Title: "chronik and Apache Kafka", Turns: f.turns, Settle: f.settle.duration(), Flush: f.flush,
-		JITWarmUp: f.jitWarmUp.duration(), JITLimit: f.jitLimit.duration(), Save: saved.Dir(f.results).Save,
+		Title: "chronik and Apache Kafka", Turns: f.turns, Settle: f.settle.Duration(), Flush: f.flush,
+		JITWarmUp: f.jitWarmUp.Duration(), JITLimit: f.jitLimit.Duration(), Save: saved.Dir(f.results).Save,
 	}
 	switch {
 	case f.turns < 1:
@@ -100,12 +101,12 @@ func (f *compareFlags) parse() (comparison.Options, error) {
 			return o, fmt.Errorf("--systems: %q is none of kafka, chronik and before", name)
 		}
 	}
-	sizes := comparison.Sizes{WarmUp: f.warmUp.duration(), Length: f.duration.duration(), Long: f.long.duration(), Losses: f.losses}
+	sizes := comparison.Sizes{WarmUp: f.warmUp.Duration(), Length: f.duration.Duration(), Long: f.long.Duration(), Losses: f.losses}
 	var err error
 	if o.Scenarios, err = comparison.Choose(comparison.Scenarios(sizes), f.only); err != nil {
 		return o, fmt.Errorf("--only: %w", err)
 	}
-	return o, errors.Join(checkFile("report", f.report), checkFile("json", f.json), checkFile("table", f.table))
+	return o, errors.Join(bench.CheckFile("report", f.report), bench.CheckFile("json", f.json), bench.CheckFile("table", f.table))
 }
 
 // findServer returns the absolute path of a flag's chronik-server, because the nodes may run in another working directory.

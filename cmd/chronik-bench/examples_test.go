@@ -8,6 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
+	"github.com/chronik/chronik/internal/tools/bench"
 )
 
 // The examples in the help texts are only parsed, because running them would take too long.
@@ -44,12 +45,12 @@ func checkArgs(args []string) error {
 		}
 		return err
 	}
-	var f flags
+	var f bench.Flags
 	c.ResetFlags()
-	f.add(c.Flags())
+	f.Add(c.Flags())
 	if err := c.ParseFlags(rest); err != nil {
 		return err
 	}
-	_, _, err = f.parse()
+	_, _, err = f.Parse()
 	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/tools/bench"
 	"github.com/chronik/chronik/internal/tools/bench/groups"
 	"github.com/chronik/chronik/internal/tools/bench/output"
 )
@@ -68,15 +69,15 @@ func (f *groupsFlags) add(set *pflag.FlagSet, load groups.Load) {
 		set.IntVar(&p.Joins, "joins", 5, "`number` of members that join, each when the group is stable")
 	case groups.Heartbeats:
 		set.IntVar(&p.Groups, "groups", 10_000, "`number` of groups")
-		set.Var(newSeconds(&p.Duration, 30*time.Second), "duration", "`time` to measure")
-		set.Var(newSeconds(&p.WarmUp, 15*time.Second), "warm-up", "`time` to run before measuring")
+		set.Var(bench.NewSeconds(&p.Duration, 30*time.Second), "duration", "`time` to measure")
+		set.Var(bench.NewSeconds(&p.WarmUp, 15*time.Second), "warm-up", "`time` to run before measuring")
 	case groups.Queue:
 		set.IntVar(&p.Members, "members", 12, "`number` of members")
 		set.IntVar(&p.Partitions, "partitions", 6, "`number` of partitions")
 		set.IntVar(&p.Records, "records", 2_000_000, "`number` of records of 100 bytes to consume, after as many for warm-up")
 	case groups.Redelivery:
 		set.IntVar(&p.Records, "records", 1000, "maximum `number` of records that the stalled member acquires")
-		set.Var(newSeconds(&p.Lock, 15*time.Second), "lock", "`time` for the group's share.record.lock.duration.ms")
+		set.Var(bench.NewSeconds(&p.Lock, 15*time.Second), "lock", "`time` for the group's share.record.lock.duration.ms")
 	}
 	set.IntVar(&p.Replication, "replication-factor", 0, "`number` of the topics' replicas (0: the cluster's default)")
 	set.StringVar(&f.format, "format", string(output.Table), "`format` of the result: table or json")
@@ -87,7 +88,7 @@ func (f *groupsFlags) parse() (o groups.Options, err error) {
 	if o.Options, err = f.cluster.Options(); err != nil {
 		return o, err
 	}
-	o.ID, o.Plan, o.Settings = "chronik-bench", f.plan, settingsOf(f.set, o.Servers)
+	o.ID, o.Plan, o.Settings = "chronik-bench", f.plan, bench.SettingsOf(f.set, o.Servers)
 	return o, o.Plan.Check()
 }
 

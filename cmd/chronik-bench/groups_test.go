@@ -3,6 +3,7 @@ package main
 import (
 	"encoding/json"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -11,18 +12,22 @@ import (
 
 // Each group load runs at a small scale, against a broker with short intervals.
 func TestLoadsOfGroups(t *testing.T) {
+	t.Parallel()
 	settings := []string{"group.share.min.record.lock.duration.ms=1000"}
 	for _, kind := range []string{"group.consumer.", "group.share."} {
 		settings = append(settings, kind+"min.heartbeat.interval.ms=20", kind+"heartbeat.interval.ms=20", kind+"assignment.interval.ms=0")
 	}
 	b := brokertest.Start(t, t.TempDir(), settings...)
+	var loads sync.WaitGroup // they mostly wait
+	defer loads.Wait()
 	f := func(line string, holds func(result.Result) bool) {
-		t.Helper()
-		code, out, errs := command(t, strings.Fields("groups "+line+" --format json --bootstrap-servers "+b.Addr)...)
-		var r result.Result
-		if err := json.Unmarshal([]byte(out), &r); code != exitOK || err != nil || !holds(r) {
-			t.Errorf("exit code %d, %v\n%s%s", code, err, out, errs)
-		}
+		loads.Go(func() {
+			code, out, errs := command(t, strings.Fields("groups "+line+" --format json --bootstrap-servers "+b.Addr)...)
+			var r result.Result
+			if err := json.Unmarshal([]byte(out), &r); code != exitOK || err != nil || !holds(r) {
+				t.Errorf("%s: exit code %d, %v\n%s%s", line, code, err, out, errs)
+			}
+		})
 	}
 	f("join --members 2 --partitions 12 --joins 2", func(r result.Result) bool {
 		return len(r.Joins) == 2 && r.Joins[0].Moved == 4 && r.Joins[1].Moved == 3 && r.Joins[0].Disturbed == 0 && r.Sides[0].Records == 2

@@ -29,7 +29,7 @@ const limitsExamples = `  # measure the disk that holds /var/tmp
 // limitsFlags are the flags of the limits command.
 type limitsFlags struct {
 	dir, format string
-	each        seconds
+	each        bench.Seconds
 	fileMiB     int64
 }
 
@@ -42,7 +42,7 @@ func newLimitsCommand() *cobra.Command {
 	}
 	usual, set := limits.DefaultEffort(), c.Flags()
 	set.SortFlags = false
-	f.each = seconds(usual.Each)
+	f.each = bench.Seconds(usual.Each)
 	set.StringVar(&f.dir, "dir", ".", "`directory` on the disk that brokers write to")
 	set.Var(&f.each, "each", "`time` for each of about fourteen measurements")
 	set.Int64Var(&f.fileMiB, "file-size", usual.FileBytes>>20, "maximum size of a file in `MiB`; up to three exist at a time")
@@ -67,7 +67,7 @@ func measureLimits(cmd *cobra.Command, f *limitsFlags) error {
 	ctx, release := cancelOnSignal(cmd.Context(), note)
 	defer release()
 	e := limits.DefaultEffort()
-	e.Each, e.FileBytes = f.each.duration(), f.fileMiB<<20
+	e.Each, e.FileBytes = f.each.Duration(), f.fileMiB<<20
 	found, err := e.Measure(ctx, f.dir, func(what string) { note("measuring " + what) })
 	if err != nil {
 		return bench.OrCause(ctx, err)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/tools/bench"
 	"github.com/chronik/chronik/internal/tools/bench/result"
 )
 
@@ -33,9 +34,10 @@ func command(t *testing.T, args ...string) (code int, stdout, stderr string) {
 
 // Progress goes to standard error, and the result to standard output.
 func TestARunFromTheCommandLine(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, t.TempDir())
 	run := []string{"--bootstrap-servers", b.Addr, "--topic", "t", "--duration", "1", "--warm-up", "100ms", "--concurrency", "8",
-		"--message-size", "64", "--acks", "-1", "--verify", "--require"}
+		"--message-size", "64", "--linger", "10ms", "--acks", "-1", "--verify", "--require"}
 	page := filepath.Join(t.TempDir(), "run.html")
 	code, out, errs := command(t, append(run, "throughput>=1,errors=0,missing=0", "--format", "json", "--report", page)...)
 	var r result.Result
@@ -55,7 +57,7 @@ func TestARunFromTheCommandLine(t *testing.T) {
 		t.Errorf("%v in\n%s", err, text)
 	}
 
-	code, out, errs = command(t, append(run, "throughput>=1e9,p50<=1h")...)
+	code, out, errs = command(t, append(run, "throughput>=1e9,p50<=1h", "--records", "100", "--warm-up", "0", "--duration", "60")...)
 	if code != exitNotHeld || !strings.Contains(out, "NOT HELD") ||
 		!strings.Contains(errs, "chronik-bench: throughput>=1e9 did not hold: it was ") ||
 		strings.Contains(errs, "p50<=1h") || !strings.Contains(errs, "topic t is there") {
@@ -101,7 +103,7 @@ func TestSecondsAreTheUnit(t *testing.T) {
 	for text, want := range map[string]time.Duration{"30": 30 * time.Second, "0.5": time.Second / 2,
 		"30s": 30 * time.Second, "2m": 2 * time.Minute} {
 		var d time.Duration
-		if err := newSeconds(&d, 0).Set(text); err != nil || d != want {
+		if err := bench.NewSeconds(&d, 0).Set(text); err != nil || d != want {
 			t.Errorf("%s: %s, %v", text, d, err)
 		}
 	}
@@ -110,12 +112,12 @@ func TestSecondsAreTheUnit(t *testing.T) {
 // By default consume mode has no warm-up, because the records consumed during it would be missing from the result.
 func TestConsumeHasNoWarmUp(t *testing.T) {
 	for line, want := range map[string]time.Duration{"--mode consume": 0, "--mode consume --warm-up 1": time.Second, "": 3 * time.Second} {
-		var f flags
+		var f bench.Flags
 		c := newCommand()
 		c.ResetFlags()
-		f.add(c.Flags())
+		f.Add(c.Flags())
 		require.NoError(t, c.ParseFlags(strings.Fields(line)))
-		if o, _, err := f.parse(); err != nil || o.Plan.WarmUp != want {
+		if o, _, err := f.Parse(); err != nil || o.Plan.WarmUp != want {
 			t.Errorf("%s: %s, %v", line, o.Plan.WarmUp, err)
 		}
 	}

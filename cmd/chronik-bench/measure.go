@@ -19,8 +19,8 @@ import (
 const quietSeconds = 10
 
 // measure runs the root command.
-func measure(cmd *cobra.Command, f *flags) error {
-	o, format, err := f.parse()
+func measure(cmd *cobra.Command, f *bench.Flags) error {
+	o, format, err := f.Parse()
 	if err != nil {
 		return &usageError{err}
 	}
@@ -36,7 +36,7 @@ func measure(cmd *cobra.Command, f *flags) error {
 		if err := format.Write(cmd.OutOrStdout(), found); err != nil {
 			return fmt.Errorf("write the result: %w", err)
 		}
-		if err := f.writeReport(found); err != nil {
+		if err := writeReport(f.Report, found); err != nil {
 			return err
 		}
 	}
@@ -53,11 +53,11 @@ func measure(cmd *cobra.Command, f *flags) error {
 }
 
 // writeReport writes the HTML report, if --report is given.
-func (f *flags) writeReport(found *result.Result) error {
-	if f.report == "" {
+func writeReport(path string, found *result.Result) error {
+	if path == "" {
 		return nil
 	}
-	if err := output.WriteFile(f.report, func(w io.Writer) error {
+	if err := output.WriteFile(path, func(w io.Writer) error {
 		return report.Write(w, "chronik-bench: "+found.Name, []result.Result{*found})
 	}); err != nil {
 		return fmt.Errorf("--report: %w", err)

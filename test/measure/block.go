@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/bench/machine"
-	"github.com/chronik/chronik/internal/tools/bench/manual"
+	"github.com/chronik/chronik/internal/tools/bench/publish"
 	"github.com/chronik/chronik/internal/tools/bench/result"
 )
 
@@ -35,7 +35,7 @@ func (b *block) prepare(ctx context.Context, server string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := manual.Replace(string(page), b.name, ""); err != nil {
+	if _, err := publish.ReplaceBlock(string(page), b.name, ""); err != nil {
 		return fmt.Errorf("%s: %w", b.page, err)
 	}
 	version, err := exec.CommandContext(ctx, server, "version").Output()
@@ -55,7 +55,7 @@ func isExact(commit string) bool {
 }
 
 func (b *block) write(tables string, took time.Duration) error {
-	return manual.Write(b.page, b.name, fmt.Sprintf("%s`%s`\ntook %.0f s with %s, on %s: %s with %d cores, load average %s before.",
+	return publish.WriteBlock(b.page, b.name, fmt.Sprintf("%s`%s`\ntook %.0f s with %s, on %s: %s with %d cores, load average %s before.",
 		tables, shellLine(withoutPlaces(b.args)), took.Seconds(), b.commit, time.Now().Format(time.DateOnly),
 		b.machine.CPU, b.machine.Cores, b.machine.LoadStart))
 }

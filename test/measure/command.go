@@ -128,7 +128,7 @@ func (s scenario) parse(set *flag.FlagSet, args []string) (*commandLine, error) 
 	set.BoolVar(&c.env.Keep, "keep", false, "keep the nodes' directories and logs, as after a failure")
 	set.StringVar(&c.tableFile, "table", "", "a `file` for a copy of the results, in Markdown")
 	set.StringVar(&c.block.name, "block", "", "the `name` of a block in "+performancePage+", which a successful run replaces")
-	least := set.Duration("jvm-warm-up", warmup.DefaultMin, "how long a JVM under measurement is warmed at least")
+	least := set.Duration("jvm-warm-up", warmup.DefaultMin, "how long new JVMs under measurement are warmed at least")
 	most := set.Duration("jvm-warm-up-max", 0, "when its warm-up ends without having settled (0: after three times the least)")
 	set.Usage = func() {
 		fmt.Fprintf(set.Output(), "%s measures %s.\n\nFlags:\n", s.name, s.what)

@@ -16,7 +16,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/platform/retry"
-	"github.com/chronik/chronik/internal/tools/bench/outage"
+	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 	"github.com/chronik/chronik/test/measure/crowd"
@@ -60,8 +60,7 @@ func (f *figures) Check() error {
 }
 
 func (f *figures) Run(ctx context.Context, env *harness.Env) error {
-	return f.repeat(ctx, env, "One node and three",
-		f.singleStart, f.singleIdle, f.idleConnections, f.commits, f.clusterStart, f.clusterIdle, f.clusterFailover)
+	return f.repeat(ctx, env, "One node and three", f.singleStart, f.singleIdle, f.idleConnections, f.commits, f.threeNodes)
 }
 
 // singleStart measures the time from exec on an empty directory to the first acknowledged record.
@@ -105,17 +104,17 @@ func (f *figures) idleUsage(ctx context.Context, c *harness.Cluster, prefix stri
 		return err
 	}
 	before, beforeErr := contextSwitches(c)
-	used, err := c.Time(func() error { return retry.Sleep(ctx, f.idle) })
+	used, err := c.Idle(ctx, f.idle)
 	after, afterErr := contextSwitches(c)
 	if err := cmp.Or(beforeErr, err, afterErr); err != nil {
 		return err
 	}
 	worked := fmt.Sprintf("after %d MB in %d batches", workBatches*workRecords*workBytes/1_000_000, workBatches)
-	for _, ticks := range used.Ticks {
-		f.add(fmt.Sprintf("%sCPU per node in %s, idle, ticks of 10 ms", prefix, f.idle), ticks, worked)
+	for _, cpu := range used.NodeCPU {
+		f.add(fmt.Sprintf("%sCPU per node in %s, idle, ms", prefix, f.idle), stats.Milliseconds(cpu), worked)
 	}
 	if len(c.Nodes) > 1 {
-		f.add(fmt.Sprintf("%sCPU of all in %s, idle, ticks of 10 ms", prefix, f.idle), used.AllTicks, worked)
+		f.add(fmt.Sprintf("%sCPU of all in %s, idle, ms", prefix, f.idle), stats.Milliseconds(used.CPU), worked)
 		f.add(prefix+"voluntary context switches of all, idle, per s", (after-before)/used.Took.Seconds(), worked)
 	}
 	return f.addResident(prefix+"resident per node, idle", c, worked)
@@ -140,27 +139,13 @@ func (f *figures) idleConnections(ctx context.Context) error {
 		if _, err := client.Ask[*kmsg.ApiVersionsResponse](first, kmsg.NewPtrApiVersionsRequest()); err != nil {
 			return err
 		}
-		before, err := process.ResidentBytes(s.Node.PID())
-		if err != nil {
-			return err
-		}
 		var idle crowd.Crowd
 		defer idle.Close()
-		for i := range f.connections {
-			if err := idle.Join(ctx, first.RemoteAddr().String()); err != nil {
-				return fmt.Errorf("connection %d: %w", i+1, err)
-			}
+		each, err := idle.JoinMany(ctx, s.Node, f.connections)
+		if err == nil {
+			f.add("resident per connection, B", each, fmt.Sprintf("%d idle connections, after one request each", f.connections))
 		}
-		if err := retry.Sleep(ctx, time.Second); err != nil {
-			return err
-		}
-		after, err := process.ResidentBytes(s.Node.PID())
-		if err != nil {
-			return err
-		}
-		f.add("resident per connection, B", (after-before)/float64(f.connections),
-			fmt.Sprintf("%d idle connections, after one request each", f.connections))
-		return nil
+		return err
 	})
 }
 
@@ -237,23 +222,34 @@ func (f *figures) commit(ctx context.Context, s *harness.Single, group string) (
 	return count, nil
 }
 
-// withCluster starts three nodes on empty directories, and calls do without waiting for them. began is the time just
-// before the first node was started.
-func (f *figures) withCluster(ctx context.Context, do func(c *harness.Cluster, route *client.Route, began time.Time) error) error {
+// threeNodes measures their start, their idle cost and a failover. The first and the last are those of chronik-bench compare.
+func (f *figures) threeNodes(ctx context.Context) error {
 	prepared, err := cluster.Chronik(f.env.Server)
 	if err != nil {
 		return err
 	}
 	return f.env.Manage(ctx, prepared, func(c *harness.Cluster) error {
+		began := time.Now()
+		took, err := c.Measured.Start(ctx)
+		if err != nil {
+			return err
+		}
+		f.addTime("3 nodes: exec to the first acknowledged record", took, "acks=-1, its topic made on the way, on three replicas")
+		ready, err := awaitAllReady(ctx, c)
+		if err != nil {
+			return err
+		}
+		f.addTime("3 nodes: exec to all of them ready", ready.Sub(began), "")
 		route := &client.Route{Addrs: c.Addrs(), Topic: figuresTopic, TryMax: harness.StartTimeout}
 		defer route.Close()
-		began := time.Now()
-		for _, n := range c.Nodes {
-			if err := n.Start(); err != nil {
-				return err
-			}
+		if err := f.idleUsage(ctx, c, "3 nodes: ", func(batch []byte) error { return route.Produce(ctx, batch) }); err != nil {
+			return err
 		}
-		return do(c, route, began)
+		gap, err := c.Measured.KillLeader(ctx)
+		if err == nil {
+			f.addTime("3 nodes: kill -9 of a leader, the longest gap", gap, "acks=-1, one client, one record at a time")
+		}
+		return err
 	})
 }
 
@@ -271,62 +267,4 @@ func awaitAllReady(ctx context.Context, c *harness.Cluster) (last time.Time, _ e
 		}
 	}
 	return last, nil
-}
-
-// clusterStart measures the time until a record is acknowledged, through any node, and until all nodes are ready.
-func (f *figures) clusterStart(ctx context.Context) error {
-	batch := client.Batch(1, 100)
-	return f.withCluster(ctx, func(c *harness.Cluster, route *client.Route, began time.Time) error {
-		if err := route.Produce(ctx, batch); err != nil {
-			return err
-		}
-		f.addTime("3 nodes: exec to the first acknowledged record", time.Since(began),
-			"acks=-1, its topic made on the way, on three replicas")
-		ready, err := awaitAllReady(ctx, c)
-		if err == nil {
-			f.addTime("3 nodes: exec to all of them ready", ready.Sub(began), "")
-		}
-		return err
-	})
-}
-
-func (f *figures) clusterIdle(ctx context.Context) error {
-	return f.withCluster(ctx, func(c *harness.Cluster, route *client.Route, _ time.Time) error {
-		if _, err := awaitAllReady(ctx, c); err != nil {
-			return err
-		}
-		if err := route.Find(); err != nil {
-			return err
-		}
-		return f.idleUsage(ctx, c, "3 nodes: ", func(batch []byte) error { return route.Produce(ctx, batch) })
-	})
-}
-
-// clusterFailover kills the partition's leader, which may also be the active controller. The scenario failover
-// distinguishes those cases, and uses real clients.
-func (f *figures) clusterFailover(ctx context.Context) error {
-	return f.withCluster(ctx, func(c *harness.Cluster, route *client.Route, _ time.Time) error {
-		if _, err := awaitAllReady(ctx, c); err != nil { // so that all are in the ISR
-			return err
-		}
-		gap, err := outage.KillLeader(ctx, route, 1, func() error { return killLeader(c, route.Leader()) })
-		if err == nil {
-			f.addTime("3 nodes: kill -9 of a leader, to the next record", gap, "acks=-1, one client, one record at a time")
-		}
-		return err
-	})
-}
-
-// killLeader kills the node at an address.
-func killLeader(c *harness.Cluster, leader net.Addr) error {
-	_, port, err := net.SplitHostPort(leader.String())
-	if err != nil {
-		return err
-	}
-	for _, n := range c.Nodes {
-		if _, p, err := net.SplitHostPort(n.Addr); err == nil && p == port {
-			return n.Kill()
-		}
-	}
-	return fmt.Errorf("no node has port %s", port)
 }

@@ -10,7 +10,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -23,7 +22,6 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 	"github.com/chronik/chronik/test/measure/harness"
-	"github.com/chronik/chronik/test/measure/meter"
 	"github.com/chronik/chronik/test/measure/table"
 )
 
@@ -62,21 +60,13 @@ func manyFlags(set *flag.FlagSet) measurement {
 	return s
 }
 
-// Check also checks the limit of open files. With less than about one file per partition, the
+// Check also raises the limit of open files. With less than about one file per partition, the
 // measurement would be one of closing and opening files.
 func (s *many) Check() error {
 	if s.topicCount < 1 || s.partitions < 1 {
 		return errors.New("-topics and -partitions must be at least 1")
 	}
-	var limit syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit); err != nil {
-		return err
-	}
-	if need := uint64(s.topicCount*s.partitions)*10/9 + 1; limit.Max < need {
-		return fmt.Errorf("a node may have %d files open, and needs %d: raise the hard limit (ulimit -Hn), or take fewer partitions",
-			limit.Max, need)
-	}
-	return nil
+	return harness.AllowFiles(s.topicCount * s.partitions)
 }
 
 func (s *many) Run(ctx context.Context, env *harness.Env) error {
@@ -108,11 +98,11 @@ func (s *many) Run(ctx context.Context, env *harness.Env) error {
 
 // timed runs a step, and adds its duration and the nodes' CPU time to the table.
 func (s *many) timed(what, goal string, step func() error) error {
-	used, err := s.nodes.Time(step)
+	used, err := s.nodes.Watch(step)
 	if err != nil {
 		return fmt.Errorf("%s: %w", what, err)
 	}
-	s.addStep(what, used.Took).Add("nodes' CPU, s", used.CPUSeconds()).Set("goal", goal)
+	s.addStep(what, used.Took).Add("nodes' CPU, s", used.CPU.Seconds()).Set("goal", goal)
 	return nil
 }
 
@@ -256,7 +246,7 @@ func (s *many) kill(who string, isController bool) func(context.Context) error {
 		}
 		ledByOthers := func(p cluster.Partition) bool { return p.Leader > 0 && p.Leader != victim.ID }
 		var moved, written time.Duration
-		used, err := s.nodes.Time(func() (err error) {
+		used, err := s.nodes.Watch(func() (err error) {
 			moved, written, err = s.produceDuring(ctx, began, led, func(ctx context.Context) error {
 				_, err := s.awaitPartitions(ctx, s.nodes.Running()[0].ID, ledByOthers)
 				return err
@@ -267,7 +257,7 @@ func (s *many) kill(who string, isController bool) func(context.Context) error {
 			return err
 		}
 		s.addStep(fmt.Sprintf("kill -9 of %s: others lead its %d partitions", who, len(led)), moved).Set("goal", "2 s")
-		s.addStep("… a record to each is acknowledged", written).Add("nodes' CPU, s", used.CPUSeconds())
+		s.addStep("… a record to each is acknowledged", written).Add("nodes' CPU, s", used.CPU.Seconds())
 		return s.restart(ctx, victim)
 	}
 }
@@ -300,8 +290,11 @@ func (s *many) restart(ctx context.Context, n *cluster.Node) error {
 	if _, err := s.awaitPartitions(ctx, other, func(p cluster.Partition) bool { return !slices.Contains(p.ISR, n.ID) }); err != nil {
 		return err
 	}
+	if err := n.Start(); err != nil {
+		return err
+	}
 	return s.timed("… from its start until it is in all ISRs", "", func() error {
-		if err := s.nodes.Start(ctx, n.ID); err != nil {
+		if err := n.AwaitListening(ctx); err != nil {
 			return err
 		}
 		return s.awaitFullISR(ctx, other)
@@ -356,7 +349,7 @@ func (s *many) memory(ctx context.Context) ([]nodeMemory, error) {
 		anonymous, anonymousErr := process.AnonymousBytes(n.PID())
 		files, filesErr := process.Files(n.PID())
 		_, collectErr := harness.AdminPage(ctx, n, "/debug/pprof/heap?gc=1")
-		heap, heapErr := meter.Scrape("http://"+n.AdminAddr()+"/metrics", "go_memstats_heap_alloc_bytes")
+		heap, heapErr := harness.Sum(ctx, "go_memstats_heap_alloc_bytes", n)
 		if err := cmp.Or(residentErr, anonymousErr, filesErr, collectErr, heapErr); err != nil {
 			return nil, fmt.Errorf("node %d: %w", n.ID, err)
 		}
@@ -383,7 +376,7 @@ func (s *many) idleUsage(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	used, err := s.nodes.Time(func() error { return retry.Sleep(ctx, s.idle) })
+	used, err := s.nodes.Idle(ctx, s.idle)
 	if err != nil {
 		return err
 	}
@@ -396,7 +389,7 @@ func (s *many) idleUsage(ctx context.Context) error {
 		s.usage.Row("per replica: live heap, KiB").Add(node, perReplica(m.heap-before.heap))
 		s.usage.Row("with partitions: resident, MiB").Add(node, m.resident/harness.MiB)
 		s.usage.Row("with partitions: open files").Add(node, float64(m.files))
-		cores := used.Ticks[i] / process.TicksPerSecond / used.Took.Seconds()
+		cores := used.NodeCPU[i].Seconds() / used.Took.Seconds()
 		s.usage.Row(fmt.Sprintf("with partitions: CPU over %s, %% of a core", s.idle)).Add(node, 100*cores).Set("goal", "3")
 	}
 	return nil

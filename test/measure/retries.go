@@ -2,8 +2,6 @@ package measure
 
 import (
 	"context"
-	"encoding/binary"
-	"errors"
 	"flag"
 	"fmt"
 	"net"
@@ -13,6 +11,8 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/payload"
 	"github.com/chronik/chronik/test/measure/harness"
 	"github.com/chronik/chronik/test/measure/table"
 )
@@ -71,30 +71,13 @@ func (r *retries) Run(ctx context.Context, env *harness.Env) error {
 	})
 }
 
-// fill creates a topic, and writes the records. The value of each is 100 bytes, and its key is its number.
+// fill creates a topic, and writes the records. The value of each has 100 bytes, and is stamped with its number.
 func (r *retries) fill(ctx context.Context, topic string) error {
-	options, transactional := []kgo.Opt{kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(0)}, topic == "transactional"
-	if transactional {
-		options = append(options, kgo.TransactionalID(topic))
+	shape := comparison.Shape{Topic: topic, Partitions: 1, RecordBytes: 100, InFlight: transactionRecords, Records: int64(r.records)}
+	if topic == "transactional" {
+		shape.Transactions = transactionRecords
 	}
-	producer, err := r.node.NewClient(options...)
-	if err != nil {
-		return err
-	}
-	defer producer.Close()
-	err = r.node.CreateTopic(ctx, harness.Topic{Name: topic, Partitions: 1})
-	for n := 0; n < r.records && err == nil; {
-		var records []*kgo.Record
-		for ; n < r.records && len(records) < transactionRecords; n++ {
-			records = append(records, &kgo.Record{Key: binary.BigEndian.AppendUint32(nil, uint32(n)), Value: make([]byte, 100)})
-		}
-		if transactional {
-			err = errors.Join(producer.BeginTransaction(), producer.ProduceSync(ctx, records...).FirstErr(),
-				producer.EndTransaction(ctx, kgo.TryCommit))
-		} else {
-			err = producer.ProduceSync(ctx, records...).FirstErr()
-		}
-	}
+	_, err := r.node.Run(ctx, shape)
 	return err
 }
 
@@ -196,7 +179,8 @@ func (r *retries) consume(
 			if record.DeliveryCount() == 1 {
 				seen++
 			}
-			if fails(int(binary.BigEndian.Uint32(record.Key)), record.DeliveryCount(), since) {
+			stamp, _ := payload.ReadStamp(record.Value) // fill has stamped all
+			if fails(int(stamp.Sequence), record.DeliveryCount(), since) {
 				released++
 				record.Ack(kgo.AckRelease)
 			} else {

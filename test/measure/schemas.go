@@ -229,7 +229,7 @@ func (s *schemas) produce(ctx context.Context, t harness.Topic, codec kgo.Compre
 	if err := producer.ProduceSync(ctx, &kgo.Record{Value: values[0]}).FirstErr(); err != nil {
 		return err
 	}
-	used, err := s.node.Time(func() error {
+	used, err := s.node.Watch(func() error {
 		sent, err := load.Send(ctx, producer, s.validated/validationTurns-1, 1, load.Hooks{Prepare: func(i int, r *kgo.Record) {
 			r.Value = values[(i+1)%len(values)]
 			cost.megabytes += float64(len(r.Value)) / 1e6
@@ -237,7 +237,7 @@ func (s *schemas) produce(ctx context.Context, t harness.Topic, codec kgo.Compre
 		cost.seconds += sent.Seconds
 		return err
 	})
-	cost.cpuSeconds += used.CPUSeconds()
+	cost.cpuSeconds += used.CPU.Seconds()
 	return err
 }
 

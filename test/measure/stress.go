@@ -30,13 +30,12 @@ func stressHelp() string { return stress.Describe() + stressExamples }
 // stressFlags configures the scenario stress, which runs each workload on a new cluster and reads all records back.
 func stressFlags(set *flag.FlagSet) measurement {
 	o := &stress.Options{}
-	set.StringVar(&o.Bench, "bench", "bin/chronik-bench", "the chronik-bench that is the cold consumer")
+	set.StringVar(&o.Bench, "bench", "bin/chronik-bench", "with -tiering: the chronik-bench that reads from the beginning")
 	set.StringVar(&o.Target, "target", "chronik", "whose nodes: chronik or kafka")
 	listFlag(set, &o.Only, "only", "`workloads`, by comma (empty: all)")
 	set.Float64Var(&o.Seconds, "seconds", 20, "how long each load is measured")
 	set.Float64Var(&o.GiB, "gib", 10, "how much the cold consumer reads, in GiB; three times that on the disk")
 	set.Float64Var(&o.Share, "share", 1, "of the partitions, producers, connections and consumers: 0.1 is a tenth of each")
-	set.BoolVar(&o.DropCaches, "drop-caches", true, "empty the machine's page cache before the cold consumer, where that is allowed")
 	set.BoolVar(&o.Tiering, "tiering", false, "compare tiered storage instead: Kafka and chronik on a directory, and chronik on MinIO")
 	listFlag(set, &o.Columns, "columns", "with -tiering: kafka, directory, minio and far (MinIO + 50 ms), by comma (empty: all)")
 	set.IntVar(&o.Turns, "turns", 3, "with -tiering: how often producers are measured with tiering on and off")

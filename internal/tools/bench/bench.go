@@ -62,6 +62,12 @@ func Run(ctx context.Context, o Options) (found *result.Result, err error) {
 
 // afterClose calls f when c is closed, unless stop is called first.
 func afterClose(c <-chan struct{}, f func()) (stop func()) {
+	select {
+	case <-c:
+		f() // now, so that the caller cannot overtake it
+		return func() {}
+	default:
+	}
 	stopped, ended := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(ended)
@@ -85,39 +91,33 @@ func OrCause(ctx context.Context, err error) error {
 	return err
 }
 
-// measured is the outcome of a load, and the machine that it ran on.
-type measured struct {
-	load.Outcome
-	machine result.Machine
-}
-
 // load runs the load against the topic. opening bounds only the preparation.
-func (r *run) load(ctx, opening context.Context) (measured, error) {
+func (r *run) load(ctx, opening context.Context) (load.Outcome, error) {
 	if r.Plan.Transactional {
 		served, err := r.target.ServesTransactions(opening)
 		if err != nil {
-			return measured{}, err
+			return load.Outcome{}, err
 		}
 		if !served {
-			return measured{}, errors.New("--transactional: not all brokers of this cluster serve transactions; leave it out, or " +
+			return load.Outcome{}, errors.New("--transactional: not all brokers of this cluster serve transactions; leave it out, or " +
 				"use --idempotent")
 		}
 	}
 	starts, err := r.target.Starts(opening)
 	if err != nil {
-		return measured{}, err
+		return load.Outcome{}, err
 	}
 	if r.endsBefore, err = r.target.Ends(opening); err != nil {
-		return measured{}, err
+		return load.Outcome{}, err
 	}
 	if r.Plan.ReadsBacklog() && maps.Equal(starts, r.endsBefore) {
-		return measured{}, fmt.Errorf("--topic %s: there is nothing in it to read; produce first", r.Topic)
+		return load.Outcome{}, fmt.Errorf("--topic %s: there is nothing in it to read; produce first", r.Topic)
 	}
 	r.announce()
-	m := measured{machine: machine.Describe()}
+	clients := machine.Describe()
 	o := load.Options{
 		Plan: r.Plan, Client: r.clientOpts, Topic: r.Topic, Run: r.runID, Starts: starts, Ends: r.endsBefore,
-		Program: r.Program, Early: r.Early,
+		Program: r.Program, Producer: r.Producer, Hooks: r.Hooks, Began: r.Began, Early: r.Early, Second: r.Second,
 	}
 	if retention, cleaned := r.cleanedAfter(); cleaned && r.Verify && r.target.Created {
 		r.cleanup = verify.NewCleanup(retention)
@@ -127,11 +127,9 @@ func (r *run) load(ctx, opening context.Context) (measured, error) {
 			}
 		}
 	}
-	if r.Second != nil {
-		o.Second = func(s load.Second) { r.Second(s.Number, s.Sides, s.Points) }
-	}
-	m.Outcome, err = load.Run(ctx, o)
-	m.machine.LoadEnd = machine.Load()
+	m, err := load.Run(ctx, o)
+	m.Machine = clients
+	m.Machine.LoadEnd = machine.Load()
 	switch {
 	case err != nil:
 		return m, err
@@ -165,12 +163,18 @@ func (r *run) note(text string) {
 }
 
 // evaluate builds the result, verifies the records if requested, and evaluates the requirements.
-func (r *run) evaluate(ctx context.Context, m measured) (*result.Result, error) {
-	found := &result.Result{
-		Name: r.Name, Started: m.Started, Seconds: m.Seconds, WarmUp: r.Plan.WarmUp.Seconds(),
-		Settings: r.Settings, Machine: m.machine, Cluster: r.target.Cluster, Sides: m.Sides, Batching: m.Batching,
-	}
-	if r.Verify {
+func (r *run) evaluate(ctx context.Context, m load.Outcome) (*result.Result, error) {
+	found := &m.Result
+	found.Name, found.WarmUp, found.Settings, found.Cluster = r.Name, r.Plan.WarmUp.Seconds(), r.Settings, r.target.Cluster
+	if r.Verify && r.VerifyLater != nil {
+		r.VerifyLater(func(ctx context.Context) (v result.Verified, err error) {
+			if r.target, err = target.Open(ctx, r.Options.Options, target.Spec{Topic: r.Topic}); err != nil { // Run has closed its own
+				return v, err
+			}
+			defer r.target.Close()
+			return r.readBack(ctx, m.Ledger)
+		})
+	} else if r.Verify {
 		r.note("reading back what was acknowledged")
 		v, err := r.readBack(ctx, m.Ledger)
 		if err != nil {

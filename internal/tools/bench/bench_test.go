@@ -26,24 +26,29 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// options returns the options of a verified run. It ends after the first second in which every side has handled records.
+// options returns the options of a verified run, which ends after a few records.
 func options(b *brokertest.Broker, topic string) Options {
-	early, ended := make(chan struct{}), false
 	return Options{
-		Early: early,
-		Second: func(_ int, _ []string, points []result.Point) {
-			idle := slices.ContainsFunc(points, func(p result.Point) bool { return p.Records == 0 })
-			if !idle && !ended {
-				ended = true
-				close(early)
-			}
-		},
 		Options: client.Options{Servers: []string{b.Addr}}, Name: "test", Topic: topic, Partitions: 3, Verify: true,
 		Plan: load.Plan{
-			Mode: load.Produce, WarmUp: 50 * time.Millisecond, Duration: time.Hour, Concurrency: 16, Clients: 1, Buffered: 1000,
+			Mode: load.Produce, Records: 200, Duration: time.Hour, Concurrency: 16, Clients: 1, Buffered: 1000,
 			Acks: -1, InFlight: 5, DeliveryTimeout: 30 * time.Second, TransactionRecords: 10, Compression: "none", Partitioner: "sticky",
 			Shape: payload.Shape{Size: 100, Pattern: payload.Random},
 		},
+	}
+}
+
+// endEarly makes a run end after a warm-up and the first second in which every side has handled records. Its senders linger, so that
+// it costs little.
+func endEarly(o *Options) {
+	early, ended := make(chan struct{}), false
+	o.Early, o.Plan.Records, o.Plan.WarmUp, o.Plan.Linger = early, 0, 50*time.Millisecond, 20*time.Millisecond
+	o.Second = func(_ int, _ []string, points []result.Point) {
+		idle := slices.ContainsFunc(points, func(p result.Point) bool { return p.Records == 0 })
+		if !idle && !ended {
+			ended = true
+			close(early)
+		}
 	}
 }
 
@@ -58,20 +63,22 @@ func measure(t *testing.T, o Options) *result.Result {
 
 // Every connection of a run uses the TLS configuration.
 func TestRunOverTLS(t *testing.T) {
+	t.Parallel()
 	authority := certtest.NewAuthority(t, "ca")
 	pair := authority.Issue(t, pkix.Name{CommonName: "node"})
 	b := brokertest.Start(t, t.TempDir(), "listeners=SSL://127.0.0.1:0",
 		"ssl.keystore.location="+certtest.Write(t, t.TempDir(), "node.pem", pair.Certificate, pair.Key))
 	o := options(b, "secured")
 	o.TLS = &tls.Config{RootCAs: authority.Pool()}
-	o.Plan.Mode, o.Plan.Rate = load.EndToEnd, 50
+	o.Plan.Mode = load.EndToEnd
 	if v := measure(t, o).Verified; v == nil || v.Missing != 0 || v.Damaged != 0 {
 		t.Errorf("verified: %+v", v)
 	}
 }
 
-// Each mode runs until it is ended early, and every acknowledged record is read back.
+// Each mode runs until it has sent its records or is ended early, and every acknowledged record is read back.
 func TestEveryProduceMode(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, t.TempDir())
 	for name, change := range map[string]func(*load.Plan){
 		"callers":      func(*load.Plan) {},
@@ -81,8 +88,8 @@ func TestEveryProduceMode(t *testing.T) {
 		"idempotent":   func(p *load.Plan) { p.Async, p.Idempotent = true, true },
 		"transactions": func(p *load.Plan) { p.Transactional, p.Clients = true, 2 },
 		"leader":       func(p *load.Plan) { p.Acks = 1 },
-		"rate":         func(p *load.Plan) { p.Rate = 50 },
-		"end-to-end":   func(p *load.Plan) { p.Mode, p.Rate = load.EndToEnd, 50 },
+		"rate":         func(p *load.Plan) { p.Rate = 2000 },
+		"end-to-end":   func(p *load.Plan) { p.Mode, p.Rate = load.EndToEnd, 2000 },
 		"mixed":        func(p *load.Plan) { p.Mode = load.Mixed },
 		"text by zstd": func(p *load.Plan) { p.Shape, p.Compression = payload.Shape{Size: 100, Pattern: payload.Text}, "zstd" },
 		"round robin":  func(p *load.Plan) { p.Partitioner, p.Linger, p.BatchBytes = "round-robin", time.Millisecond, 4096 },
@@ -91,6 +98,9 @@ func TestEveryProduceMode(t *testing.T) {
 			t.Parallel()
 			o := options(b, strings.ReplaceAll(name, " ", "-"))
 			change(&o.Plan)
+			if o.Plan.Mode == load.Mixed { // it takes no number of records
+				endEarly(&o)
+			}
 			r := measure(t, o)
 			for i, side := range o.Plan.Mode.Sides() {
 				if r.Sides[i].Name != side || r.Sides[i].Records == 0 || len(r.Sides[i].Errors) != 0 {
@@ -100,7 +110,7 @@ func TestEveryProduceMode(t *testing.T) {
 			if v := r.Verified; v.Missing+v.Damaged+v.Duplicated != 0 || v.Read != v.Acknowledged || v.Acknowledged < r.Sides[0].Records {
 				t.Errorf("%d records, %+v", r.Sides[0].Records, v)
 			}
-			if r.Cluster.Partitions != 3 || r.Cluster.Brokers != 1 || r.Seconds < 1 {
+			if r.Cluster.Partitions != 3 || r.Cluster.Brokers != 1 || o.Early != nil && r.Seconds < 1 {
 				t.Errorf("%+v, %g s", r.Cluster, r.Seconds)
 			}
 			if most := o.Plan.Rate * (r.Seconds + r.WarmUp); most != 0 && r.Sides[0].Records > int64(most)+1 {
@@ -115,16 +125,17 @@ func TestEveryProduceMode(t *testing.T) {
 
 // Consume mode reads the topic from start to end, and then stops.
 func TestConsumeReadsWhatIsThere(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, t.TempDir())
 	o := options(b, "t")
 	written := measure(t, o)
-	o.Verify, o.Partitions, o.Early, o.Second = false, 0, nil, nil
-	o.Plan.Mode, o.Plan.WarmUp, o.Plan.Duration, o.Plan.Clients = load.Consume, 0, time.Minute, 2
+	o.Verify, o.Partitions = false, 0
+	o.Plan.Mode, o.Plan.Records, o.Plan.Duration, o.Plan.Clients = load.Consume, 0, time.Minute, 2
 	r := measure(t, o)
 	if got, want := r.Sides[0].Records, written.Verified.Acknowledged; got != want || r.Sides[0].Bytes != want*100 || r.Seconds > 30 {
 		t.Errorf("%d records read in %g s, %d written", got, r.Seconds, want)
 	}
-	const seconds = 0.5 // with a rate limit it takes at least this long, and still reads everything
+	const seconds = 0.2 // with a rate limit it takes at least this long, and still reads everything
 	o.Plan.Rate = float64(written.Verified.Acknowledged) / seconds
 	if r := measure(t, o); r.Sides[0].Records != written.Verified.Acknowledged || r.Seconds < seconds {
 		t.Errorf("at %g/s %d records read in %g s, %d written", o.Plan.Rate, r.Sides[0].Records, r.Seconds, written.Verified.Acknowledged)
@@ -133,6 +144,7 @@ func TestConsumeReadsWhatIsThere(t *testing.T) {
 
 // Catch-up mode reads the backlog beside the producers, not before the warm-up is over, and then ends the run.
 func TestCatchUpEndsWithTheBacklog(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, t.TempDir())
 	o := options(b, "t")
 	o.Plan.Mode = load.CatchUp
@@ -141,7 +153,7 @@ func TestCatchUpEndsWithTheBacklog(t *testing.T) {
 	}
 	o.Plan.Mode = load.Produce
 	backlog := measure(t, o).Verified.Acknowledged
-	o.Plan.Mode, o.Plan.WarmUp, o.Early, o.Second = load.CatchUp, 200*time.Millisecond, nil, nil
+	o.Plan.Mode, o.Plan.Records, o.Plan.WarmUp, o.Plan.Linger = load.CatchUp, 0, 200*time.Millisecond, 20*time.Millisecond
 	r, err := Run(brokertest.Context(t), o)
 	if err != nil && !errors.Is(err, result.ErrNoRecords) { // the backlog may be read before a record is acknowledged
 		t.Fatal(err)
@@ -152,6 +164,7 @@ func TestCatchUpEndsWithTheBacklog(t *testing.T) {
 }
 
 func TestVerifyFindsLostDuplicatedAndDamagedRecords(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, t.TempDir())
 	o := options(b, "t")
 	o.Partitions, o.Plan.Idempotent = 1, true
@@ -192,6 +205,7 @@ func sabotage(t *testing.T, b *brokertest.Broker, topic string) int64 {
 
 // A topic is deleted only if the run created it and Delete is set.
 func TestOnlyACreatedTopicIsDeleted(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, t.TempDir())
 	for _, c := range []struct {
 		topic           string
@@ -215,6 +229,7 @@ func TestOnlyACreatedTopicIsDeleted(t *testing.T) {
 
 // The error says why the run is impossible.
 func TestWhatCannotBeMeasured(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, t.TempDir())
 	measure(t, options(b, "three"))
 	ended := make(chan struct{})
@@ -223,7 +238,7 @@ func TestWhatCannotBeMeasured(t *testing.T) {
 		"--partitions 4: topic three is there already, with 3": func(o *Options) { o.Topic, o.Partitions = "three", 4 },
 		"INVALID_REPLICATION_FACTOR":                           func(o *Options) { o.Topic, o.Replication = "new", 3 },
 		"there is no such topic": func(o *Options) {
-			o.Plan.Mode, o.Verify, o.Topic = load.Consume, false, "none"
+			o.Plan.Mode, o.Plan.Records, o.Verify, o.Topic = load.Consume, 0, false, "none"
 		},
 		"interrupted before anything was measured": func(o *Options) { o.Early = ended },
 	} {
@@ -239,6 +254,7 @@ func TestWhatCannotBeMeasured(t *testing.T) {
 }
 
 func TestUnreachableCluster(t *testing.T) {
+	t.Parallel()
 	o := options(&brokertest.Broker{Addr: "127.0.0.1:" + brokertest.FreePort(t)}, "t")
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
@@ -289,6 +305,7 @@ func TestWrongOptionsAreRefused(t *testing.T) {
 		},
 	} {
 		o := options(&brokertest.Broker{Addr: "localhost:9092"}, "t")
+		o.Plan.Records = 0
 		change(&o)
 		if err := o.Check(); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%v, want %s", err, want)
@@ -306,11 +323,11 @@ func conditions(text string) []requirement.Condition {
 
 // Each consumer gets each record, batches are counted, and a new topic has the given settings.
 func TestConsumersBatchesAndTopicConfig(t *testing.T) {
+	t.Parallel()
 	b := brokertest.Start(t, t.TempDir())
 	o := options(b, "t")
-	o.Plan.Mode, o.Plan.Consumers, o.Plan.WarmUp, o.Plan.Records = load.EndToEnd, 3, 0, 200
+	o.Plan.Mode, o.Plan.Consumers = load.EndToEnd, 3
 	o.Plan.Shape, o.Plan.Compression, o.Plan.CountBatches = payload.Shape{Size: 1024, Pattern: payload.JSON}, "zstd", true
-	o.Early, o.Second = nil, nil
 	r := measure(t, o)
 	if got := r.Sides[1].Records; got != 600 {
 		t.Errorf("%d records were consumed", got)

@@ -1,12 +1,15 @@
 package bench
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/tools/bench/load"
@@ -28,7 +31,14 @@ type Options struct {
 	Verify      bool
 	Required    []requirement.Condition
 	Settings    map[string]string // recorded in the result
-	Program     []string          // as in load.Options
+
+	// Program, Producer, Hooks and Began are as in load.Options.
+	Program  []string
+	Producer *kgo.Client
+	Hooks    load.Hooks
+	Began    func()
+	// VerifyLater, if not nil, gets the read-back that Verify asks for, to call it when the records have had more to survive.
+	VerifyLater func(readBack func(context.Context) (result.Verified, error))
 
 	// Closing Early ends the run. During the load, Run still returns what was measured so far.
 	Early <-chan struct{}

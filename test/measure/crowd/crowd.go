@@ -4,12 +4,17 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"os"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/process"
 )
 
 // requestTimeout bounds a request with its response, and a dial.
@@ -36,6 +41,24 @@ func (c *Crowd) Join(ctx context.Context, addr string) error {
 	}
 	c.conns = append(c.conns, conn)
 	return ask(conn)
+}
+
+// JoinMany adds n idle connections to a node, and returns by how many bytes each has raised its resident memory a second later.
+func (c *Crowd) JoinMany(ctx context.Context, node *cluster.Node, n int) (bytesEach float64, _ error) {
+	before, err := process.ResidentBytes(node.PID())
+	if err != nil {
+		return 0, err
+	}
+	for i := range n {
+		if err := c.Join(ctx, node.Addr); err != nil {
+			return 0, fmt.Errorf("connection %d: %w", i+1, err)
+		}
+	}
+	if err := retry.Sleep(ctx, time.Second); err != nil {
+		return 0, err
+	}
+	after, err := process.ResidentBytes(node.PID())
+	return (after - before) / float64(n), err
 }
 
 // Ask sends a request on every connection, and returns how many got a response.
@@ -129,11 +152,11 @@ func (c *Crowd) Take() (served int, err error) {
 	return served, nil
 }
 
-// Gone returns how many connections the node has closed. It drains each connection, and so ends its stall.
-func (c *Crowd) Gone() (int, error) {
+// Gone returns how many connections the node has closed. It drains each for the given time, and so ends its stall.
+func (c *Crowd) Gone(drain time.Duration) (int, error) {
 	gone := 0
 	for _, conn := range c.conns {
-		if err := conn.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
+		if err := conn.SetReadDeadline(time.Now().Add(drain)); err != nil {
 			return gone, err
 		}
 		if _, err := io.Copy(io.Discard, conn); !errors.Is(err, os.ErrDeadlineExceeded) {

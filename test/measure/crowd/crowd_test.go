@@ -6,6 +6,7 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -60,8 +61,11 @@ func TestIdleConnectionsAnswerOrAreCounted(t *testing.T) {
 	if answered, err := c.Ask(t.Context()); answered != 1 || err == nil {
 		t.Errorf("%d answer, %v", answered, err)
 	}
-	if gone, err := c.Gone(); gone != 1 || err != nil {
-		t.Errorf("%d are gone, %v", gone, err)
+	for want, drain := range []time.Duration{time.Millisecond, time.Minute} { // only the open one is drained for all of that time
+		one := Crowd{conns: c.conns[want : want+1]}
+		if gone, err := one.Gone(drain); gone != want || err != nil {
+			t.Errorf("connection %d: %d are gone, %v", want, gone, err)
+		}
 	}
 }
 

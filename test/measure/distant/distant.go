@@ -10,11 +10,11 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/measure/harness"
-	"github.com/chronik/chronik/test/measure/meter"
 	"github.com/chronik/chronik/test/measure/table"
 	"github.com/chronik/chronik/test/measure/waits"
 )
@@ -60,7 +60,7 @@ func (o *Options) Run(ctx context.Context, env *harness.Env) error {
 	for _, roundTrip := range o.roundTrips {
 		r := &run{Options: o, env: env, results: results, column: table.Number(stats.Milliseconds(roundTrip)) + " ms"}
 		env.Logf("%s: starting the nodes", r.column)
-		err := withCluster(ctx, env, roundTrip, func(c *harness.Cluster) error {
+		err := env.WithNetwork(ctx, roundTrip, func(c *harness.Cluster) error {
 			r.nodes = c
 			return harness.Steps(ctx, r.create, r.latency, r.throughput, r.checkStable, r.failover)
 		})
@@ -97,67 +97,61 @@ func (r *run) create(ctx context.Context) (err error) {
 			return err
 		}
 	}
-	r.changesBefore, err = r.changes()
+	r.changesBefore, err = r.changes(ctx)
 	return err
 }
 
 // changes returns the metrics that grow when there is an election or an ISR shrinks, summed over the nodes.
-func (r *run) changes() (map[string]float64, error) {
+func (r *run) changes(ctx context.Context) (map[string]float64, error) {
 	sums := map[string]float64{}
 	for _, name := range []string{
 		"kafka_server_raft_metrics_current_epoch", "chronik_partition_leader_epoch", "kafka_server_replicamanager_isrshrinks_total",
 	} {
-		for _, n := range r.nodes.Nodes {
-			value, err := meter.Scrape("http://"+n.AdminAddr()+"/metrics", name)
-			if err != nil {
-				return nil, err
-			}
-			sums[name] += value
+		var err error
+		if sums[name], err = harness.Sum(ctx, name, r.nodes.Nodes...); err != nil {
+			return nil, err
 		}
 	}
 	return sums, nil
 }
 
-func (r *run) checkStable(context.Context) error {
-	after, err := r.changes()
+func (r *run) checkStable(ctx context.Context) error {
+	after, err := r.changes(ctx)
 	if err == nil && !maps.Equal(after, r.changesBefore) {
 		return fmt.Errorf("without a fault, there was an election or an ISR shrank: %v before the loads, %v after", r.changesBefore, after)
 	}
 	return err
 }
 
-// produce runs a load, and reads it back.
-func (r *run) produce(ctx context.Context, topic string, plan load.Plan) (outcome load.Outcome, err error) {
-	plan.WarmUp, plan.Duration = time.Second, r.Duration
-	l, err := harness.NewLoad(ctx, r.nodes.Connection(), topic, plan)
+// produce runs a load with records of 1 KiB, and reads it back.
+func (r *run) produce(ctx context.Context, s comparison.Shape) (result.Result, error) {
+	s.RecordBytes, s.WarmUp, s.Length, s.Verify = harness.KiB, time.Second, r.Duration, true
+	found, err := r.nodes.Run(ctx, s)
 	if err != nil {
-		return outcome, err
+		return found, err
 	}
-	if outcome, err = load.RunStrict(ctx, l.Options); err != nil {
-		return outcome, err
-	}
-	verified, err := l.ReadBack(ctx, outcome.Ledger)
+	verified, err := r.nodes.ReadBack(ctx)
 	r.records += verified.Read
-	return outcome, errors.Join(err, harness.CheckVerified(topic, verified))
+	return found, err
 }
 
 func (r *run) latency(ctx context.Context) error {
-	outcome, err := r.produce(ctx, narrowTopic, load.SyncPlan(harness.KiB))
+	found, err := r.produce(ctx, comparison.Shape{Topic: narrowTopic, Callers: 1})
 	if err != nil {
 		return err
 	}
-	r.add("one synchronous sender: p50, ms", outcome.Sides[0].Latency.P50)
-	r.add("one synchronous sender: p99, ms", outcome.Sides[0].Latency.P99)
+	r.add("one synchronous sender: p50, ms", found.Sides[0].Latency.P50)
+	r.add("one synchronous sender: p99, ms", found.Sides[0].Latency.P99)
 	return nil
 }
 
 func (r *run) throughput(ctx context.Context) error {
 	for _, to := range []struct{ topic, what string }{{narrowTopic, "one partition"}, {wideTopic, fmt.Sprint(widePartitions, " partitions")}} {
-		outcome, err := r.produce(ctx, to.topic, load.AsyncPlan(harness.KiB, buffered))
+		found, err := r.produce(ctx, comparison.Shape{Topic: to.topic, InFlight: buffered})
 		if err != nil {
 			return err
 		}
-		r.add("one producer at full speed, "+to.what+": MiB/s", float64(outcome.Sides[0].Bytes)/harness.MiB/outcome.Seconds)
+		r.add("one producer at full speed, "+to.what+": MiB/s", float64(found.Sides[0].Bytes)/harness.MiB/found.Seconds)
 	}
 	return nil
 }

@@ -22,10 +22,6 @@ type client interface {
 	produce(ctx context.Context, to verify.Partition, history *verify.History) error
 	// nextRefresh returns the time from which the client may refresh its metadata without delay, as far as is known now.
 	nextRefresh() time.Time
-	// hitStaleConnection reports whether, after since, the client found a connection closed to another node than the one
-	// with the current fault. Such a connection is left over from an earlier trial. A client that reads only after a request
-	// notices it late, and then backs off regardless of what the nodes do.
-	hitStaleConnection(since time.Time, faulty int) bool
 	// stop ends sending, and returns when every record has been acknowledged or failed.
 	stop(ctx context.Context) error
 	// createTopic retries until the topic exists.

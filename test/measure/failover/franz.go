@@ -71,7 +71,9 @@ func (f *franzClient) nextRefresh() time.Time {
 	return f.asked.NextRefresh()
 }
 
-// hitStaleConnection implements client.
+// hitStaleConnection reports whether, after since, the client found a connection closed to another node than the one
+// with the current fault. Such a connection is left over from an earlier trial. franz-go reads only after a request, so it
+// notices it late, and then backs off regardless of what the nodes do.
 func (f *franzClient) hitStaleConnection(since time.Time, faulty int) bool {
 	f.ended.mu.Lock()
 	defer f.ended.mu.Unlock()

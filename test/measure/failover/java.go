@@ -64,9 +64,6 @@ func (j *javaClient) listen(out io.Reader) {
 	j.process.Wait() //nolint:errcheck // await reports the exit
 }
 
-// hitStaleConnection implements client. The Java client notices a closed connection at once.
-func (j *javaClient) hitStaleConnection(time.Time, int) bool { return false }
-
 func (j *javaClient) handleLine(line string, at time.Time) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

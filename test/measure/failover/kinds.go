@@ -43,7 +43,7 @@ type kind struct {
 	// inject causes the fault. heal undoes it, and returns once the node is on its way back.
 	inject func(context.Context, *trial, *cluster.Node) error
 	heal   func(ctx context.Context, r *run, injected time.Time, n *cluster.Node) error
-	goal   string // applies to the measure that measured returns
+	goal   string // of the longest gap, or of the creation of a topic if the node does not lead
 }
 
 func kinds() []kind {
@@ -80,10 +80,13 @@ func resume(ctx context.Context, _ *run, injected time.Time, n *cluster.Node) er
 	return errors.Join(retry.Sleep(ctx, pauseLength-time.Since(injected)), n.Resume())
 }
 
-func cut(_ context.Context, t *trial, n *cluster.Node) error { return t.network.cutOff(n.ID) }
+func cut(_ context.Context, t *trial, n *cluster.Node) (err error) {
+	t.uncut, err = t.cluster.CutOff(n.ID)
+	return err
+}
 
 func reconnect(ctx context.Context, r *run, injected time.Time, _ *cluster.Node) error {
-	return errors.Join(retry.Sleep(ctx, pauseLength-time.Since(injected)), r.network.heal())
+	return errors.Join(retry.Sleep(ctx, pauseLength-time.Since(injected)), r.uncut())
 }
 
 func restart(_ context.Context, _ *trial, n *cluster.Node) error {

@@ -7,10 +7,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/nodes"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 	"github.com/chronik/chronik/test/measure/harness"
+	"github.com/chronik/chronik/test/measure/table"
 )
 
 // run is a cluster with its clients, and what was found so far.
@@ -18,13 +21,13 @@ type run struct {
 	options Options
 	env     *harness.Env
 	cluster *harness.Cluster
-	network *network // nil unless a kind cuts it
+	uncut   func() error // undoes the last cut
 	clients []chosenClient
 
 	warmed []int  // the process ids of Kafka's nodes at the last warm-up
 	warmUp string // how that went
 
-	series             []*series
+	results            *table.Table
 	done               []*trial // trials whose topics are not yet verified, oldest first
 	acknowledged, read int      // records
 }
@@ -47,15 +50,8 @@ func (o Options) Run(ctx context.Context, env *harness.Env) (err error) {
 			return err
 		}
 	}
-	r := &run{options: o, env: env}
-	nodes, err := r.newCluster(ctx, tools)
-	if r.network != nil {
-		defer func() { err = errors.Join(err, r.network.Close()) }()
-	}
-	if err != nil {
-		return err
-	}
-	return env.With(ctx, nodes, func(c *harness.Cluster) error {
+	r := &run{options: o, env: env, results: table.New("Failover of " + o.Target)}
+	return r.withCluster(ctx, tools, func(c *harness.Cluster) error {
 		r.cluster = c
 		if _, err := c.View.AwaitController(ctx, c.IDs()...); err != nil {
 			return err
@@ -73,19 +69,23 @@ func (o Options) Run(ctx context.Context, env *harness.Env) (err error) {
 	})
 }
 
-// newCluster prepares the nodes, in their own network namespaces if a selected kind needs that.
-func (r *run) newCluster(ctx context.Context, tools *kafka.Tools) (*cluster.Cluster, error) {
+// withCluster calls do with listening nodes, in their own network namespaces if a selected kind needs that.
+func (r *run) withCluster(ctx context.Context, tools *kafka.Tools, do func(*harness.Cluster) error) error {
 	if r.options.Target == "kafka" {
-		return cluster.Kafka(ctx, tools)
+		prepared, err := cluster.Kafka(ctx, tools, nodes.KafkaSettings()...)
+		if err != nil {
+			return err
+		}
+		return r.env.With(ctx, prepared, do)
 	}
 	if !slices.ContainsFunc(kinds(), func(k kind) bool { return k.cuts && r.includes(&k) }) {
-		return cluster.Chronik(r.env.Server)
+		return r.env.WithChronik(ctx, nil, do)
 	}
-	var err error
-	if r.network, err = newNetwork(ctx, r.env.Cache); err != nil {
-		return nil, fmt.Errorf("%w (-kinds without \"leader cut off\" needs no network)", err)
+	err := r.env.WithNetwork(ctx, 0, do)
+	if err != nil && r.cluster == nil {
+		err = fmt.Errorf("%w (-kinds without \"leader cut off\" needs no network)", err)
 	}
-	return cluster.ChronikIn(r.env.Server, r.network.place)
+	return err
 }
 
 // includes reports whether the run has trials of a kind. Kafka's nodes have no namespaces, so they cannot be cut off.
@@ -145,6 +145,21 @@ func (r *run) runTrials(ctx context.Context) error {
 		}
 	}
 	return r.readBack(ctx, 0)
+}
+
+// warm warms Kafka's nodes if one has started since the last warm-up. It sends one small record for each request, as the
+// trials do, but without pauses, so that the compilers finish sooner.
+func (r *run) warm(ctx context.Context) error {
+	jvms := r.cluster.Measured.JVMs()
+	if slices.Equal(jvms, r.warmed) {
+		return nil
+	}
+	r.warmed, r.cluster.Driver.Warm = jvms, false
+	curve, err := r.cluster.WarmUp(ctx, comparison.Shape{
+		Topic: "warm-up", Partitions: cluster.Size, RecordBytes: 100, Callers: 1, RoundRobin: true, Length: 5 * time.Second,
+	})
+	r.warmUp = curve.String()
+	return errors.Join(err, r.cluster.Driver.DeleteTopic(ctx))
 }
 
 const (

@@ -42,7 +42,7 @@ func (t *trial) replicas() int {
 	return cluster.Size
 }
 
-// runTrial runs one trial, and adds its results to the series.
+// runTrial runs one trial, and adds its results to the table.
 func (r *run) runTrial(ctx context.Context, k *kind, number int) error {
 	ctx, cancel := context.WithTimeout(ctx, trialTimeout)
 	defer cancel()

@@ -6,12 +6,16 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/nodes"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -21,21 +25,36 @@ type Cluster struct {
 	View   *cluster.View
 	Client *kgo.Client  // with franz-go's defaults
 	Admin  *kadm.Client // uses Client
+
+	Measured *nodes.Measured
+	Driver   comparison.Driver // runs its shapes with Load
+	// CutOff drops all packets between a node and the others, until heal is called. It is nil except in WithNetwork.
+	CutOff func(node int) (heal func() error, err error)
+
+	env *Env
+	mu  struct {
+		sync.Mutex
+		unread []func(context.Context) (result.Verified, error) // for ReadBack
+	}
 }
 
 // Manage calls do with prepared nodes, which do must start, and kills the nodes afterwards. A node that has exited by
 // itself is an error. The nodes' logs and data are kept after a failure, unless the run was interrupted.
-func (e *Env) Manage(ctx context.Context, nodes *cluster.Cluster, do func(*Cluster) error) (err error) {
+func (e *Env) Manage(ctx context.Context, prepared *cluster.Cluster, do func(*Cluster) error) (err error) {
+	c := &Cluster{Cluster: prepared, Measured: nodes.Of(prepared), env: e}
+	c.Driver.Nodes = c.Measured
+	c.Driver.Load = func(ctx context.Context, _ []string, s comparison.Shape) (result.Result, error) {
+		return c.Load(ctx, s)
+	}
 	defer func() {
-		failed := cmp.Or(err, nodes.UnexpectedExits()) != nil && ctx.Err() == nil
-		keep := e.Keep || failed
-		if keep {
-			e.Logf("logs and data are kept in %s", nodes.Dir)
+		failed := cmp.Or(err, c.UnexpectedExits()) != nil && ctx.Err() == nil
+		c.Measured.Keep = e.Keep || failed
+		if c.Measured.Keep {
+			e.Logf("logs and data are kept in %s", c.Dir)
 		}
-		err = errors.Join(err, nodes.Close(keep))
+		err = errors.Join(err, c.Measured.Close())
 	}()
-	c := &Cluster{Cluster: nodes}
-	if c.View, err = cluster.NewView(nodes); err != nil {
+	if c.View, err = cluster.NewView(prepared); err != nil {
 		return err
 	}
 	defer c.View.Close()
@@ -48,8 +67,8 @@ func (e *Env) Manage(ctx context.Context, nodes *cluster.Cluster, do func(*Clust
 }
 
 // With starts prepared nodes, calls do when all of them listen, and cleans up as Manage does.
-func (e *Env) With(ctx context.Context, nodes *cluster.Cluster, do func(*Cluster) error) error {
-	return e.Manage(ctx, nodes, func(c *Cluster) error {
+func (e *Env) With(ctx context.Context, prepared *cluster.Cluster, do func(*Cluster) error) error {
+	return e.Manage(ctx, prepared, func(c *Cluster) error {
 		if err := c.Start(ctx, c.IDs()...); err != nil {
 			return err
 		}
@@ -59,11 +78,11 @@ func (e *Env) With(ctx context.Context, nodes *cluster.Cluster, do func(*Cluster
 
 // WithChronik calls do with three new, listening chronik nodes. variables are added to their environment.
 func (e *Env) WithChronik(ctx context.Context, variables []string, do func(*Cluster) error) error {
-	nodes, err := cluster.Chronik(e.Server, variables...)
+	prepared, err := cluster.Chronik(e.Server, variables...)
 	if err != nil {
 		return err
 	}
-	return e.With(ctx, nodes, do)
+	return e.With(ctx, prepared, do)
 }
 
 // Connection returns the options to connect to the nodes in plaintext.

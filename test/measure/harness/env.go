@@ -1,5 +1,5 @@
-// Package harness is what the measuring scenarios share: the lifetime of a cluster, topics, loads with their read-back,
-// and the nodes' resource use. It knows a node only from outside.
+// Package harness is what the measuring scenarios share: the lifetime of a cluster, topics, and metrics. Loads, warm-ups and
+// resource use are those of chronik-bench compare, which it applies to a scenario's cluster. It knows a node only from outside.
 package harness
 
 import (

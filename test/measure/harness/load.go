@@ -1,66 +1,95 @@
 package harness
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"math/rand/v2"
+	"time"
 
-	"github.com/chronik/chronik/internal/client"
+	"golang.org/x/sync/errgroup"
+
+	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/tools/bench"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench/output"
 	"github.com/chronik/chronik/internal/tools/bench/result"
-	"github.com/chronik/chronik/internal/tools/bench/target"
-	"github.com/chronik/chronik/internal/tools/bench/verify"
 )
 
-// Load is the options of one run of the load generator, whose records can be read back.
-type Load struct {
-	load.Options
-	connection client.Options
-}
+// progressSeconds is the time between two lines of a load's progress.
+const progressSeconds = 10
 
-// NewLoad validates a plan, and notes where the partitions of an existing topic start and end.
-func NewLoad(ctx context.Context, connection client.Options, topic string, plan load.Plan) (*Load, error) {
-	if err := plan.Check(); err != nil {
-		return nil, err
+// Change sets what a shape cannot say, such as hooks.
+type Change func(*bench.Options)
+
+// Load runs a shape once, on the topic that it names. Without a Length, something else must end it. With Verify, the next ReadBack
+// checks its records. It may be called concurrently.
+func (c *Cluster) Load(ctx context.Context, s comparison.Shape, changes ...Change) (result.Result, error) {
+	servers := c.Connection().Servers
+	if s.CommandConfig != "" {
+		servers = c.SecureAddrs()
 	}
-	opened, err := target.Open(ctx, connection, target.Spec{Topic: topic})
+	s.Length = cmp.Or(s.Length, load.Unlimited)
+	o, err := s.Options(servers)
 	if err != nil {
-		return nil, err
+		return result.Result{}, err
 	}
-	defer opened.Close()
-	o := load.Options{Plan: plan, Client: connection.Kafka(), Topic: topic, Run: rand.Uint64()}
-	if o.Starts, err = opened.Starts(ctx); err != nil {
-		return nil, err
+	o.Plan.DeliveryTimeout = max(o.Plan.DeliveryTimeout, time.Minute)
+	o.Second = output.NewProgress(c.env.Progress, progressSeconds).Second
+	o.VerifyLater = func(readBack func(context.Context) (result.Verified, error)) {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		c.mu.unread = append(c.mu.unread, func(ctx context.Context) (result.Verified, error) {
+			v, err := readBack(ctx)
+			if err := cmp.Or(err, o.CheckResult(&result.Result{Verified: &v})); err != nil {
+				return v, fmt.Errorf("%s: %w", s.Topic, err)
+			}
+			return v, nil
+		})
 	}
-	if o.Ends, err = opened.Ends(ctx); err != nil {
-		return nil, err
+	for _, change := range changes {
+		change(&o)
 	}
-	return &Load{Options: o, connection: connection}, nil
+	found, err := bench.Run(ctx, o)
+	return *cmp.Or(found, &result.Result{}), cmp.Or(context.Cause(ctx), err)
 }
 
-// ReadBack compares what has been written to the topic since NewLoad with the run's ledger. It returns an error only if
-// the topic cannot be read: CheckVerified judges the counts.
-func (l *Load) ReadBack(ctx context.Context, ledger *verify.Ledger) (result.Verified, error) {
-	opened, err := target.Open(ctx, l.connection, target.Spec{Topic: l.Topic})
-	if err != nil {
-		return result.Verified{}, err
-	}
-	defer opened.Close()
-	ends, err := opened.Ends(ctx)
-	if err != nil {
-		return result.Verified{}, err
-	}
-	reading := verify.Reading{Client: l.Client, Topic: l.Topic, From: l.Ends, To: ends, Run: l.Run, Bytes: l.Plan.Shape.Size}
-	return verify.ReadBack(ctx, reading, ledger)
+// Run is Load for a load in which no record may fail.
+func (c *Cluster) Run(ctx context.Context, s comparison.Shape, changes ...Change) (result.Result, error) {
+	found, err := c.Load(ctx, s, changes...)
+	return found, cmp.Or(context.Cause(ctx), found.CheckFailures(), err)
 }
 
-// CheckVerified returns an error if a record is missing, damaged or duplicated.
-func CheckVerified(topic string, v result.Verified) error {
-	if v.Missing+v.Damaged+v.Duplicated > 0 {
-		return fmt.Errorf("%s: %d records missing, %d damaged, %d duplicated", topic, v.Missing, v.Damaged, v.Duplicated)
-	}
-	return nil
+// Beside runs a shape as Run does. Its measured time is that of a step, which it calls after the shape's WarmUp.
+func (c *Cluster) Beside(ctx context.Context, s comparison.Shape, step func() error) (result.Result, error) {
+	ended := make(chan struct{})
+	var stepping errgroup.Group
+	found, err := c.Run(ctx, s, func(o *bench.Options) {
+		o.Early = ended
+		o.Began = func() {
+			stepping.Go(func() error {
+				defer close(ended)
+				if err := retry.Sleep(ctx, s.WarmUp); err != nil {
+					return err
+				}
+				return step()
+			})
+		}
+	})
+	return found, cmp.Or(stepping.Wait(), err)
 }
 
-// Sustained reports whether a side has kept up with a fixed rate. If not, its latency only says how long the run was.
-func Sustained(side *result.Side, seconds, rate float64) bool { return side.Rate(seconds) >= 0.95*rate }
+// ReadBack reads back the records of the loads since its last call. It fails if one is missing, damaged or duplicated.
+func (c *Cluster) ReadBack(ctx context.Context) (all result.Verified, err error) {
+	c.mu.Lock()
+	unread := c.mu.unread
+	c.mu.unread = nil
+	c.mu.Unlock()
+	for _, readBack := range unread {
+		v, failure := readBack(ctx)
+		all.Add(v)
+		err = errors.Join(err, failure)
+	}
+	return all, err
+}

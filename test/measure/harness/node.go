@@ -5,51 +5,51 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
+	"net/http"
 	"os"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
-	"github.com/chronik/chronik/internal/tools/nodes/process"
-	"github.com/chronik/chronik/test/measure/meter"
 )
 
-// Usage is what the nodes have used during a step.
-type Usage struct {
-	Took     time.Duration
-	Ticks    []float64 // the CPU time of each node that runs at the end, in units of 10 ms
-	AllTicks float64
+// Watch returns what the nodes use during a step, which must not start or stop one.
+func (c *Cluster) Watch(step func() error) (comparison.Usage, error) {
+	return comparison.Watch(c.Measured, step)
 }
 
-// CPUSeconds returns the CPU time of all nodes.
-func (u Usage) CPUSeconds() float64 { return u.AllTicks / process.TicksPerSecond }
-
-// Time runs a step, which may start and stop nodes. It only reads /proc, so it does not wake an idle node.
-func (c *Cluster) Time(step func() error) (u Usage, err error) {
-	before := map[int]float64{} // by process id
-	for _, n := range c.Running() {
-		if before[n.PID()], err = process.Ticks(n.PID()); err != nil {
-			return u, err
-		}
-	}
-	began := time.Now()
-	if err := step(); err != nil {
-		return u, err
-	}
-	u.Took = time.Since(began)
-	for _, n := range c.Running() {
-		ticks, err := process.Ticks(n.PID())
-		if err != nil {
-			return u, err
-		}
-		u.Ticks = append(u.Ticks, ticks-before[n.PID()])
-		u.AllTicks += ticks - before[n.PID()]
-	}
-	return u, nil
+// Idle returns what the nodes use while this goroutine does nothing for some time.
+func (c *Cluster) Idle(ctx context.Context, length time.Duration) (comparison.Usage, error) {
+	return c.Watch(func() error { return retry.Sleep(ctx, length) })
 }
 
-// AdminPage fetches a path from a chronik node's admin listener.
+// AdminPage fetches a path from a chronik node's admin listener. Any status but 200 is an error.
 func AdminPage(ctx context.Context, n *cluster.Node, path string) ([]byte, error) {
-	return meter.Get(ctx, "http://"+n.AdminAddr()+path)
+	url := "http://" + n.AdminAddr() + path
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
+	if err != nil {
+		return nil, err
+	}
+	response, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return nil, err
+	}
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	if err == nil && response.StatusCode != http.StatusOK {
+		err = fmt.Errorf("%s: %s: %.200s", url, response.Status, body)
+	}
+	return body, err
+}
+
+// AwaitInSync waits until a chronik node passes its readiness probe, for which it must be in all of its ISRs.
+func AwaitInSync(ctx context.Context, n *cluster.Node, atMost, every time.Duration) error {
+	return cluster.Await(ctx, atMost, every, func(ctx context.Context) error {
+		_, err := AdminPage(ctx, n, "/readyz")
+		return err
+	})
 }
 
 // LogEntry is a line of a chronik node's log, with the fields that scenarios read.

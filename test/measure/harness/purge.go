@@ -5,13 +5,12 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronik/chronik/internal/tools/bench/nodes"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// PromptDeletion returns the settings with which Kafka frees the disk within a second, instead of minutes.
-func PromptDeletion() []string {
-	return []string{"log.retention.check.interval.ms=1000", "log.initial.task.delay.ms=1000", "log.segment.delete.delay.ms=100"}
-}
+// PromptDeletion returns the settings with which Kafka frees the disk within seconds, instead of minutes.
+func PromptDeletion() []string { return nodes.KafkaSettings("log.retention.check.interval.ms=1000") }
 
 // Purge removes all records of idle topics from the disks of Kafka nodes that have PromptDeletion. It uses retention,
 // because DeleteRecords keeps the active segments.

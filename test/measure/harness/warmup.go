@@ -10,6 +10,7 @@ import (
 	"strings"
 	"syscall"
 
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/warmup"
 )
 
@@ -17,21 +18,33 @@ import (
 // busy threads, and take many times as long.
 const compilerNice = -10
 
-// Warm repeats a round of load until the JVMs with the given process ids are warm. A round returns its rate, in any unit.
-func (e *Env) Warm(ctx context.Context, pids []int, round func(context.Context) (float64, error)) (warmup.Curve, error) {
-	e.Logf("warming the JVMs for %s to %s", e.WarmUp.Min, e.WarmUp.Max)
+// WarmUp prepares the Driver for a shape. If the nodes are JVMs it warms them up on it, and otherwise the curve is empty.
+func (c *Cluster) WarmUp(ctx context.Context, s comparison.Shape) (warmup.Curve, error) {
+	if jvms := c.Measured.JVMs(); len(jvms) > 0 {
+		c.Driver.Rule, c.Driver.Limit = c.env.WarmUp, c.env.WarmUp.Max
+		defer c.env.favourCompilers(jvms)()
+	}
+	return c.Driver.WarmUp(ctx, s, c.env.logRound)
+}
+
+// Warm is the warm-up for work that is no shape. It repeats a round, which returns its rate, until the clusters' JVMs are warm.
+func (e *Env) Warm(ctx context.Context, round func(context.Context) (float64, error), clusters ...*Cluster) (warmup.Curve, error) {
+	var jvms []int
+	for _, c := range clusters {
+		jvms = append(jvms, c.Measured.JVMs()...)
+	}
+	defer e.favourCompilers(jvms)()
+	return warmup.Run(ctx, e.WarmUp, round, warmup.JVMs(jvms...), e.logRound)
+}
+
+func (e *Env) logRound(p warmup.Point) { e.Logf("warm-up %s", p) }
+
+// favourCompilers gives the JIT compilers of some JVMs compilerNice, until undo is called.
+func (e *Env) favourCompilers(pids []int) (undo func()) {
 	if err := reniceCompilers(pids, compilerNice); err != nil {
 		e.Logf("the warm-up will be slow, because the compilers' priority cannot be raised: %v", err)
 	}
-	defer func() { _ = reniceCompilers(pids, 0) }() // lowering it fails only for a thread that has ended
-	curve, err := warmup.Run(ctx, warmup.Options{
-		Rule: e.WarmUp, Round: round, Compilation: warmup.JVMs(pids...),
-		Progress: func(p warmup.Point) { e.Logf("warm-up %s", p) },
-	})
-	if err != nil {
-		return curve, fmt.Errorf("warm up: %w", err)
-	}
-	return curve, nil
+	return func() { _ = reniceCompilers(pids, 0) } // lowering it fails only for a thread that has ended
 }
 
 // reniceCompilers sets the nice value of the compiler threads of HotSpot processes on Linux.
@@ -47,13 +60,4 @@ func reniceCompilers(pids []int, nice int) (err error) {
 		}
 	}
 	return err
-}
-
-// PIDs returns the process ids of the running nodes.
-func (c *Cluster) PIDs() []int {
-	var pids []int
-	for _, n := range c.Running() {
-		pids = append(pids, n.PID())
-	}
-	return pids
 }

@@ -82,9 +82,9 @@ func (r *run) idle(ctx context.Context) error {
 }
 
 func (r *run) watchCPU(ctx context.Context, row string) error {
-	used, err := r.nodes.Time(func() error { return retry.Sleep(ctx, watchTime) })
+	used, err := r.nodes.Idle(ctx, watchTime)
 	if err == nil {
-		r.results.Row(row).Add(cpuColumn, 100*used.CPUSeconds()/used.Took.Seconds())
+		r.results.Row(row).Add(cpuColumn, 100*used.CPU.Seconds()/used.Took.Seconds())
 	}
 	return err
 }
@@ -167,11 +167,7 @@ func (r *run) start(ctx context.Context, ids ...int) error {
 		return err
 	}
 	for _, id := range ids {
-		err := cluster.Await(ctx, recoveryTimeout, pollInterval, func(ctx context.Context) error {
-			_, err := harness.AdminPage(ctx, r.nodes.Node(id), "/readyz")
-			return err
-		})
-		if err != nil {
+		if err := harness.AwaitInSync(ctx, r.nodes.Node(id), recoveryTimeout, pollInterval); err != nil {
 			return fmt.Errorf("node %d is not ready: %w", id, err)
 		}
 	}

@@ -8,8 +8,11 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/payload"
+	"github.com/chronik/chronik/internal/tools/bench/report"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/test/measure/harness"
 	"github.com/chronik/chronik/test/measure/table"
 )
@@ -80,7 +83,7 @@ func (s *source) measureBacklog(ctx context.Context, c copier, t *target, topic 
 	if end-before < s.records/10 {
 		return errors.New("the backlog was copied before it could be timed; raise -gib")
 	}
-	used, err := t.Time(func() error { return awaitRecords(ctx, t.admin, topic, partitions, end) })
+	used, err := t.Watch(func() error { return awaitRecords(ctx, t.admin, topic, partitions, end) })
 	if err != nil {
 		return err
 	}
@@ -90,7 +93,7 @@ func (s *source) measureBacklog(ctx context.Context, c copier, t *target, topic 
 		s.record(c, fmt.Sprintf("… from a source %d ms away, MB/s", distance.Milliseconds()), "≥ 70 % of the first", rate)
 	} else {
 		s.record(c, fmt.Sprintf("copying a backlog of %g GiB, MB/s", s.GiB), "ratio ≥ 3", rate)
-		s.record(c, "… CPU of the target and the copier, s per GB", "ratio ≤ 0.1", used.CPUSeconds()/(copied/1e9))
+		s.record(c, "… CPU of the target and the copier, s per GB", "ratio ≤ 0.1", used.CPU.Seconds()/(copied/1e9))
 	}
 	return s.compare(ctx, t, topic)
 }
@@ -101,42 +104,48 @@ func (s *source) measureLag(ctx context.Context, c copier, t *target, topic stri
 	if err := awaitRecords(ctx, t.admin, topic, partitions, 0); err != nil {
 		return err
 	}
-	outcome, err := s.follow(ctx, t.Cluster, topic, time.Duration(s.Seconds*float64(time.Second)))
+	shape := s.live(topic, time.Duration(s.Seconds*float64(time.Second)))
+	found, err := s.follow(ctx, t.Cluster, shape)
 	if err != nil {
 		return err
 	}
-	produced, consumed := &outcome.Sides[0], &outcome.Sides[1]
+	produced, consumed := &found.Sides[0], &found.Sides[1]
 	row := fmt.Sprintf("lag at %s records/s: p50, ms", table.Number(liveRate))
-	if harness.Sustained(consumed, outcome.Seconds, liveRate) {
+	if shape.Sustained(found) {
 		s.record(c, row, "", consumed.Latency.P50)
 		s.record(c, "… p99, ms", "≤ 100", consumed.Latency.P99)
 		s.record(c, "… p99 of the source's acknowledgement alone, ms", "", produced.Latency.P99)
 	} else {
-		s.results.Row(row).Set(c.String(), "rate not sustained")
+		s.results.Row(row).Set(c.String(), report.NotSustained)
 	}
 	return s.compare(ctx, t, topic)
 }
 
-// follow runs an end-to-end load whose producer is at the source and whose consumer is at the given cluster. A record counts
+// live returns the load by which the lag is measured.
+func (s *source) live(topic string, length time.Duration) comparison.Shape {
+	return comparison.Shape{
+		Topic: topic, RecordBytes: max(s.RecordBytes, payload.StampBytes), InFlight: 5 * liveRate, Rate: liveRate, Consumers: 1,
+		WarmUp: length / 2, Length: length,
+	}
+}
+
+// follow runs a live load whose producer is at the source and whose consumer is at the given cluster. A record counts
 // from when it was due, so that a stalled producer hides nothing.
-func (s *source) follow(ctx context.Context, at *harness.Cluster, topic string, length time.Duration) (load.Outcome, error) {
-	plan := load.AsyncPlan(max(s.RecordBytes, payload.StampBytes), 5*liveRate)
-	plan.Mode = load.EndToEnd
-	plan.Rate = liveRate
-	plan.Duration = length
-	plan.WarmUp = length / 2
-	plan.ArrivalTimeout = stepMax
-	l, err := harness.NewLoad(ctx, at.Connection(), topic, plan)
+func (s *source) follow(ctx context.Context, at *harness.Cluster, live comparison.Shape) (result.Result, error) {
+	producer, err := newProducer(s.node, live.Topic)
 	if err != nil {
-		return load.Outcome{}, err
+		return result.Result{}, err
 	}
-	if l.Producer, err = newProducer(s.node, topic); err != nil {
-		return load.Outcome{}, err
-	}
-	defer l.Producer.Close()
-	// The records of each millisecond go to one partition.
-	l.Hooks.Prepare = func(i int, r *kgo.Record) { r.Partition = int32(i / (liveRate / 1000) % partitions) }
-	ctx, cancel := context.WithTimeout(ctx, plan.WarmUp+plan.Duration+stepMax)
+	defer producer.Close()
+	ctx, cancel := context.WithTimeout(ctx, live.WarmUp+live.Length+stepMax)
 	defer cancel()
-	return load.RunStrict(ctx, l.Options)
+	found, err := at.Run(ctx, live, func(o *bench.Options) {
+		o.Producer, o.Plan.ArrivalTimeout = producer, stepMax
+		// The records of each millisecond go to one partition.
+		o.Hooks.Prepare = func(i int, r *kgo.Record) { r.Partition = int32(i / (liveRate / 1000) % partitions) }
+	})
+	if errors.Is(err, result.ErrNoRecords) { // the rate was not sustained
+		return found, nil
+	}
+	return found, err
 }

@@ -8,7 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
@@ -82,24 +83,17 @@ func (s *source) create(ctx context.Context, count int, topics ...string) error 
 }
 
 // newProducer returns a client that writes to the partitions that records name.
-func newProducer(c *harness.Cluster, topic string, more ...kgo.Opt) (*kgo.Client, error) {
-	return c.NewClient(append([]kgo.Opt{
+func newProducer(c *harness.Cluster, topic string) (*kgo.Client, error) {
+	return c.NewClient(
 		kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0), kgo.MetadataMinAge(quickly),
-	}, more...)...)
+	)
 }
 
 // fill writes records with random values, in batches of up to 256 KiB.
 func (s *source) fill(ctx context.Context, topic string, records int64) error {
-	c, err := newProducer(s.node, topic, kgo.ProducerBatchMaxBytes(256<<10), kgo.ProducerLinger(quickly),
-		kgo.MaxBufferedRecords(50_000))
-	if err != nil {
-		return err
-	}
-	defer c.Close()
-	_, err = load.Send(ctx, c, int(records), s.RecordBytes, load.Hooks{
-		Prepare: func(i int, r *kgo.Record) { r.Partition = int32(i % partitions) },
-	})
+	shape := comparison.Shape{Topic: topic, RecordBytes: s.RecordBytes, InFlight: 50_000, RoundRobin: true, Records: max(1, records)}
+	_, err := s.node.Run(ctx, shape, func(o *bench.Options) { o.Plan.BatchBytes, o.Plan.Linger = 256*harness.KiB, quickly })
 	return err
 }
 

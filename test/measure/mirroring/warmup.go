@@ -21,9 +21,9 @@ const (
 // warm warms the source and MirrorMaker's target, MirrorMaker included, on short forms of the measured loads. If the target is
 // nil, a consumer reads from the source instead.
 func (s *source) warm(ctx context.Context, t *target) error {
-	pids, reader := s.node.PIDs(), s.node
+	clusters := []*harness.Cluster{s.node}
 	if t != nil {
-		pids, reader = append(pids, t.PIDs()...), t.Cluster
+		clusters = append(clusters, t.Cluster)
 		s.env.Logf("waiting for MirrorMaker to create its topics")
 		for _, topic := range []string{nearTopic, farTopic, liveTopic} {
 			if err := awaitRecords(ctx, t.admin, topic, partitions, 0); err != nil {
@@ -32,7 +32,7 @@ func (s *source) warm(ctx context.Context, t *target) error {
 		}
 	}
 	records := min(s.records, int64(roundBytes/s.RecordBytes))
-	curve, err := s.env.Warm(ctx, pids, func(ctx context.Context) (float64, error) {
+	curve, err := s.env.Warm(ctx, func(ctx context.Context) (float64, error) {
 		began := time.Now()
 		for _, topic := range []string{nearTopic, farTopic} {
 			if err := s.transfer(ctx, t, topic, records); err != nil {
@@ -40,11 +40,11 @@ func (s *source) warm(ctx context.Context, t *target) error {
 			}
 		}
 		rate := float64(2*records) / time.Since(began).Seconds()
-		if _, err := s.follow(ctx, reader, liveTopic, roundLength); err != nil {
+		if _, err := s.follow(ctx, clusters[len(clusters)-1], s.live(liveTopic, roundLength)); err != nil {
 			return 0, err
 		}
 		return rate, s.purge(ctx, t, nearTopic, farTopic, liveTopic)
-	})
+	}, clusters...)
 	s.results.Notef("The JVMs' warm-up: %s", curve)
 	return err
 }

@@ -5,8 +5,6 @@ import (
 	"flag"
 	"strconv"
 	"strings"
-
-	"github.com/chronik/chronik/internal/tools/bench/load"
 )
 
 // Changes are the flags that vary a shape. They are collected first, because -shape may come after them.
@@ -16,7 +14,7 @@ type Changes []func(*shape)
 func (c *Changes) AddFlags(set *flag.FlagSet) {
 	set.Func("rate", "`records` a second on a fixed schedule, 0 for full speed (default: the shape's)", func(text string) error {
 		rate, err := strconv.ParseUint(text, 10, 31)
-		*c = append(*c, func(s *shape) { s.plan.Rate = float64(rate) })
+		*c = append(*c, func(s *shape) { s.Rate = float64(rate) })
 		return err
 	})
 	set.Func("partitions", "`number` of partitions (default: the shape's)", func(text string) error {
@@ -24,21 +22,20 @@ func (c *Changes) AddFlags(set *flag.FlagSet) {
 		if err != nil || partitions < 1 {
 			return errors.New("it is 1 or more")
 		}
-		*c = append(*c, func(s *shape) { s.partitions = partitions })
+		*c = append(*c, func(s *shape) { s.Partitions = partitions })
 		return nil
 	})
 	set.Func("set", "a setting of the topic, as `name=value`; may be repeated", func(text string) error {
-		name, value, ok := strings.Cut(text, "=")
-		if !ok {
+		if !strings.Contains(text, "=") {
 			return errors.New("it is name=value, such as flush.ms=1000")
 		}
-		*c = append(*c, func(s *shape) { s.settings[name] = value })
+		*c = append(*c, func(s *shape) { s.TopicConfig = append(s.TopicConfig, text) })
 		return nil
 	})
 	set.BoolFunc("follow", "let a consumer read the records as they are written", func(text string) error {
 		follow, err := strconv.ParseBool(text)
 		if follow {
-			*c = append(*c, func(s *shape) { s.plan.Mode = load.EndToEnd })
+			*c = append(*c, func(s *shape) { s.Consumers = 1 })
 		}
 		return err
 	})
@@ -46,12 +43,10 @@ func (c *Changes) AddFlags(set *flag.FlagSet) {
 
 // apply changes a shape.
 func (c Changes) apply(s *shape) error {
-	produced := s.plan.Produces()
-	s.settings = map[string]string{}
 	for _, change := range c {
 		change(s)
 	}
-	if s.plan.Produces() != produced {
+	if s.Reads && s.Consumers > 0 {
 		return errors.New("-follow needs a shape that produces")
 	}
 	return nil

@@ -1,17 +1,16 @@
 package profile
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
-	"github.com/chronik/chronik/internal/tools/nodes/process"
 	"github.com/chronik/chronik/test/measure/harness"
 )
 
@@ -43,26 +42,19 @@ func metricNames() []string {
 
 // countNode reads a node's counters.
 func countNode(ctx context.Context, n *cluster.Node) (counters, error) {
-	page, err := harness.AdminPage(ctx, n, "/metrics")
+	all, err := harness.Scrape(ctx, n)
 	if err != nil {
 		return nil, err
 	}
-	c, err := parseMetrics(page)
+	c, err := wanted(all)
 	if err != nil {
 		return nil, fmt.Errorf("node %d, /metrics: %w", n.ID, err)
 	}
 	return c, countProcess(n.PID(), c)
 }
 
-// parseMetrics extracts the wanted series, which have no labels.
-func parseMetrics(page []byte) (counters, error) {
-	all := counters{}
-	for line := range bytes.Lines(page) {
-		name, value, _ := strings.Cut(strings.TrimSpace(string(line)), " ")
-		if v, err := strconv.ParseFloat(value, 64); err == nil {
-			all[name] = v
-		}
-	}
+// wanted returns the wanted series, which have no labels.
+func wanted(all harness.Metrics) (counters, error) {
 	c := counters{}
 	for _, name := range metricNames() {
 		v, there := all[name]
@@ -74,17 +66,11 @@ func parseMetrics(page []byte) (counters, error) {
 	return c, nil
 }
 
-// countProcess adds a process's CPU time and context switches. Those of threads that have exited are lost, but Go ends few
-// threads.
+// countProcess adds a process's context switches. Those of threads that have exited are lost, but Go ends few threads.
 func countProcess(pid int, c counters) error {
-	ticks, err := process.Ticks(pid)
-	if err != nil {
-		return err
-	}
-	c[cpuSeconds] = ticks / process.TicksPerSecond
-	threads, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
-	if err != nil {
-		return err
+	threads, _ := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid)) // the pattern is valid
+	if len(threads) == 0 {
+		return fmt.Errorf("process %d has ended", pid)
 	}
 	for _, thread := range threads {
 		if err := countLines(thread, c, voluntary, involuntary); err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -102,16 +88,14 @@ func countLines(path string, c counters, names ...string) error {
 	}
 	for line := range strings.Lines(string(text)) {
 		name, value, _ := strings.Cut(strings.TrimSpace(line), ":")
-		for _, wanted := range names {
-			if name != wanted {
-				continue
-			}
-			v, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
-			if err != nil {
-				return err
-			}
-			c[name] += v
+		if !slices.Contains(names, name) {
+			continue
 		}
+		v, err := strconv.ParseFloat(strings.TrimSpace(value), 64)
+		if err != nil {
+			return err
+		}
+		c[name] += v
 	}
 	return nil
 }

@@ -3,21 +3,21 @@ package profile
 import (
 	"context"
 	"fmt"
-	"math"
 	"os"
 	"strconv"
 	"time"
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/chronik/chronik/internal/platform/retry"
-	"github.com/chronik/chronik/internal/tools/bench/disk"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/measure/harness"
 )
 
 // warmUp is how long the load runs before anything is measured.
 const warmUp = 2 * time.Second
+
+// readyInterval is the time between two questions whether a node is in sync.
+const readyInterval = 25 * time.Millisecond
 
 // memProfileRate makes Go sample allocations every 32 KiB instead of every 512 KiB, because a node allocates little.
 const memProfileRate = "GODEBUG=memprofilerate=32768"
@@ -28,9 +28,9 @@ func kinds() []string { return []string{"cpu", "allocs", "block", "mutex"} }
 // profileCluster runs a cluster under load, and goes through the phases. The load is started anew after the first, so that
 // the clients' figures are of that phase alone.
 func profileCluster(ctx context.Context, o Options) (*results, error) {
-	f := &results{reads: !o.shape.plan.Produces()}
+	f := &results{shape: o.shape.Shape}
 	err := withCluster(ctx, o, []string{memProfileRate}, func(nodes []*cluster.Node, t *traffic) (err error) {
-		f.clients, err = t.during(ctx, func() error { return f.count(ctx, nodes, o.length) })
+		f.clients, err = t.during(ctx, func() error { return f.count(ctx, t.nodes, o.length) })
 		if err != nil || o.CountsOnly {
 			return err
 		}
@@ -49,47 +49,28 @@ func profileCluster(ctx context.Context, o Options) (*results, error) {
 func withCluster(ctx context.Context, o Options, env []string, do func([]*cluster.Node, *traffic) error) error {
 	return o.env.WithChronik(ctx, env, func(c *harness.Cluster) error {
 		for _, n := range c.Nodes {
-			if err := awaitInSync(ctx, n); err != nil {
+			if err := harness.AwaitInSync(ctx, n, time.Minute, readyInterval); err != nil {
 				return err
 			}
 		}
-		t := &traffic{nodes: c, plan: o.shape.plan}
-		if err := t.prepare(ctx, o.shape); err != nil {
+		t := &traffic{nodes: c, shape: o.shape.Shape}
+		if err := t.prepare(ctx); err != nil {
 			return err
 		}
 		return do(c.Nodes, t)
 	})
 }
 
-// awaitInSync waits until a node passes its readiness probe, for which it must be in all of its ISRs.
-func awaitInSync(ctx context.Context, n *cluster.Node) error {
-	return cluster.Await(ctx, time.Minute, 25*time.Millisecond, func(ctx context.Context) error {
-		_, err := harness.AdminPage(ctx, n, "/readyz")
+// count is the first phase: it reads the nodes' counters before and after the given time, and watches their resource use.
+func (f *results) count(ctx context.Context, c *harness.Cluster, length time.Duration) (err error) {
+	f.nodes, err = countDuring(ctx, c.Nodes, func() (err error) {
+		f.used, err = c.Idle(ctx, length)
 		return err
 	})
-}
-
-// count is the first phase: it reads the counters of the nodes and of their disk before and after the given time.
-func (f *results) count(ctx context.Context, nodes []*cluster.Node, length time.Duration) (err error) {
-	writes := diskWrites()
-	began := time.Now()
-	f.nodes, err = countDuring(ctx, nodes, func() error { return retry.Sleep(ctx, length) })
-	f.took = time.Since(began)
-	f.diskWrites = diskWrites() - writes
+	for i, node := range f.nodes {
+		node[cpuSeconds] = f.used.NodeCPU[i].Seconds()
+	}
 	return err
-}
-
-// diskWrites returns the write requests so far of the device that holds the nodes' directories, or NaN if there is none.
-func diskWrites() float64 {
-	device, err := disk.Of(os.TempDir())
-	if err != nil {
-		return math.NaN()
-	}
-	writes, err := device.Writes()
-	if err != nil {
-		return math.NaN()
-	}
-	return float64(writes)
 }
 
 // profiles takes and saves the profiles. The runtime reports allocations as of the last garbage collection, so one is forced

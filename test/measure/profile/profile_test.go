@@ -10,14 +10,16 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/testkit/require"
-	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/result"
+	"github.com/chronik/chronik/test/measure/harness"
 )
 
 func TestShapesCanBeLoaded(t *testing.T) {
 	for _, s := range shapes() {
-		if err := s.plan.Check(); err != nil || s.partitions < 1 {
-			t.Errorf("%s: %v, %d partitions", s.name, err, s.partitions)
+		s.Length = time.Second
+		if _, err := s.Options([]string{"a:1"}); err != nil || s.Partitions < 1 {
+			t.Errorf("%s: %v, %d partitions", s.name, err, s.Partitions)
 		}
 	}
 }
@@ -39,22 +41,23 @@ func TestOptionsChooseTheLoads(t *testing.T) {
 		t.Error(o.shape)
 	}
 	o = check(Options{ShapeName: "callers", Seconds: 10, Recovery: true}, "")
-	if len(o.recoveries) != 4 || o.recoveries[1].partitions != 2880 || o.length != recoverySeconds*time.Second {
+	if len(o.recoveries) != 4 || o.recoveries[1].Partitions != 2880 || o.length != recoverySeconds*time.Second {
 		t.Errorf("%+v", o)
 	}
 }
 
 // Only series without labels are read, and every metric must be present.
 func TestMetricsAreTakenByName(t *testing.T) {
-	page := "# HELP a b\n" + recordsIn + `{topic="t"} 7` + "\n"
+	all := harness.Metrics{recordsIn + `{topic="t"}`: 7}
 	for _, name := range metricNames() {
-		page += name + " 1.5e+3\n"
+		all[name] = 1500
 	}
-	c, err := parseMetrics([]byte(page))
+	c, err := wanted(all)
 	if err != nil || len(c) != len(metricNames()) || c[recordsIn] != 1500 {
 		t.Errorf("%v, %v", c, err)
 	}
-	if _, err := parseMetrics([]byte(strings.ReplaceAll(page, syncs+" ", "gone "))); err == nil || !strings.Contains(err.Error(), syncs) {
+	delete(all, syncs)
+	if _, err := wanted(all); err == nil || !strings.Contains(err.Error(), syncs) {
 		t.Errorf("without a metric: %v", err)
 	}
 }
@@ -87,13 +90,12 @@ total                  150
 
 // A node's cost is divided by the work of the whole cluster, even if the node leads nothing.
 func TestCostsAreOfTheClustersWork(t *testing.T) {
-	f := results{took: time.Second, nodes: []counters{
+	f := results{used: comparison.Usage{Took: time.Second, DiskWrites: 700, DiskCounted: true}, nodes: []counters{
 		{cpuSeconds: 2, recordsIn: 3_000_000, bytesIn: 1e9, batchesIn: 1000, syncs: 100, synced: 400, voluntary: 5000},
 		{cpuSeconds: 1, syncs: 50, synced: 50, voluntary: 1000},
 	}}
 	f.calls = calls{how: "hand", byNode: []counters{{"futex": 30}, {"futex": 10, "read": 5}}, during: []counters{{batchesIn: 10}, {}}}
-	f.diskWrites = 700
-	f.clients = load.Outcome{Seconds: 2, Sides: []result.Side{{Name: "produce", Records: 500, Latency: result.Latency{P50: 6, P99: 20}}}}
+	f.clients = result.Result{Seconds: 2, Sides: []result.Side{{Name: "produce", Records: 500, Latency: result.Latency{P50: 6, P99: 20}}}}
 	var out strings.Builder
 	f.write(&out)
 	for _, want := range [][]string{
@@ -113,7 +115,7 @@ func TestCostsAreOfTheClustersWork(t *testing.T) {
 }
 
 func TestWhatIsReadIsCountedByItsBytes(t *testing.T) {
-	f := results{reads: true}
+	f := results{shape: comparison.Shape{Reads: true}}
 	if w := f.workOf([]counters{{bytesOut: 10 * storedBytes, fetches: 2, bytesIn: 7}}); w.records != 10 || w.batches != 2 {
 		t.Errorf("%+v", w)
 	}

@@ -30,7 +30,7 @@ func recoveryShapes() []shape {
 	full, _ := shapeNamed("partitions-full")
 	flood, _ := shapeNamed("large")
 	many := scheduled
-	many.partitions *= 10
+	many.Partitions *= 10
 	return []shape{scheduled, many, full, flood}
 }
 
@@ -78,7 +78,9 @@ func (r *recovery) measure(ctx context.Context, o Options, nodes []*cluster.Node
 	_, err := t.during(ctx, func() (err error) {
 		for err == nil && r.producedBytes < recoveryBytes && time.Since(began) < o.length {
 			if err = retry.Sleep(ctx, progressInterval); err == nil {
-				r.producedBytes, err = producedBytes(ctx, nodes)
+				var all harness.Metrics
+				all, err = harness.Scrape(ctx, nodes...)
+				r.producedBytes = all[bytesIn] // which is what each node has in its logs
 			}
 		}
 		return err
@@ -96,7 +98,7 @@ func (r *recovery) measure(ctx context.Context, o Options, nodes []*cluster.Node
 	if err := victim.Start(); err != nil {
 		return err
 	}
-	if err := awaitInSync(ctx, victim); err != nil {
+	if err := harness.AwaitInSync(ctx, victim, time.Minute, readyInterval); err != nil {
 		return err
 	}
 	r.inSync = time.Since(started)
@@ -111,16 +113,4 @@ func (r *recovery) measure(ctx context.Context, o Options, nodes []*cluster.Node
 		}
 	}
 	return err
-}
-
-// producedBytes returns what all nodes have got from producers, which is what each has in its logs.
-func producedBytes(ctx context.Context, nodes []*cluster.Node) (sum float64, _ error) {
-	for _, n := range nodes {
-		c, err := countNode(ctx, n)
-		if err != nil {
-			return 0, err
-		}
-		sum += c[bytesIn]
-	}
-	return sum, nil
 }

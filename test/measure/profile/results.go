@@ -5,22 +5,25 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/report"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/test/measure/table"
 )
 
 // results are the counters and system calls of a run.
 type results struct {
-	reads bool // the load consumes, so work counts fetched records
-	took  time.Duration
-	nodes []counters // the increase during took
+	shape comparison.Shape // if it reads, work counts fetched records
 	calls calls
 
-	clients    load.Outcome // what they measured during took
-	diskWrites float64      // the device's write requests during took; NaN if unknown
+	// The first phase.
+	used    comparison.Usage
+	nodes   []counters // their increase
+	clients result.Result
 }
 
 // work is what a cluster has done for its clients.
@@ -30,7 +33,7 @@ type work struct{ records, bytes, batches float64 }
 // a batch, and the records are estimated from the bytes.
 func (f *results) workOf(nodes []counters) work {
 	all := sum(nodes)
-	if !f.reads {
+	if !f.shape.Reads {
 		return work{records: all[recordsIn], bytes: all[bytesIn], batches: all[batchesIn]}
 	}
 	return work{records: all[bytesOut] / storedBytes, bytes: all[bytesOut], batches: all[fetches]}
@@ -81,12 +84,19 @@ func (f *results) write(out io.Writer) {
 		addRow(costs, r.name, f.nodes, func(c counters) float64 { return r.of(c, w) })
 	}
 	for _, side := range f.clients.Sides {
-		costs.Notef("%s: %s records a second, p50 %s ms, p99 %s ms",
-			side.Name, table.Number(side.Rate(f.clients.Seconds)), table.Number(side.Latency.P50), table.Number(side.Latency.P99))
+		latency := fmt.Sprintf("p50 %s ms, p99 %s ms", table.Number(side.Latency.P50), table.Number(side.Latency.P99))
+		if !f.shape.Sustained(f.clients) {
+			latency = report.NotSustained
+		}
+		costs.Notef("%s: %s records a second, %s", side.Name, table.Number(side.Rate(f.clients.Seconds)), latency)
+	}
+	writes := math.NaN()
+	if f.used.DiskCounted {
+		writes = f.used.DiskWrites / f.used.Took.Seconds()
 	}
 	costs.Notef("nodes' CPU: %s cores; disk: %s writes a second, of all processes",
-		table.Number(sum(f.nodes)[cpuSeconds]/f.took.Seconds()), table.Number(f.diskWrites/f.took.Seconds()))
-	costs.Notef("%s: %s records, %s MB, %s batches of %s records", f.took.Round(time.Millisecond),
+		table.Number(sum(f.nodes)[cpuSeconds]/f.used.Took.Seconds()), table.Number(writes))
+	costs.Notef("%s: %s records, %s MB, %s batches of %s records", f.used.Took.Round(time.Millisecond),
 		table.Number(w.records), table.Number(w.bytes/1e6), table.Number(w.batches), table.Number(w.records/w.batches))
 	costs.Notef("Each node's cost is divided by the batches, records and bytes of the whole cluster, whichever node leads.")
 	costs.Print(out)

@@ -3,83 +3,61 @@ package profile
 import (
 	"context"
 	"errors"
-	"fmt"
+	"strings"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/chronik/chronik/internal/platform/retry"
-	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/test/measure/harness"
 )
 
-const (
-	topic = "profile"
-	// fillLength is how long records are produced for the consume shape.
-	fillLength = 3 * time.Second
-)
+// fillLength is how long records are produced for the consume shape.
+const fillLength = 3 * time.Second
 
-// traffic is a load and its topic.
+// traffic is a load on a cluster.
 type traffic struct {
 	nodes *harness.Cluster
-	plan  load.Plan
+	shape comparison.Shape
 }
 
 // prepare creates the topic, and fills it if it is to be read.
-func (t *traffic) prepare(ctx context.Context, s shape) error {
-	if err := t.nodes.CreateTopic(ctx, harness.Topic{Name: topic, Partitions: s.partitions, Configs: s.settings}); err != nil {
+func (t *traffic) prepare(ctx context.Context) error {
+	topic := harness.Topic{Name: t.shape.Topic, Partitions: t.shape.Partitions, Configs: map[string]string{}}
+	for _, setting := range t.shape.TopicConfig {
+		name, value, _ := strings.Cut(setting, "=")
+		topic.Configs[name] = value
+	}
+	if err := t.nodes.CreateTopic(ctx, topic); err != nil || !t.shape.Reads {
 		return err
 	}
-	if t.plan.Produces() {
-		t.plan.WarmUp = warmUp
-		return nil
-	}
-	filling := traffic{nodes: t.nodes, plan: produceAsync(t.plan.Shape.Size)}
-	filling.plan.Duration = fillLength
-	if _, err := filling.run(ctx, nil); err != nil {
-		return fmt.Errorf("fill the topic: %w", err)
-	}
-	return nil
+	t.shape.WarmUp = 0
+	_, err := t.nodes.Run(ctx, comparison.Shape{Topic: topic.Name, RecordBytes: t.shape.RecordBytes, Length: fillLength})
+	return err
 }
 
-// during starts the load, calls do after the warm-up, and ends the load. It returns what the clients measured meanwhile.
-func (t *traffic) during(ctx context.Context, do func() error) (measured load.Outcome, err error) {
-	early := make(chan struct{})
-	ended := make(chan error, 1)
-	go func() {
-		var err error
-		measured, err = t.run(ctx, early)
-		ended <- err
-	}()
-	err = retry.Sleep(ctx, warmUp)
+// during starts the load, calls do after the warm-up, and ends the load. It returns what the clients measured meanwhile. A consumer
+// starts over when it reaches the end, so it has no result. A failed record is an error, because the costs would include those of failures.
+func (t *traffic) during(ctx context.Context, do func() error) (result.Result, error) {
+	if !t.shape.Reads {
+		return t.nodes.Beside(ctx, t.shape, do)
+	}
+	reading, stop := context.WithCancel(ctx)
+	var reader errgroup.Group
+	reader.Go(func() error {
+		for reading.Err() == nil {
+			if _, err := t.nodes.Run(reading, t.shape); err != nil && reading.Err() == nil {
+				return err
+			}
+		}
+		return nil
+	})
+	err := retry.Sleep(ctx, warmUp)
 	if err == nil {
 		err = do()
 	}
-	if len(ended) > 0 {
-		err = errors.Join(err, errors.New("the load has ended early"))
-	}
-	close(early)
-	err = errors.Join(err, <-ended)
-	return measured, err
-}
-
-// run runs the load until early is closed. A consumer starts over when it reaches the end, so it has no outcome.
-// A failed record is an error, because the costs would include those of failures.
-func (t *traffic) run(ctx context.Context, early <-chan struct{}) (load.Outcome, error) {
-	l, err := harness.NewLoad(ctx, t.nodes.Connection(), topic, t.plan)
-	if err != nil {
-		return load.Outcome{}, err
-	}
-	l.Early = early
-	if t.plan.Produces() {
-		return load.RunStrict(ctx, l.Options)
-	}
-	for {
-		if _, err := load.RunStrict(ctx, l.Options); err != nil {
-			return load.Outcome{}, err
-		}
-		select {
-		case <-early:
-			return load.Outcome{}, nil
-		default:
-		}
-	}
+	stop()
+	return result.Result{}, errors.Join(err, reader.Wait())
 }

@@ -5,10 +5,9 @@
 // With -tiering it compares tiered storage instead (tiering*.go): Kafka and chronik on a directory, and chronik on MinIO,
 // near and far. The figures go into one table.
 //
-// Kafka is warmed on each load before it is measured (warmup.go), and keeps running between the loads of a workload.
+// Loads are comparison.Shapes, which the driver of chronik-bench compare warms up and measures (load.go). Kafka keeps running
+// between the loads of a workload.
 //
 // Only guarantees decide the exit code: every acknowledged record is read back, no node dies, and no node logs an error.
 // Goals for the figures are printed but decide nothing, because machines differ.
-//
-// internal/tools/bench/load generates the load, with its own goroutines. Each step has one more that prints progress.
 package stress

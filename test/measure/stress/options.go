@@ -13,13 +13,12 @@ import (
 
 // Options is the command line.
 type Options struct {
-	Bench      string
-	Target     string
-	Only       []string
-	Seconds    float64
-	GiB        float64
-	Share      float64
-	DropCaches bool
+	Bench   string
+	Target  string
+	Only    []string
+	Seconds float64
+	GiB     float64
+	Share   float64
 
 	// The comparison of tiered storage.
 	Tiering    bool
@@ -61,7 +60,7 @@ func (o *Options) Check() error {
 	}
 	for _, name := range o.Only {
 		if !slices.Contains(names, name) {
-			return fmt.Errorf("-only %s: it is one of %s", name, strings.Join(names, ", "))
+			return fmt.Errorf("-only %s: it is one of %s", name, strings.Join(slices.Compact(names), ", "))
 		}
 	}
 	switch {

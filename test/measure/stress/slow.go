@@ -2,8 +2,9 @@ package stress
 
 import (
 	"fmt"
+	"time"
 
-	"github.com/chronik/chronik/internal/tools/bench/load"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/test/measure/crowd"
 	"github.com/chronik/chronik/test/measure/harness"
@@ -27,20 +28,14 @@ func slow() workload {
 		name: "slow",
 		what: "100 consumers that ask for much, take 4 KiB and stall, while others go on",
 		run: func(s *env) error {
-			for _, name := range []string{"old", "live"} {
-				if err := s.create(harness.Topic{Name: name, Partitions: commonPartitions}); err != nil {
-					return err
-				}
-			}
-			if _, err := s.fill("old", min(s.GiB, slowGiB)*harness.GiB); err != nil {
+			if err := s.create(harness.Topic{Name: "old", Partitions: commonPartitions}); err != nil {
 				return err
 			}
-			plan := s.plan()
-			plan.Mode = load.EndToEnd
-			plan.Concurrency = commonPartitions
-			plan.Rate = slowRate
-			others := traffic{topic: "live", plan: plan}
-			without, err := s.report("others, without them", others)
+			if _, err := s.cluster.Run(s.ctx, flood("old", float64(s.bytesMax(slowGiB)))); err != nil {
+				return err
+			}
+			others := comparison.Shape{Name: "others, without them", Callers: commonPartitions, Rate: slowRate, Consumers: 1}
+			without, err := s.report(others)
 			if err != nil {
 				return err
 			}
@@ -50,24 +45,19 @@ func slow() workload {
 			if err := s.stall(&stalled, n); err != nil {
 				return err
 			}
-			what := fmt.Sprintf("others, with %d that stall", n)
-			with, err := s.announce(what, others)
+			others.Name = fmt.Sprintf("others, with %d that stall", n)
+			with, err := s.report(others)
 			if err != nil {
 				return err
 			}
-			gone, err := stalled.Gone()
+			gone, err := stalled.Gone(20 * time.Millisecond)
 			if err != nil {
 				return err
 			}
-			stalled.Close() // so that they do not delay the reading back
-			if err := s.conclude(what, &with); err != nil {
-				return err
-			}
-			s.checkProgress(with.side(1))
 			s.say("%d of %d were ended by the nodes meanwhile", gone, n)
-			more := (with.usage.ResidentBytesMax - without.usage.ResidentBytesMax) / harness.MiB
+			more := float64(with[0].Used.ResidentBytes-without[0].Used.ResidentBytes) / harness.MiB
 			s.goal("memory of a node for each that stalls", max(0, more)/float64(n), slowMiBGoal, " MiB")
-			return nil
+			return s.checkProgress(&with[0].Sides[1])
 		},
 	}
 }
@@ -92,7 +82,7 @@ func (s *env) stall(stalled *crowd.Crowd, n int) error {
 }
 
 // checkProgress checks that the other consumers were not blocked for long.
-func (s *env) checkProgress(others *result.Side) {
+func (s *env) checkProgress(others *result.Side) error {
 	longest := 0
 	empty := 0
 	for _, second := range others.Over {
@@ -104,6 +94,7 @@ func (s *env) checkProgress(others *result.Side) {
 	}
 	s.goal("others read nothing for", float64(longest), slowSilenceGoal, " s")
 	if others.Records == 0 || longest > slowSilenceMax {
-		s.violation("other consumers read nothing for %d s of %d", longest, len(others.Over))
+		return fmt.Errorf("other consumers read nothing for %d s of %d", longest, len(others.Over))
 	}
+	return nil
 }

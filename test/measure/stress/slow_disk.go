@@ -10,10 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/platform/retry"
-	"github.com/chronik/chronik/internal/tools/bench/disk"
-	"github.com/chronik/chronik/internal/tools/bench/load"
-	"github.com/chronik/chronik/internal/tools/bench/payload"
-	"github.com/chronik/chronik/internal/tools/bench/stats"
+	"github.com/chronik/chronik/internal/tools/bench"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/measure/harness"
 )
@@ -38,16 +37,8 @@ func slowDisk() workload {
 		name: "slow-disk",
 		what: "one disk of three does 5 writes a second for a while, under 100 keyed records a second (as root)",
 		run: func(s *env) error {
-			device, err := disk.Of(s.cluster.Dir)
-			if err != nil {
+			if err := s.cluster.Measured.LimitDisk(0); err != nil {
 				return err
-			}
-			for _, n := range s.cluster.Nodes {
-				g, err := device.NewCgroup(n.PID())
-				if err != nil {
-					return fmt.Errorf("make a cgroup: %w", err)
-				}
-				s.cgroups = append(s.cgroups, g)
 			}
 			if err := s.create(harness.Topic{Name: slowDiskTopic, Partitions: commonPartitions}); err != nil {
 				return err
@@ -67,41 +58,45 @@ func slowDisk() workload {
 // measureSlowDisk runs one load through three phases of equal length. In the second, a node's disk is slow.
 func (s *env) measureSlowDisk(what string, node int) error {
 	phase := int(s.length().Seconds())
-	plan := s.plan()
-	plan.Duration = 3 * time.Duration(phase) * time.Second
-	plan.Rate = slowDiskRate
-	plan.Keys = payload.RandomKeys(1000)
-	plan.Async = true
-	plan.Buffered = slowDiskRate * phase
+	shape := comparison.Shape{Name: what, Keys: 1000, Rate: slowDiskRate, Length: 3 * time.Duration(phase) * time.Second}
+	if err := errors.Join(s.warm(&shape), s.cluster.Driver.DeleteTopic(s.ctx)); err != nil {
+		return err
+	}
+	shape.Topic = slowDiskTopic
 	var fault errgroup.Group
 	var moved, back time.Duration
-	m, err := s.announce(what, traffic{topic: slowDiskTopic, plan: plan, second: func(second load.Second) {
-		if second.Number == phase-1 {
-			fault.Go(func() (err error) {
-				moved, back, err = s.slowDown(node)
-				return err
-			})
+	found, err := s.cluster.Load(s.ctx, shape, func(o *bench.Options) {
+		o.Plan.Linger, o.Plan.Buffered = 0, slowDiskRate*phase
+		o.Second = func(number int, _ []string, _ []result.Point) {
+			if number == phase-1 {
+				fault.Go(func() (err error) {
+					moved, back, err = s.slowDown(node)
+					return err
+				})
+			}
 		}
-	}})
+	})
 	if err = errors.Join(err, fault.Wait()); err != nil {
 		return err
 	}
-	verified, err := s.readBack(&m)
+	verified, err := s.cluster.ReadBack(s.ctx)
 	if err != nil {
 		return err
 	}
-	seconds := p99s(m.side(0).Over, 1000) // the records of an empty second have waited for at least that second
+	side := &found.Sides[0]
+	// The records of an empty second have waited for at least that second.
+	p99 := func(from, to int) float64 { return medianP99(side.Over[from:to], 1000) }
 	from := min(movedGoal, phase-1)
 	s.results.Row("it goes on leading for, s").Add(what, moved.Seconds()).Set("goal", fmt.Sprint("≤ ", movedGoal))
-	s.results.Row("the longest wait of a record, s").Add(what, m.side(0).Latency.Max/1000)
-	s.results.Row("p99 before, ms").Add(what, stats.Median(seconds[:phase]))
-	s.results.Row(fmt.Sprintf("p99 once the disk has been slow for %d s, ms", from)).Add(what, stats.Median(seconds[phase+from:2*phase])).
+	s.results.Row("the longest wait of a record, s").Add(what, side.Latency.Max/1000)
+	s.results.Row("p99 before, ms").Add(what, p99(0, phase))
+	s.results.Row(fmt.Sprintf("p99 once the disk has been slow for %d s, ms", from)).Add(what, p99(phase+from, 2*phase)).
 		Set("goal", fmt.Sprintf("≤ %d × before", slowedGoal))
-	s.results.Row("p99 after the disk's recovery, ms").Add(what, stats.Median(seconds[2*phase:]))
+	s.results.Row("p99 after the disk's recovery, ms").Add(what, p99(2*phase, 3*phase))
 	if moved < s.length() {
 		s.results.Row("from the recovery until it leads again, s").Add(what, back.Seconds())
 	}
-	s.results.Row("records that failed").Add(what, float64(m.side(0).Failures()))
+	s.results.Row("records that failed").Add(what, float64(side.Failures()))
 	s.results.Row("records read back").Add(what, float64(verified.Read))
 	return nil
 }
@@ -109,7 +104,6 @@ func (s *env) measureSlowDisk(what string, node int) error {
 // slowDown limits a node's writes for one phase. It returns how long the node went on leading, at most that phase, and how
 // long after the phase it led its preferred partitions again.
 func (s *env) slowDown(node int) (moved, back time.Duration, err error) {
-	limit := s.cgroups[node-1]
 	witness := node%cluster.Size + 1
 	await := func(atMost time.Duration, holds func(controller int, partitions []cluster.Partition) bool) error {
 		return cluster.Await(s.ctx, atMost, leadersEvery, func(ctx context.Context) error {
@@ -128,14 +122,14 @@ func (s *env) slowDown(node int) (moved, back time.Duration, err error) {
 		return 0, 0, fmt.Errorf("node %d leads nothing before its disk is slow: %w", node, err)
 	}
 	began := time.Now()
-	if err := limit.Limit(slowDiskWrites); err != nil {
+	if err := s.cluster.Measured.LimitDiskOf(slowDiskWrites, node); err != nil {
 		return 0, 0, err
 	}
 	_ = await(s.length(), func(controller int, partitions []cluster.Partition) bool { // if it never does, the goal says so
 		return controller != node && !slices.ContainsFunc(partitions, func(p cluster.Partition) bool { return p.Leader == node || p.Leader < 1 })
 	})
 	moved = time.Since(began)
-	if err := errors.Join(retry.Sleep(s.ctx, s.length()-moved), limit.Limit(0)); err != nil {
+	if err := errors.Join(retry.Sleep(s.ctx, s.length()-moved), s.cluster.Measured.LimitDisk(0)); err != nil {
 		return 0, 0, err
 	}
 	began = time.Now()

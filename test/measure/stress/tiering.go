@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"net/url"
 	"os"
 	"slices"
@@ -14,6 +13,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/open"
 	"github.com/chronik/chronik/internal/testkit/minio"
+	"github.com/chronik/chronik/internal/tools/bench/nodes"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 	"github.com/chronik/chronik/test/measure/delay"
@@ -65,6 +66,8 @@ type trial struct {
 	ctx     context.Context
 	shared  *harness.Env
 	figures *table.Table
+
+	storeDir string // that of the running nodes; empty if they have no store
 
 	kafka  *env // the nodes that all parts of Kafka's column share
 	topics int  // how many have been created on them
@@ -135,13 +138,13 @@ func (t *trial) isChronik() bool { return t.column.target == "chronik" }
 
 // cluster runs do, which creates its topic, on three nodes without other records. chronik's are new, and have the settings.
 // Kafka's keep running, so only the topic says whether it is tiered.
-func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tieredEnv) error) error {
+func (t *trial) cluster(tiered bool, settings []string, do func(*tieredEnv) error) error {
 	if t.isChronik() {
 		return t.onNewNodes(tiered, settings, do)
 	}
 	t.topics++
 	s := &tieredEnv{env: t.kafka, topic: fmt.Sprint("tiered-", t.topics), tiered: tiered}
-	if err := do(s); err != nil {
+	if err := s.readBackAfter(do); err != nil {
 		return err
 	}
 	if _, err := s.cluster.Admin.DeleteTopic(t.ctx, s.topic); err != nil {
@@ -151,13 +154,13 @@ func (t *trial) cluster(tiered bool, settings map[string]string, do func(*tiered
 }
 
 // onNewNodes runs do on three new nodes, which have a new store if tiered is set.
-func (t *trial) onNewNodes(tiered bool, settings map[string]string, do func(*tieredEnv) error) (err error) {
+func (t *trial) onNewNodes(tiered bool, settings []string, do func(*tieredEnv) error) (err error) {
 	s := workload{
 		name: t.name, what: t.title + ", tiering off", prepare: checkBench,
-		settings: map[string]string{"log.retention.check.interval.ms": "1000"},
+		settings: append([]string{"log.retention.check.interval.ms=1000"}, settings...),
 	}
-	maps.Copy(s.settings, settings)
 	e := &tieredEnv{topic: "tiered", tiered: tiered}
+	t.storeDir = ""
 	if tiered {
 		s.what = t.title + ", tiering on"
 		dir, err := os.MkdirTemp(t.StoreDir, "store-")
@@ -165,7 +168,8 @@ func (t *trial) onNewNodes(tiered bool, settings map[string]string, do func(*tie
 			return err
 		}
 		defer os.RemoveAll(dir)
-		stop, err := t.startStore(dir, s.settings, e)
+		t.storeDir = dir
+		stop, err := t.startStore(dir, &s, e)
 		defer stop()
 		if err != nil {
 			return err
@@ -173,13 +177,13 @@ func (t *trial) onNewNodes(tiered bool, settings map[string]string, do func(*tie
 	}
 	s.run = func(running *env) error {
 		e.env = running
-		return do(e)
+		return e.readBackAfter(do)
 	}
 	return runWorkload(t.ctx, t.Options, t.shared, s, t.shared.Progress)
 }
 
 // startStore makes the column's store in dir, and adds the nodes' settings for it. stop is never nil.
-func (t *trial) startStore(dir string, settings map[string]string, e *tieredEnv) (stop func(), err error) {
+func (t *trial) startStore(dir string, s *workload, e *tieredEnv) (stop func(), err error) {
 	stop = func() {}
 	place, err := install.NewPlace(t.shared.Cache)
 	if err != nil {
@@ -187,7 +191,9 @@ func (t *trial) startStore(dir string, settings map[string]string, e *tieredEnv)
 	}
 	if !t.isChronik() {
 		tiered, err := kafka.TieredSettings(t.ctx, place, dir)
-		maps.Copy(settings, tiered)
+		for name, value := range tiered {
+			s.settings = append(s.settings, name+"="+value)
+		}
 		return stop, err
 	}
 	config := objstore.Config{URL: (&url.URL{Scheme: objstore.File, Path: dir}).String()}
@@ -211,10 +217,54 @@ func (t *trial) startStore(dir string, settings map[string]string, e *tieredEnv)
 			config.Endpoint, stop = "http://"+proxy.Addr(), func() { proxy.Close(); kill() }
 		}
 	}
-	for _, setting := range minio.Settings(config) {
-		name, value, _ := strings.Cut(setting, "=")
-		settings[name] = value
-	}
+	s.settings = append(s.settings, minio.Settings(config)...)
 	e.store, err = open.Open(config)
 	return stop, err
+}
+
+// dropCaches evicts the files of the nodes and of their store from the page cache.
+func (t *trial) dropCaches(s *tieredEnv) error {
+	if err := s.cluster.Measured.DropCaches(t.ctx); err != nil || t.storeDir == "" {
+		return err
+	}
+	return nodes.Evict(t.ctx, t.storeDir)
+}
+
+// warm warms Kafka on tiered storage. Each round has a topic of its own, which is deleted afterwards.
+func (t *trial) warm() error {
+	curve, err := t.shared.Warm(t.ctx, func(context.Context) (rate float64, err error) {
+		err = t.cluster(true, nil, func(s *tieredEnv) (err error) {
+			rate, err = s.warmUpRound()
+			return err
+		})
+		return rate, err
+	}, t.kafka.cluster)
+	t.figures.Notef("Kafka's warm-up: %s", curve)
+	return err
+}
+
+// warmUpRound is a short form of the parts produce and read. It returns how many records a second are written and read back.
+func (s *tieredEnv) warmUpRound() (float64, error) {
+	bytes := float64(s.bytesMax(0.25))
+	if err := s.createTopic(bytes/8, s.Partitions, nil); err != nil {
+		return 0, err
+	}
+	steady := s.steady(3 * time.Second)
+	steady.Verify = false
+	if _, err := s.cluster.Run(s.ctx, steady); err != nil && !errors.Is(err, result.ErrNoRecords) { // a cold JVM may need longer
+		return 0, err
+	}
+	written, err := s.write(bytes)
+	if err != nil {
+		return 0, err
+	}
+	if _, err := s.evict(1, 0.75); err != nil {
+		return 0, err
+	}
+	began := time.Now()
+	if _, _, err := s.probe(written); err != nil {
+		return 0, err
+	}
+	v, err := s.cluster.ReadBack(s.ctx)
+	return float64(v.Acknowledged) / (written.Seconds + time.Since(began).Seconds()), err
 }

@@ -3,8 +3,11 @@ package stress
 import (
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"strconv"
 	"strings"
 	"time"
@@ -15,14 +18,16 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/nodes"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/command"
 	"github.com/chronik/chronik/test/measure/harness"
 )
 
 const (
-	// tieredRecordBytes is the size of the values.
-	tieredRecordBytes = 1024
 	// settleMax bounds the wait for copies, for local retention and for a replica.
 	settleMax = time.Hour
 	// probesEach is how many first records are read by offset, and how many by time.
@@ -49,31 +54,49 @@ func (s *tieredEnv) createTopic(segmentsBytes float64, partitions int, on []int)
 	}})
 }
 
-// flood returns traffic at full speed, which ends after so many bytes.
-func (s *tieredEnv) flood(bytes float64) traffic {
-	t := flood(s.topic, bytes)
-	t.plan.Shape.Size = tieredRecordBytes
-	t.plan.Partitioner = "round-robin"
-	return t
+// steady returns the load at whose rate latency is measured.
+func (s *tieredEnv) steady(length time.Duration) comparison.Shape {
+	shape := flood(s.topic, 0)
+	shape.Records, shape.Length, shape.Rate, shape.Verify = 0, length, steadyRate, true
+	return shape
 }
 
-// steady returns traffic at the rate at which latency is measured.
-func (s *tieredEnv) steady(length time.Duration) traffic {
-	plan := s.flood(0).plan
-	plan.Duration = length
-	plan.Rate = steadyRate
-	return traffic{topic: s.topic, plan: plan}
+// write writes so many bytes at full speed.
+func (s *tieredEnv) write(bytes float64, changes ...harness.Change) (result.Result, error) {
+	s.note("write %.1f GiB", bytes/harness.GiB)
+	shape := flood(s.topic, bytes)
+	shape.Verify = true
+	return s.cluster.Run(s.ctx, shape, changes...)
 }
 
-// write runs traffic that must not lose a record, and returns the bytes of its values too.
-func (s *tieredEnv) write(t traffic) (m measured, bytes float64, err error) {
-	if m, err = s.measure(t); err == nil && m.side(0).Failures() > 0 {
-		err = fmt.Errorf("records were not written: %v", m.side(0).Errors)
+// readBackAfter calls do, and then reads back what it has written.
+func (s *tieredEnv) readBackAfter(do func(*tieredEnv) error) error {
+	err := do(s)
+	_, failure := s.cluster.ReadBack(s.ctx) // even after an error, because Kafka's nodes go on to the next part
+	return errors.Join(err, failure)
+}
+
+// checkBench looks for the consumer's program, so that its absence is found before gigabytes are written.
+func checkBench(s *env) error {
+	if _, err := os.Stat(s.Bench); err != nil {
+		return fmt.Errorf("-bench: %w: make build makes bin/chronik-bench", err)
 	}
-	if err != nil {
-		return m, 0, err
+	return nil
+}
+
+// readAll has chronik-bench read the topic from its beginning to its end.
+func (s *tieredEnv) readAll() (r result.Result, _ error) {
+	out, err := command.Run(s.ctx, command.Line{Limit: 2 * settleMax, Args: []string{
+		s.Bench, "--bootstrap-servers", s.cluster.Bootstrap(), "--topic", s.topic, "--mode", "consume",
+		"--duration", (2 * settleMax).String(), "--format", "json",
+	}})
+	if err == nil && out.Code != 0 {
+		err = fmt.Errorf("%s: exit code %d\n%s", s.Bench, out.Code, out.All())
 	}
-	return m, float64(m.Ledger.Acknowledged()) * float64(t.plan.Shape.Size), nil
+	if err == nil {
+		err = json.Unmarshal([]byte(out.Stdout), &r)
+	}
+	return r, err
 }
 
 type listOffsets func(context.Context, ...string) (kadm.ListedOffsets, error)
@@ -130,9 +153,12 @@ func (s *tieredEnv) evict(bytes, least float64) (float64, error) {
 // requests counts the nodes' requests to the store that do causes: those that write or list, and those that read. They
 // are priced differently. It counts nothing for Kafka.
 func (s *tieredEnv) requests(do func() error) (writes, reads float64, err error) {
+	if s.Target != "chronik" {
+		return 0, 0, do()
+	}
 	count := func(sign float64) error {
 		for op, total := range map[objstore.Op]*float64{objstore.OpPut: &writes, objstore.OpList: &writes, objstore.OpGet: &reads} {
-			n, _, err := s.meter.Sum(fmt.Sprintf("chronik_remote_requests_total{operation=%q}", op))
+			n, err := harness.Sum(s.ctx, fmt.Sprintf("chronik_remote_requests_total{operation=%q}", op), s.cluster.Nodes...)
 			if err != nil {
 				return err
 			}
@@ -151,7 +177,7 @@ func (s *tieredEnv) requests(do func() error) (writes, reads float64, err error)
 
 // probe reads the first record at random places of what is only remote, alternately by offset and by time. It returns the
 // median time and the most requests.
-func (s *tieredEnv) probe(began time.Time, took time.Duration) (milliseconds, requestsMax float64, err error) {
+func (s *tieredEnv) probe(written result.Result) (milliseconds, requestsMax float64, err error) {
 	topics, err := s.cluster.Admin.ListTopics(s.ctx, s.topic)
 	starts, startsErr := s.cluster.Admin.ListLocalLogStartOffsets(s.ctx, s.topic)
 	if err := cmp.Or(err, startsErr, starts.Error()); err != nil {
@@ -165,7 +191,7 @@ func (s *tieredEnv) probe(began time.Time, took time.Duration) (milliseconds, re
 			offset := rand.Int64N(max(starts[s.topic][p.Partition].Offset, 1))
 			asked := time.Now()
 			if i%2 == 1 {
-				if offset, err = s.offsetAt(p, began.Add(rand.N(took*3/4))); err != nil {
+				if offset, err = s.offsetAt(p, written.Started.Add(rand.N(time.Duration(0.75*written.Seconds*float64(time.Second))))); err != nil {
 					return err
 				}
 			}
@@ -237,7 +263,7 @@ func (s *tieredEnv) dataObjects() (objects []objstore.Entry, err error) {
 }
 
 // storeRate downloads all data objects whole, as many at a time as the nodes would, and returns the MB a second.
-func (s *tieredEnv) storeRate() (float64, error) {
+func (s *tieredEnv) storeRate(dir string) (float64, error) {
 	objects, err := s.dataObjects()
 	if err != nil {
 		return 0, err
@@ -255,7 +281,9 @@ func (s *tieredEnv) storeRate() (float64, error) {
 		}
 		buffers <- buf
 	}
-	s.dropPageCache()
+	if err := nodes.Evict(s.ctx, dir); err != nil {
+		return 0, err
+	}
 	began := time.Now()
 	err = s.step("download all objects", func() error {
 		g, ctx := errgroup.WithContext(s.ctx)

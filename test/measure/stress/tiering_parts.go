@@ -10,6 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/tools/bench"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/report"
+	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/measure/harness"
 )
@@ -41,7 +45,7 @@ func (t *trial) produce() error {
 			}
 			t.record("producers at full speed, tiering "+state+", MB/s", "", rate[i])
 			if latency := "producers at 20 MB/s, tiering " + state + ", p99 in ms"; math.IsNaN(p99[i]) {
-				t.figures.Row(latency).Set(t.title, "rate not sustained")
+				t.figures.Row(latency).Set(t.title, report.NotSustained)
 			} else {
 				t.record(latency, "", p99[i])
 			}
@@ -59,19 +63,19 @@ func (t *trial) produceOn(s *tieredEnv) (rate, p99 float64, err error) {
 		return 0, 0, err
 	}
 	fixed := s.steady(t.length())
-	fixed.plan.WarmUp = min(warmUp, t.length()/2)
-	steady, _, err := s.write(fixed)
+	fixed.WarmUp = min(warmUp, t.length()/2)
+	steady, err := s.cluster.Run(t.ctx, fixed)
+	if err == nil {
+		_, err = s.cluster.ReadBack(t.ctx)
+	}
 	if err != nil {
 		return 0, 0, err
 	}
-	if err := s.conclude("at a fixed rate", &steady); err != nil {
-		return 0, 0, err
-	}
-	p99 = steady.side(0).Latency.P99
-	if !harness.Sustained(steady.side(0), steady.Seconds, steadyRate) {
+	p99 = steady.Sides[0].Latency.P99
+	if !fixed.Sustained(steady) {
 		p99 = math.NaN()
 	}
-	full, _, err := s.write(s.flood(bytes))
+	full, err := s.write(bytes)
 	if err != nil {
 		return 0, 0, err
 	}
@@ -82,7 +86,7 @@ func (t *trial) produceOn(s *tieredEnv) (rate, p99 float64, err error) {
 		}
 		t.record("with tiering on, in the store when the producers end, %", "", 100*copied)
 	}
-	return float64(full.side(0).Bytes) / 1e6 / full.Seconds, p99, s.conclude("at full speed", &full)
+	return float64(full.Sides[0].Bytes) / 1e6 / full.Seconds, p99, nil
 }
 
 func (t *trial) read() error {
@@ -90,63 +94,59 @@ func (t *trial) read() error {
 		if err := cmp.Or(s.checkDiskSpace(4*t.GiB*harness.GiB), s.createTopic(t.GiB*harness.GiB/16, t.Partitions, nil)); err != nil {
 			return err
 		}
-		var written measured
-		var bytes, remote float64
-		began := time.Now()
+		var written result.Result
+		var remote float64
 		writes, reads, err := s.requests(func() (err error) {
-			if written, bytes, err = s.write(s.flood(t.GiB * harness.GiB)); err == nil {
+			if written, err = s.write(t.GiB * harness.GiB); err == nil {
 				remote, err = s.evict(1, evictedLeast)
 			}
 			return err
 		})
+		if err := cmp.Or(err, t.dropCaches(s)); err != nil {
+			return err
+		}
+		first, requests, err := s.probe(written)
 		if err != nil {
 			return err
 		}
-		s.dropPageCache()
-		first, requests, err := s.probe(began, written.usage.Took)
-		if err != nil {
-			return err
-		}
-		t.record("written, GiB", "", bytes/harness.GiB)
+		t.record("written, GiB", "", t.GiB)
 		t.record("of that only in the store, %", "", 100*remote).Detail()
 		t.record("first record at a random offset or time, ms", "", first)
-		if err := t.readFromStart(s, written.Ledger.Acknowledged(), remote); err != nil {
+		if err := t.readFromStart(s, written.Sides[0].Records, remote); err != nil {
 			return err
 		}
 		if t.isChronik() {
 			t.record("first record, most requests", "≤ 3", requests).Detail()
-			t.record("PUT and LIST for each GiB written", "", writes/(bytes/harness.GiB))
-			t.record("GET for each GiB written", "", reads/(bytes/harness.GiB)).Detail()
+			t.record("PUT and LIST for each GiB written", "", writes/t.GiB)
+			t.record("GET for each GiB written", "", reads/t.GiB).Detail()
 		}
-		return s.conclude("written", &written)
+		return nil
 	})
 }
 
 // readFromStart measures a consumer in a process of its own, and then the store alone.
 func (t *trial) readFromStart(s *tieredEnv, records int64, remote float64) error {
-	s.dropPageCache()
-	if err := s.meter.Begin(); err != nil {
+	if err := t.dropCaches(s); err != nil {
 		return err
 	}
-	var megabytes, rate float64
-	_, reads, err := s.requests(func() error {
-		return s.step("read from the beginning", func() error {
-			r, err := s.readAll(s.ctx, s.topic)
-			if err != nil {
-				return err
-			}
-			if r.Sides[0].Records != records {
-				s.violation("%d records were acknowledged, and the reader has read %d", records, r.Sides[0].Records)
-			}
-			megabytes = float64(r.Sides[0].Bytes) / 1e6
-			rate = megabytes / r.Seconds
-			return nil
+	s.note("read from the beginning")
+	var r result.Result
+	var usage comparison.Usage
+	_, reads, err := s.requests(func() (err error) {
+		usage, err = s.cluster.Watch(func() (err error) {
+			r, err = s.readAll()
+			return err
 		})
+		return err
 	})
-	usage, usageErr := s.meter.Usage()
-	if err := cmp.Or(err, usageErr); err != nil {
+	if err != nil {
 		return err
 	}
+	if r.Sides[0].Records != records {
+		return fmt.Errorf("%d records were acknowledged, and the reader has read %d", records, r.Sides[0].Records)
+	}
+	megabytes := float64(r.Sides[0].Bytes) / 1e6
+	rate := megabytes / r.Seconds
 	t.record(readRow, "", rate)
 	t.record("the nodes' CPU for that, s for each GB", "", usage.CPU.Seconds()/megabytes*1000)
 	if !t.isChronik() {
@@ -155,7 +155,7 @@ func (t *trial) readFromStart(s *tieredEnv, records int64, remote float64) error
 	if peer := t.figures.Row(readRow).Median(columns()[0].title); !math.IsNaN(peer) && !t.minio {
 		t.record("reading, times Kafka's", "≥ 1.5", rate/peer).Detail()
 	}
-	own, err := s.storeRate()
+	own, err := s.storeRate(t.storeDir)
 	if err != nil {
 		return err
 	}
@@ -167,35 +167,34 @@ func (t *trial) readFromStart(s *tieredEnv, records int64, remote float64) error
 
 // replace gives the third node a replica of every partition, which is what a node with a new disk has to fetch.
 func (t *trial) replace() error {
-	var secondsPerGiB [2]float64
+	var seconds [2]float64
 	for i, state := range []string{"all local", "a tenth local"} {
 		err := t.cluster(i == 1, nil, func(s *tieredEnv) error {
 			if err := cmp.Or(s.checkDiskSpace(3.2*t.GiB*harness.GiB), s.createTopic(t.GiB*harness.GiB/128, t.Partitions, []int{1, 2})); err != nil {
 				return err
 			}
-			written, bytes, err := s.write(s.flood(t.GiB * harness.GiB))
+			_, err := s.write(t.GiB * harness.GiB)
 			if err == nil && s.tiered {
 				var remote float64
-				remote, err = s.evict(bytes/10/float64(t.Partitions), 0.8)
+				remote, err = s.evict(t.GiB*harness.GiB/10/float64(t.Partitions), 0.8)
 				t.record("local when the replica is added, %", "", 100*(1-remote)).Detail()
 			}
-			if err != nil {
+			if err := cmp.Or(err, t.dropCaches(s)); err != nil {
 				return err
 			}
-			s.dropPageCache()
 			took, err := s.addReplicas(t.Partitions)
 			if err != nil {
 				return err
 			}
-			secondsPerGiB[i] = took.Seconds() / (bytes / harness.GiB)
+			seconds[i] = took.Seconds()
 			t.record("an empty replica is in sync, "+state+", s", "", took.Seconds())
-			return s.conclude("written", &written)
+			return nil
 		})
 		if err != nil {
 			return err
 		}
 	}
-	t.record("in sync, times faster with tiering", "≥ 5", secondsPerGiB[0]/secondsPerGiB[1])
+	t.record("in sync, times faster with tiering", "≥ 5", seconds[0]/seconds[1])
 	return nil
 }
 
@@ -221,37 +220,35 @@ func (s *tieredEnv) addReplicas(partitions int) (time.Duration, error) {
 // objects writes the same records as one object each and as objects of the usual size. It measures the nodes' peak
 // memory while they are read, with a cache that is smaller than they are.
 func (t *trial) objects() error {
-	bytes := float64(t.scaled(objectsMany) * tieredRecordBytes)
+	bytes := float64(t.scaled(objectsMany) * harness.KiB)
 	for _, run := range []struct{ name, objectBytes string }{{"few objects", "16777216"}, {"many objects", "1"}} {
-		settings := map[string]string{"remote.storage.object.bytes": run.objectBytes, "remote.log.cache.bytes": "16777216"}
+		settings := []string{"remote.storage.object.bytes=" + run.objectBytes, "remote.log.cache.bytes=16777216"}
 		err := t.cluster(true, settings, func(s *tieredEnv) error {
 			if err := s.createTopic(bytes/16, 1, nil); err != nil {
 				return err
 			}
-			load := s.flood(bytes)
-			began := time.Now()
-			load.plan.BatchBytes, load.plan.Rate = tieredRecordBytes*3/2, bytes/tieredRecordBytes/10 // a record in each batch
-			written, _, err := s.write(load)
+			written, err := s.write(bytes, func(o *bench.Options) {
+				o.Plan.BatchBytes, o.Plan.Rate = harness.KiB*3/2, bytes/harness.KiB/10 // a record in each batch
+			})
 			if err != nil {
 				return err
 			}
 			if _, err := s.evict(1, evictedLeast); err != nil {
 				return err
 			}
-			if err := s.meter.Begin(); err != nil {
+			var requests float64
+			usage, err := s.cluster.Watch(func() (err error) {
+				if _, requests, err = s.probe(written); err == nil {
+					_, err = s.cluster.ReadBack(t.ctx)
+				}
 				return err
-			}
-			_, requests, err := s.probe(began, written.usage.Took)
-			if err := cmp.Or(err, s.conclude("written", &written)); err != nil {
-				return err
-			}
-			usage, err := s.meter.Usage()
+			})
 			objects, listErr := s.dataObjects()
 			if err := cmp.Or(err, listErr); err != nil {
 				return err
 			}
 			t.record(run.name+": how many", "", float64(len(objects)))
-			t.record(run.name+": peak memory of a node that reads all, MiB", "the same", usage.ResidentBytesMax/harness.MiB)
+			t.record(run.name+": peak memory of a node that reads all, MiB", "the same", float64(usage.ResidentBytes)/harness.MiB)
 			t.record(run.name+": first record, most requests", "≤ 3", requests)
 			return nil
 		})
@@ -267,21 +264,18 @@ func (t *trial) objects() error {
 func (t *trial) quiet() error {
 	n := t.scaled(quietMany)
 	window := 6 * t.length()
-	if err := allowFiles(n); err != nil {
+	if err := harness.AllowFiles(n); err != nil {
 		return err
 	}
 	return t.cluster(true, nil, func(s *tieredEnv) error {
 		if err := s.createTopic(harness.GiB*float64(n), n, nil); err != nil {
 			return err
 		}
-		plan := s.flood(0).plan
-		plan.Clients = 1
-		plan.Shape.Size = recordBytes
-		plan.Rate = float64(n) / quietInterval.Seconds()
-		write := func(length time.Duration) (measured, error) {
-			plan.Duration = length
-			m, _, err := s.write(traffic{topic: s.topic, plan: plan})
-			return m, err
+		write := func(length time.Duration) error {
+			shape := s.steady(length)
+			shape.Producers, shape.RecordBytes, shape.Rate = 1, recordBytes, float64(n)/quietInterval.Seconds()
+			_, err := s.cluster.Run(t.ctx, shape)
+			return err
 		}
 		count := func(what string, per float64, do func() error) error {
 			writes, reads, err := s.requests(do)
@@ -291,28 +285,20 @@ func (t *trial) quiet() error {
 			}
 			return err
 		}
-		if _, err := write(quietInterval * 3 / 2); err != nil { // each partition's first records are copied at once
+		if err := write(quietInterval * 3 / 2); err != nil { // each partition's first records are copied at once
 			return err
 		}
 		if err := s.await("first copies", s.copiedShare, 0); err != nil {
 			return err
 		}
-		var written measured
-		err := count("a record each in 10 s, each minute", window.Minutes(), func() (err error) {
-			written, err = write(window)
-			return err
-		})
-		if err != nil {
+		if err := count("a record each in 10 s, each minute", window.Minutes(), func() error { return write(window) }); err != nil {
 			return err
 		}
 		if err := count("one copy of all, due every 6 h", 1, s.copyAll); err != nil {
 			return err
 		}
 		pause := func() error { return s.step("idle", func() error { return retry.Sleep(s.ctx, window/2) }) }
-		if err := cmp.Or(pause(), count("no records, each minute", window.Minutes()/2, pause)); err != nil {
-			return err
-		}
-		return s.conclude("written", &written)
+		return cmp.Or(pause(), count("no records, each minute", window.Minutes()/2, pause))
 	})
 }
 

@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/stats"
@@ -136,41 +135,27 @@ func (t *Table) Print(out io.Writer) {
 }
 
 func (t *Table) printBody(out io.Writer) {
-	if len(t.rows) > 0 {
-		lines := t.formatColumn("", false, func(r *Row) string { return r.name })
-		for _, column := range t.columns {
-			if !slices.ContainsFunc(t.rows, func(r *Row) bool { return r.cell(column) != "" }) {
-				continue
-			}
-			numeric := slices.ContainsFunc(t.rows, func(r *Row) bool { return len(r.samples[column]) > 0 })
-			for i, cell := range t.formatColumn(column, numeric, func(r *Row) string { return r.cell(column) }) {
-				lines[i] += cell
-			}
+	heads := []string{""}
+	for _, column := range t.columns {
+		if slices.ContainsFunc(t.rows, func(r *Row) bool { return r.cell(column) != "" }) {
+			heads = append(heads, column)
 		}
-		fmt.Fprintf(out, "%s|\n\n", strings.Join(lines, "|\n"))
+	}
+	rows := [][]string{heads}
+	for _, r := range t.rows {
+		cells := []string{strings.ReplaceAll(r.name, "|", `\|`)}
+		for _, column := range heads[1:] {
+			cells = append(cells, strings.ReplaceAll(r.cell(column), "|", `\|`))
+		}
+		rows = append(rows, cells)
+	}
+	numeric := func(i int) bool {
+		return slices.ContainsFunc(t.rows, func(r *Row) bool { return len(r.samples[heads[i]]) > 0 })
+	}
+	if len(t.rows) > 0 {
+		fmt.Fprintln(out, report.Markdown(rows, numeric, true))
 	}
 	if len(t.notes) > 0 {
 		fmt.Fprintf(out, "- %s\n\n", strings.Join(t.notes, "\n- "))
 	}
-}
-
-// formatColumn returns a column's part of each line: its heading, its rule, and its cells.
-func (t *Table) formatColumn(heading string, alignRight bool, cell func(*Row) string) []string {
-	cells := []string{heading}
-	width := utf8.RuneCountInString(heading)
-	for _, r := range t.rows {
-		text := strings.ReplaceAll(cell(r), "|", `\|`)
-		cells = append(cells, text)
-		width = max(width, utf8.RuneCountInString(text))
-	}
-	format := "| %-*s "
-	ruleEnd := "-"
-	if alignRight {
-		format = "| %*s "
-		ruleEnd = ":"
-	}
-	for i, text := range cells {
-		cells[i] = fmt.Sprintf(format, width, text)
-	}
-	return slices.Insert(cells, 1, "|"+strings.Repeat("-", width+1)+ruleEnd)
 }

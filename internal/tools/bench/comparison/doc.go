@@ -11,6 +11,8 @@
 // System and Cluster run the processes (internal/tools/bench/nodes), and Load runs the client, so this package can be tested
 // without a broker.
 //
+// A Driver does the warm-up and the measuring of one shape. The scenarios of test/measure use it for their loads too.
+//
 // During a load, one goroutine samples the nodes' resource use ten times a second. Only the measured time counts, without
 // the warm-up and the reading back.
 package comparison

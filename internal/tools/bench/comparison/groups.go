@@ -76,13 +76,13 @@ const groupsNote = "Rows of groups were measured with members that send the prot
 	"record counts " +
 	"when the broker has confirmed its acknowledgement. The 10,000 partitions have one replica each."
 
-func shareOfCore(l loaded) (float64, bool) {
+func shareOfCore(l Loaded) (float64, bool) {
 	used, known := cores(l)
 	return 100 * used, known
 }
 
-func worstJoin(of func(result.Join) float64) func(loaded) (float64, bool) {
-	return func(l loaded) (worst float64, known bool) {
+func worstJoin(of func(result.Join) float64) func(Loaded) (float64, bool) {
+	return func(l Loaded) (worst float64, known bool) {
 		for _, j := range l.Joins {
 			worst = max(worst, of(j))
 		}

@@ -17,12 +17,12 @@ func startShape() Shape {
 	}}
 }
 
-func (t *turn) probeStart(ctx context.Context) (loaded, error) {
+func (t *turn) probeStart(ctx context.Context) (Loaded, error) {
 	if err := retry.Sleep(ctx, t.Settle); err != nil {
-		return loaded{}, err
+		return Loaded{}, err
 	}
 	u, err := t.cluster.Usage()
-	return loaded{waits: []float64{t.startTime.Seconds()}, used: used{residentBytes: u.ResidentBytes}}, err
+	return Loaded{waits: []float64{t.startTime.Seconds()}, Used: u}, err
 }
 
 // failoverShape kills leaders one after the other. The longest gap has the goal for the p99, because a turn has too few failovers
@@ -30,7 +30,7 @@ func (t *turn) probeStart(ctx context.Context) (loaded, error) {
 func failoverShape(losses int) Shape {
 	return Shape{
 		Name: "kill -9 of a leader, longest time without an acknowledgement", Short: Failover,
-		probe: func(t *turn, ctx context.Context) (loaded, error) { return t.killLeaders(ctx, losses) },
+		probe: func(t *turn, ctx context.Context) (Loaded, error) { return t.killLeaders(ctx, losses) },
 	}.with(
 		line{what: fmt.Sprintf("p50 of %d a turn", losses), unit: "s", better: report.Less, of: medianWait, goals: valueGoal(0.5)},
 		line{what: fmt.Sprintf("longest of %d a turn", losses), unit: "s", better: report.Less, of: longestWait,
@@ -38,7 +38,7 @@ func failoverShape(losses int) Shape {
 	)
 }
 
-func (t *turn) killLeaders(ctx context.Context, losses int) (l loaded, err error) {
+func (t *turn) killLeaders(ctx context.Context, losses int) (l Loaded, err error) {
 	if err := t.cluster.DropCaches(ctx); err != nil {
 		return l, err
 	}
@@ -53,8 +53,8 @@ func (t *turn) killLeaders(ctx context.Context, losses int) (l loaded, err error
 	return l, nil
 }
 
-func medianWait(l loaded) (float64, bool)  { return stats.Median(l.waits), len(l.waits) > 0 }
-func longestWait(l loaded) (float64, bool) { return stats.Percentile(l.waits, 100), len(l.waits) > 0 }
+func medianWait(l Loaded) (float64, bool)  { return stats.Median(l.waits), len(l.waits) > 0 }
+func longestWait(l Loaded) (float64, bool) { return stats.Percentile(l.waits, 100), len(l.waits) > 0 }
 
 const failoverNote = "A time without an acknowledgement is the longest gap between two acknowledgements after a leader is killed " +
 	"that is not the controller. The client retries on all nodes every millisecond, so client libraries add their backoff to it."

@@ -12,7 +12,7 @@ type line struct {
 	what, unit string // what must be unique
 	better     report.Better
 	goals      []report.Goal
-	of         func(loaded) (float64, bool) // computes the value from a load; false if it is unknown
+	of         func(Loaded) (float64, bool) // computes the value from a load; false if it is unknown
 	bounded    bool                         // the value is a throughput, to which the machine's ceiling applies
 	optional   bool                         // the comparison goes on if the value is unknown
 	explains   bool                         // as in saved.Figure
@@ -44,45 +44,24 @@ func p50Line() line   { return line{what: "p50", unit: "ms", better: report.Less
 func p99Line() line   { return line{what: "p99", unit: "ms", better: report.Less, of: p99} }
 func coresLine() line { return line{what: "nodes' CPU", unit: "cores", better: report.Less, of: cores} }
 
-// loaded is the result of a shape's load, and the nodes' resource use during its measured time.
-type loaded struct {
+// Loaded is the result of a shape's load, and the nodes' resource use during its measured time.
+type Loaded struct {
 	result.Result
-	used  used
-	base  *loaded   // of the shape's base in the same turn; nil if it has none
+	Used Usage
+
+	base  *Loaded   // of the shape's base in the same turn; nil if it has none
 	waits []float64 // seconds until an acknowledgement, after the start or after each failover
 }
 
-// A fixed rate is sustained if producers and consumers end at most this far behind it: the longer of a time in seconds, and a share
-// of the measured time.
-const (
-	behindSecondsMax = 0.3
-	behindShareMax   = 0.01
-)
-
-// sustains reports whether the load kept up with the shape's fixed rate, if it has one, and no record failed.
-func (l loaded) sustains(s Shape) bool {
-	if s.Rate == 0 {
-		return true
-	}
-	due := s.Rate * (l.Seconds - max(behindSecondsMax, behindShareMax*l.Seconds))
-	copies := []int{1, s.Consumers} // by side
-	for i, side := range l.Sides {
-		if side.Failures() > 0 || float64(side.Records) < due*float64(copies[i]) {
-			return false
-		}
-	}
-	return true
-}
-
 // side returns the first side of the traffic, or nil if nothing was measured.
-func (l loaded) side() *result.Side {
+func (l Loaded) side() *result.Side {
 	if len(l.Sides) == 0 || l.Seconds <= 0 {
 		return nil
 	}
 	return &l.Sides[0]
 }
 
-func rate(l loaded) (float64, bool) {
+func rate(l Loaded) (float64, bool) {
 	s := l.side()
 	if s == nil {
 		return 0, false
@@ -90,7 +69,7 @@ func rate(l loaded) (float64, bool) {
 	return s.Rate(l.Seconds), true
 }
 
-func rateOfBase(l loaded) (float64, bool) {
+func rateOfBase(l Loaded) (float64, bool) {
 	if l.base == nil {
 		return 0, false
 	}
@@ -99,8 +78,8 @@ func rateOfBase(l loaded) (float64, bool) {
 }
 
 // timesBase returns a function that divides a figure of a load by the same figure of its base.
-func timesBase(of func(loaded) (float64, bool)) func(loaded) (float64, bool) {
-	return func(l loaded) (float64, bool) {
+func timesBase(of func(Loaded) (float64, bool)) func(Loaded) (float64, bool) {
+	return func(l Loaded) (float64, bool) {
 		own, known := of(l)
 		if !known || l.base == nil {
 			return 0, false
@@ -113,28 +92,28 @@ func timesBase(of func(loaded) (float64, bool)) func(loaded) (float64, bool) {
 	}
 }
 
-func shareOfBase(l loaded) (float64, bool) {
+func shareOfBase(l Loaded) (float64, bool) {
 	times, known := timesBase(rate)(l)
 	return 100 * times, known
 }
 
 // consumedMB is the consumer's throughput beside the producers, in MB a second.
-func consumedMB(l loaded) (float64, bool) {
+func consumedMB(l Loaded) (float64, bool) {
 	if l.side() == nil || len(l.Sides) < 2 {
 		return 0, false
 	}
 	return megabytes(l.Sides[1].Bytes) / l.Seconds, true
 }
 
-func p50(l loaded) (float64, bool) {
+func p50(l Loaded) (float64, bool) {
 	return l.latency(func(of result.Latency) float64 { return of.P50 })
 }
 
-func p99(l loaded) (float64, bool) {
+func p99(l Loaded) (float64, bool) {
 	return l.latency(func(of result.Latency) float64 { return of.P99 })
 }
 
-func (l loaded) latency(of func(result.Latency) float64) (float64, bool) {
+func (l Loaded) latency(of func(result.Latency) float64) (float64, bool) {
 	s := l.side()
 	if s == nil || s.Latency.Max == 0 {
 		return 0, false
@@ -143,16 +122,16 @@ func (l loaded) latency(of func(result.Latency) float64) (float64, bool) {
 }
 
 // consumers returns the load as its consumers saw it.
-func (l loaded) consumers() loaded {
+func (l Loaded) consumers() Loaded {
 	l.Sides = l.Sides[min(1, len(l.Sides)):]
 	return l
 }
 
-func p50EndToEnd(l loaded) (float64, bool) { return p50(l.consumers()) }
-func p99EndToEnd(l loaded) (float64, bool) { return p99(l.consumers()) }
+func p50EndToEnd(l Loaded) (float64, bool) { return p50(l.consumers()) }
+func p99EndToEnd(l Loaded) (float64, bool) { return p99(l.consumers()) }
 
 // worstMinute is the highest end-to-end p99 of any minute.
-func worstMinute(l loaded) (float64, bool) {
+func worstMinute(l Loaded) (float64, bool) {
 	s := l.consumers().side()
 	if s == nil || len(s.MinuteP99) == 0 {
 		return 0, false
@@ -160,48 +139,48 @@ func worstMinute(l loaded) (float64, bool) {
 	return slices.Max(s.MinuteP99), true
 }
 
-func perBatch(l loaded) (float64, bool)   { return l.batching((*result.Batching).PerBatch) }
-func perRequest(l loaded) (float64, bool) { return l.batching((*result.Batching).PerRequest) }
+func perBatch(l Loaded) (float64, bool)   { return l.batching((*result.Batching).PerBatch) }
+func perRequest(l Loaded) (float64, bool) { return l.batching((*result.Batching).PerRequest) }
 
-func (l loaded) batching(of func(*result.Batching) float64) (float64, bool) {
+func (l Loaded) batching(of func(*result.Batching) float64) (float64, bool) {
 	if l.Batching == nil {
 		return 0, false
 	}
 	return of(l.Batching), true
 }
 
-func cpuPerRecord(l loaded) (float64, bool) {
+func cpuPerRecord(l Loaded) (float64, bool) {
 	s := l.side()
 	if s == nil || s.Records == 0 {
 		return 0, false
 	}
-	return float64(l.used.cpu.Microseconds()) / 1000 / float64(s.Records), true
+	return float64(l.Used.CPU.Microseconds()) / 1000 / float64(s.Records), true
 }
 
-func cpuPerGB(l loaded) (float64, bool) {
+func cpuPerGB(l Loaded) (float64, bool) {
 	s := l.side()
 	if s == nil || s.Bytes == 0 {
 		return 0, false
 	}
-	return l.used.cpu.Seconds() / (float64(s.Bytes) / 1e9), true
+	return l.Used.CPU.Seconds() / (float64(s.Bytes) / 1e9), true
 }
 
 // cores is how many cores the nodes kept busy.
-func cores(l loaded) (float64, bool) {
+func cores(l Loaded) (float64, bool) {
 	if s := l.side(); s == nil || s.Records == 0 {
 		return 0, false
 	}
-	return l.used.cpu.Seconds() / l.Seconds, true
+	return l.Used.CPU.Seconds() / l.Seconds, true
 }
 
 // diskWrites is the disk's write requests a second.
-func diskWrites(l loaded) (float64, bool) {
-	if l.side() == nil || !l.used.diskCounted {
+func diskWrites(l Loaded) (float64, bool) {
+	if l.side() == nil || !l.Used.DiskCounted {
 		return 0, false
 	}
-	return l.used.diskWrites / l.Seconds, true
+	return l.Used.DiskWrites / l.Seconds, true
 }
 
-func residentMB(l loaded) (float64, bool) { return megabytes(l.used.residentBytes), true }
+func residentMB(l Loaded) (float64, bool) { return megabytes(l.Used.ResidentBytes), true }
 
 func megabytes(bytes int64) float64 { return float64(bytes) / 1e6 }

@@ -39,12 +39,12 @@ func (t *turn) begin(s Shape) *saved.Measurement {
 }
 
 // addLoad adds a load's details, remarks and values to its measurement.
-func addLoad(m *saved.Measurement, s Shape, l loaded) error {
+func addLoad(m *saved.Measurement, s Shape, l Loaded) error {
 	m.Runs = append(m.Runs, l.Result)
 	if m.System.JIT && l.Seconds > 0 {
-		m.Compiling = new(l.used.compiled.Seconds() / l.Seconds)
+		m.Compiling = new(l.Used.Compiled.Seconds() / l.Seconds)
 	}
-	if s.Keys > 0 && !l.used.diskCounted {
+	if s.Keys > 0 && !l.Used.DiskCounted {
 		m.Remarks = append(m.Remarks, "Disk writes were not counted: the nodes' directories are on no block device.")
 	}
 	if side := l.side(); side != nil && side.Failures() > 0 {
@@ -61,12 +61,12 @@ func addLoad(m *saved.Measurement, s Shape, l loaded) error {
 }
 
 // addValues adds a value to each figure. Latency and cost at a rate that was not sustained would only describe the client's queue.
-func addValues(m *saved.Measurement, s Shape, l loaded) error {
+func addValues(m *saved.Measurement, s Shape, l Loaded) error {
 	for i, line := range s.lines {
 		f := &m.Figures[i]
 		value, known := line.of(l)
 		switch {
-		case line.better == report.Less && !l.sustains(s):
+		case line.better == report.Less && !s.Sustained(l.Result):
 			f.Note = report.NotSustained
 		case known:
 			f.Values = append(f.Values, value)

@@ -83,7 +83,7 @@ func (t *turn) runPair(ctx context.Context, shapes []Shape) (err error) {
 			return err
 		}
 		defer func() { err = errors.Join(err, p.nodes[security].Close()) }()
-		if err := p.warmUp(ctx, p.nodes[security], shapes, found); err != nil {
+		if err := p.warmNode(ctx, p.nodes[security], shapes, found); err != nil {
 			return err
 		}
 	}
@@ -102,19 +102,16 @@ func (t *turn) runPair(ctx context.Context, shapes []Shape) (err error) {
 	return nil
 }
 
-// warmUp warms a node up on each shape.
-func (p *pair) warmUp(ctx context.Context, node Node, shapes []Shape, found []*saved.Measurement) error {
-	d := driver{turn: p.turn, nodes: node}
+// warmNode warms a node up on each shape.
+func (p *pair) warmNode(ctx context.Context, node Node, shapes []Shape, found []*saved.Measurement) error {
+	d := p.newDriver(node)
 	for i, s := range shapes {
 		s.CommandConfig = node.CommandConfig()
-		if err := d.turnTo(ctx, s); err != nil {
-			return err
-		}
-		if err := d.warmUp(ctx, s, found[i]); err != nil {
+		if err := p.warmUp(ctx, d, s, found[i]); err != nil {
 			return fmt.Errorf("%s: %w", s.Name, err)
 		}
 	}
-	return d.deleteTopic(ctx)
+	return d.DeleteTopic(ctx)
 }
 
 // measureBoth loads one node and then the other with a round's part of a shape.
@@ -125,7 +122,7 @@ func (p *pair) measureBoth(ctx context.Context, s Shape, m *saved.Measurement, r
 		s.Length = part(s.Length, round)
 	}
 	p.left -= 2 * s.minDuration()
-	var found [2]loaded
+	var found [2]Loaded
 	for _, security := range order {
 		node := p.nodes[security]
 		var err error
@@ -150,7 +147,7 @@ func (p *pair) measureBoth(ctx context.Context, s Shape, m *saved.Measurement, r
 }
 
 // load runs a shape on one node, and retries if no record fell into the measured time.
-func (p *pair) load(ctx context.Context, s Shape, m *saved.Measurement, security Security) (loaded, error) {
+func (p *pair) load(ctx context.Context, s Shape, m *saved.Measurement, security Security) (Loaded, error) {
 	node := p.nodes[security]
 	s.CommandConfig = node.CommandConfig()
 	for try := 1; ; try++ {
@@ -158,11 +155,11 @@ func (p *pair) load(ctx context.Context, s Shape, m *saved.Measurement, security
 		r.Name = fmt.Sprint(s.Name, ", ", security)
 		again := len(r.Sides) > 0 && r.Sides[0].Records == 0 && try < triesMax && ctx.Err() == nil
 		if err := errors.Join(err, ctx.Err()); err != nil && !again {
-			return loaded{}, err
+			return Loaded{}, err
 		}
 		keep(m, r)
 		if !again {
-			return loaded{Result: r}, nil
+			return Loaded{Result: r}, nil
 		}
 	}
 }

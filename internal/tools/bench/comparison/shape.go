@@ -5,6 +5,8 @@ import (
 	"context"
 	"slices"
 	"time"
+
+	"github.com/chronik/chronik/internal/tools/bench/result"
 )
 
 // Shape is one kind of load. Records are produced with acks=all, to topics with a replica on
@@ -14,14 +16,14 @@ type Shape struct {
 	Short        string // its name for Choose
 	Reads        bool   // it consumes, from the start, what the shape before it produced to the topic
 	Topic        string
-	Partitions   int
+	Partitions   int // 0 if the topic exists
 	RecordBytes  int
 	TopicConfig  []string // name=value
 	JSON         bool     // values are JSON-like text instead of random bytes
 	Compression  string   // empty for none
 	RoundRobin   bool     // each record goes to the next partition, instead of 64 KiB to each
 	CountBatches bool
-	// Callers is the number of synchronous senders. 0 means asynchronous sending at full speed.
+	// Callers is the number of synchronous senders, which share Producers clients, or one. 0 means asynchronous sending at full speed.
 	Callers int
 	// Transactions is the number of records per transaction, or 0 for no transactions. Each of Producers runs one
 	// transaction after the other.
@@ -33,6 +35,8 @@ type Shape struct {
 	Rate float64
 	// Records, if not 0, ends the load after so many.
 	Records int64
+	// Bytes, if not 0, ends it once the measured time has had so many, so that a fast disk does not fill up.
+	Bytes int64
 	// Keys, if not 0, is the number of different random keys. Each of Producers then sends asynchronously, with a linger of Linger.
 	Keys int
 	// Java replaces the producers with those of Kafka's Java client.
@@ -66,7 +70,7 @@ type Shape struct {
 	scenario    string
 	position    int // in the scenario
 	// probe, if not nil, measures the nodes instead of a load.
-	probe func(*turn, context.Context) (loaded, error)
+	probe func(*turn, context.Context) (Loaded, error)
 }
 
 // with returns the shape with more lines, which get its name.
@@ -103,4 +107,27 @@ func (s *Shape) minDuration() time.Duration {
 		return s.WarmUp
 	}
 	return s.WarmUp + s.Length
+}
+
+// A fixed rate is sustained if producers and consumers end at most this far behind it: the longer of a time in seconds, and a share
+// of the measured time.
+const (
+	behindSecondsMax = 0.3
+	behindShareMax   = 0.01
+)
+
+// Sustained reports whether a run kept up with the shape's fixed rate, if it has one, and no record failed. Otherwise its latency
+// only describes the client's queue.
+func (s Shape) Sustained(r result.Result) bool {
+	if s.Rate == 0 {
+		return true
+	}
+	due := s.Rate * (r.Seconds - max(behindSecondsMax, behindShareMax*r.Seconds))
+	copies := []int{1, s.Consumers} // by side
+	for i, side := range r.Sides {
+		if side.Failures() > 0 || float64(side.Records) < due*float64(copies[i]) {
+			return false
+		}
+	}
+	return true
 }

@@ -44,12 +44,12 @@ func TestShapes(t *testing.T) {
 }
 
 func TestFiguresOfALoad(t *testing.T) {
-	l := loaded{used: used{cpu: 30 * time.Second, residentBytes: 123e6, diskWrites: 100, diskCounted: true}}
-	l.base = &loaded{Result: result.Result{Seconds: 1, Sides: []result.Side{{Records: 500, Latency: result.Latency{P99: 8, Max: 9}}}}}
+	l := Loaded{Used: Usage{CPU: 30 * time.Second, ResidentBytes: 123e6, DiskWrites: 100, DiskCounted: true}}
+	l.base = &Loaded{Result: result.Result{Seconds: 1, Sides: []result.Side{{Records: 500, Latency: result.Latency{P99: 8, Max: 9}}}}}
 	l.Seconds = 4
 	l.Sides = []result.Side{{Records: 1000, Bytes: 2e9, Latency: result.Latency{P50: 1, P99: 2, Max: 3}},
 		{Bytes: 8e8, MinuteP99: []float64{3, 6, 4}, Latency: result.Latency{P50: 7, Max: 8}}}
-	f := func(name string, of func(loaded) (float64, bool), want float64) {
+	f := func(name string, of func(Loaded) (float64, bool), want float64) {
 		t.Helper()
 		if got, known := of(l); !known || got != want {
 			t.Errorf("%s: %g, %t; not %g", name, got, known, want)
@@ -57,7 +57,7 @@ func TestFiguresOfALoad(t *testing.T) {
 		if name == "memory" {
 			return
 		}
-		if got, known := of(loaded{}); known {
+		if got, known := of(Loaded{}); known {
 			t.Errorf("%s of nothing: %g", name, got)
 		}
 	}

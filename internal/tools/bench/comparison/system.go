@@ -32,12 +32,15 @@ func (s Security) String() string { return [...]string{"TLS alone", "secured"}[s
 type Nodes interface {
 	// Bootstrap returns the addresses of all nodes.
 	Bootstrap() []string
-	// Usage returns the resource use of all nodes, which must be running.
+	// Usage returns the resource use of the running nodes so far.
 	Usage() (Usage, error)
 	// DropCaches writes the nodes' files to disk, and evicts them from the page cache where possible. This keeps a shape
 	// from paying for the write-back and the memory of earlier ones. On a virtual machine fresh memory may be slow too:
 	// beyond 14 of 24 GB, the first use of a page took 7 times as long.
 	DropCaches(ctx context.Context) error
+	// LimitDisk allows each node so many disk writes a second. 0 lifts the limit. The first call moves the nodes into cgroups,
+	// which Close removes, and fails if the machine has none to give.
+	LimitDisk(writes int) error
 	// DeleteTopic deletes a topic, if it exists, and returns when its files are gone.
 	DeleteTopic(ctx context.Context, topic string) error
 	// Close ends the nodes and removes what they have written. It may be called in any
@@ -60,21 +63,9 @@ type Cluster interface {
 	// Start starts all nodes, and returns the time until the first record was acknowledged, in a topic with a replica on
 	// each node.
 	Start(ctx context.Context) (time.Duration, error)
-	// LimitDisk allows each node so many disk writes a second. 0 lifts the limit. The first call moves the nodes into cgroups,
-	// which Close removes, and fails if the machine has none to give.
-	LimitDisk(writes int) error
 	// KillLeader kills the leader of a partition, and returns the longest time between two acknowledgements. When it
 	// returns, the node is running and in the ISR again.
 	KillLeader(ctx context.Context) (time.Duration, error)
-}
-
-// Usage is the nodes' resource use so far.
-type Usage struct {
-	CPU           time.Duration // user and system time of all nodes since their start
-	Compiled      time.Duration // how long a node's JIT compilers have worked, on average
-	ResidentBytes int64         // of the largest node
-	DiskWrites    int64         // write requests that the device with the nodes' directories has completed
-	DiskCounted   bool          // false if the directories are on no block device
 }
 
 // Load runs a shape against a cluster. The result includes the start and length of the measured time.

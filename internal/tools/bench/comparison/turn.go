@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/saved"
+	"github.com/chronik/chronik/internal/tools/bench/warmup"
 )
 
 // turn measures some scenarios on one set of nodes of one system.
@@ -22,7 +23,7 @@ type turn struct {
 	cluster   Cluster
 	startTime time.Duration
 	noLimit   error              // why the disk cannot be limited
-	bases     map[string]*loaded // the loads so far, by Short
+	bases     map[string]*Loaded // the loads so far, by Short
 }
 
 func (t *turn) take(ctx context.Context) (err error) {
@@ -41,8 +42,8 @@ func (t *turn) take(ctx context.Context) (err error) {
 	if t.startTime, err = t.cluster.Start(ctx); err != nil {
 		return err
 	}
-	t.bases = make(map[string]*loaded)
-	d := &driver{turn: t, nodes: t.cluster}
+	t.bases = make(map[string]*Loaded)
+	d := t.newDriver(t.cluster)
 	for _, scenario := range t.scenarios {
 		t.runScenario(ctx, d, t.shapes(scenario))
 	}
@@ -61,8 +62,8 @@ func (t *turn) shapes(of Scenario) (all []Shape) {
 	return all
 }
 
-func (t *turn) runScenario(ctx context.Context, d *driver, shapes []Shape) {
-	d.warm = false
+func (t *turn) runScenario(ctx context.Context, d *Driver, shapes []Shape) {
+	d.Warm = false
 	// This comes before all loads, because cgroup v2 charges a file's write-back to the cgroup that first wrote to it.
 	if slices.ContainsFunc(shapes, func(s Shape) bool { return s.DiskWrites > 0 }) {
 		t.noLimit = t.cluster.LimitDisk(0)
@@ -80,50 +81,58 @@ func (t *turn) runScenario(ctx context.Context, d *driver, shapes []Shape) {
 }
 
 // measure warms the nodes up on a shape, runs it, and adds its values to m.
-func (t *turn) measure(ctx context.Context, d *driver, s Shape, m *saved.Measurement) error {
+func (t *turn) measure(ctx context.Context, d *Driver, s Shape, m *saved.Measurement) error {
 	if s.DiskWrites > 0 && t.noLimit != nil {
 		m.Remarks = append(m.Remarks, fmt.Sprintf("The slow disk was skipped: %v.", t.noLimit))
 		return nil //nolint:nilerr // the remark reports it
 	}
-	if err := d.turnTo(ctx, s); err != nil {
-		return err
-	}
 	if s.probe != nil {
+		if err := d.DeleteTopic(ctx); err != nil {
+			return err
+		}
 		l, err := s.probe(t, ctx)
 		if err != nil {
 			return err
 		}
 		return addValues(m, s, l)
 	}
-	if err := d.warmUp(ctx, s, m); err != nil {
+	if err := t.warmUp(ctx, d, s, m); err != nil {
 		return err
 	}
-	if err := d.prepare(ctx, s); err != nil {
-		return err
-	}
-	l, err := t.sample(ctx, d, s)
+	l, err := d.Measure(ctx, s)
 	if err != nil {
 		return err
 	}
 	l.Name, l.base = s.Name, t.bases[s.base]
-	if !s.flushed && l.sustains(s) {
+	if !s.flushed && s.Sustained(l.Result) {
 		t.bases[s.Short] = &l
 	}
 	return addLoad(m, s, l)
 }
 
-// sample runs a shape's measured load, and watches the nodes meanwhile.
-func (t *turn) sample(ctx context.Context, d *driver, s Shape) (l loaded, err error) {
-	if s.DiskWrites > 0 {
-		if err := t.cluster.LimitDisk(s.DiskWrites); err != nil {
-			return l, err
-		}
-		defer func() { err = errors.Join(err, t.cluster.LimitDisk(0)) }()
+func (t *turn) newDriver(n Nodes) *Driver {
+	d := &Driver{Nodes: n, Load: t.Load, Limit: t.JITLimit}
+	if t.column.JIT {
+		d.Rule = warmup.AtLeast(t.JITWarmUp)
+		d.Rule.Max = 2*t.JITWarmUp + t.JITLimit
 	}
-	var failure error
-	samples, err := sampleUsage(t.cluster, func() { l.Result, failure = d.load(ctx, s) })
-	l.used = usageBetween(samples, l.Started, l.Started.Add(time.Duration(l.Seconds*float64(time.Second))))
-	return l, errors.Join(failure, err)
+	return d
+}
+
+// warmUp warms the nodes up on a shape, if they need it, and adds the curve to m.
+func (t *turn) warmUp(ctx context.Context, d *Driver, s Shape, m *saved.Measurement) error {
+	left := t.left
+	curve, err := d.WarmUp(ctx, s, func(p warmup.Point) {
+		if !d.Warm {
+			t.left = left - min(d.Rule.Min, time.Duration(p.Seconds*float64(time.Second)))
+		}
+		t.progress(fmt.Sprintf("warm-up on %s, %s", s.Short, p))
+	})
+	if err == nil && len(curve.Points) > 0 {
+		t.progress(fmt.Sprintf("warm-up on %s: %s", s.Short, curve))
+		m.WarmUps = append(m.WarmUps, curve)
+	}
+	return err
 }
 
 func (t *turn) progress(what string) { t.Progress(t.name+": "+what, max(0, t.left)) }

@@ -10,6 +10,24 @@ import (
 // sampleInterval is how often the nodes' resource use is sampled during a load.
 const sampleInterval = 100 * time.Millisecond
 
+// Usage is the nodes' resource use, since their start or during an interval.
+type Usage struct {
+	Took          time.Duration   // the interval's length
+	CPU           time.Duration   // user and system time of all nodes
+	NodeCPU       []time.Duration // that of each node
+	Compiled      time.Duration   // how long a node's JIT compilers have worked, on average
+	ResidentBytes int64           // of the largest node; of an interval, the most at any sample
+	DiskWrites    float64         // write requests that the device with the nodes' directories has completed
+	DiskCounted   bool            // false if the directories are on no block device
+}
+
+// Watch returns what the nodes use during a step, which must not start or stop one. It does not wake an idle node.
+func Watch(n Nodes, step func() error) (Usage, error) {
+	var failure error
+	samples, err := sampleUsage(n, func() { failure = step() })
+	return usageBetween(samples, samples[0].at, samples[len(samples)-1].at), errors.Join(failure, err)
+}
+
 // usageSample is the nodes' resource use at some time.
 type usageSample struct {
 	at time.Time
@@ -17,7 +35,7 @@ type usageSample struct {
 }
 
 // sampleUsage samples a cluster's resource use before, during and after do. The error is that of sampling.
-func sampleUsage(c Cluster, do func()) ([]usageSample, error) {
+func sampleUsage(c Nodes, do func()) ([]usageSample, error) {
 	ctx, done := context.WithCancel(context.Background())
 	var samples []usageSample
 	var failure error
@@ -49,30 +67,25 @@ func sampleUsage(c Cluster, do func()) ([]usageSample, error) {
 	return samples, failure
 }
 
-// used is the nodes' resource use over an interval.
-type used struct {
-	cpu           time.Duration
-	compiled      time.Duration
-	residentBytes int64 // the maximum
-	diskWrites    float64
-	diskCounted   bool
-}
-
 // usageBetween computes the resource use in an interval from chronological samples. Totals are interpolated linearly.
-func usageBetween(samples []usageSample, from, to time.Time) used {
+func usageBetween(samples []usageSample, from, to time.Time) Usage {
 	increase := func(of func(Usage) float64) float64 { return totalAt(samples, to, of) - totalAt(samples, from, of) }
-	u := used{
-		cpu:         time.Duration(increase(func(u Usage) float64 { return float64(u.CPU) })),
-		compiled:    time.Duration(increase(func(u Usage) float64 { return float64(u.Compiled) })),
-		diskWrites:  increase(func(u Usage) float64 { return float64(u.DiskWrites) }),
-		diskCounted: samples[0].DiskCounted,
+	u := Usage{
+		Took:        to.Sub(from),
+		CPU:         time.Duration(increase(func(u Usage) float64 { return float64(u.CPU) })),
+		Compiled:    time.Duration(increase(func(u Usage) float64 { return float64(u.Compiled) })),
+		DiskWrites:  increase(func(u Usage) float64 { return u.DiskWrites }),
+		DiskCounted: samples[0].DiskCounted,
+	}
+	for node := range samples[len(samples)-1].NodeCPU { // a sample that failed is the last, and has none
+		u.NodeCPU = append(u.NodeCPU, time.Duration(increase(func(u Usage) float64 { return float64(u.NodeCPU[node]) })))
 	}
 	for i, l := range samples {
 		// The samples just outside the interval count too, so that there is at least one.
 		before := i+1 < len(samples) && samples[i+1].at.Before(from)
 		after := i > 0 && samples[i-1].at.After(to)
 		if !before && !after {
-			u.residentBytes = max(u.residentBytes, l.ResidentBytes)
+			u.ResidentBytes = max(u.ResidentBytes, l.ResidentBytes)
 		}
 	}
 	return u

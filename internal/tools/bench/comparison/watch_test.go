@@ -3,6 +3,7 @@ package comparison
 import (
 	"errors"
 	"math"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -21,7 +22,8 @@ func (r *ramp) Usage() (Usage, error) {
 	if r.samples == r.fail {
 		return Usage{}, errFake
 	}
-	return Usage{CPU: time.Since(r.began) / 2, ResidentBytes: r.samples, DiskWrites: time.Since(r.began).Milliseconds()}, nil
+	up := time.Since(r.began)
+	return Usage{CPU: up / 2, NodeCPU: []time.Duration{0, up / 2}, ResidentBytes: r.samples, DiskWrites: float64(up.Milliseconds())}, nil
 }
 
 // Only the measured interval counts, wherever it lies between the samples.
@@ -35,11 +37,11 @@ func TestUsageOfTheMeasuredTime(t *testing.T) {
 		f := func(from, to, cpu time.Duration, most int64) {
 			t.Helper()
 			got := usageBetween(samples, r.began.Add(from), r.began.Add(to))
-			if d := got.cpu - cpu; d.Abs() > time.Microsecond || got.residentBytes != most {
+			if d := got.CPU - cpu; d.Abs() > time.Microsecond || got.ResidentBytes != most {
 				t.Errorf("from %s to %s: %+v, not %s and %d", from, to, got, cpu, most)
 			}
-			if want := 2 * cpu.Milliseconds(); int64(math.Round(got.diskWrites)) != want {
-				t.Errorf("from %s to %s: %g disk writes, not %d", from, to, got.diskWrites, want)
+			if want := 2 * cpu.Milliseconds(); int64(math.Round(got.DiskWrites)) != want {
+				t.Errorf("from %s to %s: %g disk writes, not %d", from, to, got.DiskWrites, want)
 			}
 		}
 		const ms = time.Millisecond
@@ -58,10 +60,21 @@ func TestUsageErrorsAreReturned(t *testing.T) {
 		for _, at := range []int64{1, 3, 12} {
 			r := &ramp{began: time.Now(), fail: at}
 			done := false
-			_, err := sampleUsage(r, func() { time.Sleep(1050 * time.Millisecond); done = true })
+			_, err := Watch(r, func() error { time.Sleep(1050 * time.Millisecond); done = true; return nil })
 			if !errors.Is(err, errFake) || r.samples != at || !done {
 				t.Errorf("sample %d: %v after %d, done: %t", at, err, r.samples, done)
 			}
+		}
+	})
+}
+
+func TestWatchCoversItsStep(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := &ramp{began: time.Now().Add(-time.Hour)}
+		u, err := Watch(r, func() error { time.Sleep(250 * time.Millisecond); return errFake })
+		const cpu = 125 * time.Millisecond
+		if !errors.Is(err, errFake) || u.Took != 2*cpu || u.CPU != cpu || !slices.Equal(u.NodeCPU, []time.Duration{0, cpu}) {
+			t.Errorf("%+v, %v", u, err)
 		}
 	})
 }

@@ -143,3 +143,19 @@ func TestKindsOfErrors(t *testing.T) {
 		}
 	}
 }
+
+// Each second has 100 bytes.
+func TestARunEndsOnceEnoughWasAcknowledged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		plan := Plan{Duration: time.Minute, Bytes: 250}
+		r := &run{Options: Options{Plan: plan}, timekeeper: newTimekeeper(&plan)}
+		recorder := r.side(sideProduce).Recorder()
+		for second := range time.Duration(10) {
+			recorder.Done(second*time.Second, second*time.Second, 100)
+		}
+		r.reportSeconds(t.Context())
+		if got := r.window.Length(); got.Truncate(time.Second) != 3*time.Second {
+			t.Errorf("it has ended after %s", got)
+		}
+	})
+}

@@ -30,6 +30,8 @@ type Plan struct {
 	Duration time.Duration
 	// Records, if not 0, ends a run in Produce mode early: after so many records, or when a record has failed.
 	Records int64
+	// Bytes, if not 0, ends a run with the second in which the measured time has had so many bytes.
+	Bytes int64
 	// ArrivalTimeout is how long the consumer of EndToEnd may make no progress after the last acknowledgement. 0 means 10 s.
 	ArrivalTimeout time.Duration
 
@@ -65,24 +67,15 @@ type Plan struct {
 // Unlimited is the duration of a run that something else ends.
 const Unlimited = 24 * time.Hour
 
-// SyncPlan returns the plan of one synchronous, idempotent sender with acks=all, which sends random values of the given
-// size until the run is ended.
-func SyncPlan(valueBytes int) Plan {
+// AsyncPlan returns the plan of one asynchronous, idempotent sender with acks=all and up to buffered records in flight, which sends
+// random values of the given size until the run is ended.
+func AsyncPlan(valueBytes, buffered int) Plan {
 	return Plan{
-		Mode: Produce, Duration: Unlimited, Concurrency: 1, Clients: 1, Buffered: 1,
+		Mode: Produce, Duration: Unlimited, Async: true, Concurrency: 1, Clients: 1, Buffered: buffered,
 		Acks: -1, Idempotent: true, InFlight: 1, DeliveryTimeout: time.Minute,
 		Compression: "none", Partitioner: "sticky",
 		Shape: payload.Shape{Size: valueBytes, Pattern: payload.Random},
 	}
-}
-
-// AsyncPlan returns the plan of one asynchronous sender with up to buffered records in flight. Its other fields are
-// those of SyncPlan.
-func AsyncPlan(valueBytes, buffered int) Plan {
-	p := SyncPlan(valueBytes)
-	p.Async = true
-	p.Buffered = buffered
-	return p
 }
 
 // Produces reports whether the plan's mode writes.

@@ -29,26 +29,18 @@ type Options struct {
 	// only if the context ends, because nothing else fails the records in flight.
 	Producer *kgo.Client
 	Hooks    Hooks
+	// Began, if not nil, is called when the warm-up begins. It must not block.
+	Began func()
 	// Closing Early ends the measured time. Records in flight are still awaited, unless the context ends. It may be nil.
 	Early <-chan struct{}
-	// Second, if not nil, is called by one goroutine shortly after each second, with that second's figures.
-	Second func(Second)
-}
-
-// Second is one second of the measured time.
-type Second struct {
-	Number int      // from 0
-	Sides  []string // names, in the order of Points
-	Points []result.Point
+	// Second, if not nil, is called by one goroutine shortly after each second, with its number from 0, and a point for each side.
+	Second func(number int, sides []string, points []result.Point)
 }
 
 // Outcome is what has been measured.
 type Outcome struct {
-	Started  time.Time // the start of the measured time
-	Seconds  float64   // its length; 0 if the run ended during the warm-up
-	Sides    []result.Side
-	Ledger   *verify.Ledger   // what was acknowledged, the warm-up included
-	Batching *result.Batching // nil without Plan.CountBatches
+	result.Result                // has Started, Sides, Batching, and Seconds, which is 0 if the run ended during the warm-up
+	Ledger        *verify.Ledger // what was acknowledged, the warm-up included
 }
 
 // run is the state of a running load.
@@ -84,6 +76,9 @@ func Run(ctx context.Context, o Options) (Outcome, error) {
 	}
 	r.began = time.Now() // now that clients and records have been allocated
 
+	if o.Began != nil {
+		o.Began()
+	}
 	var keeping sync.WaitGroup
 	keeping.Go(func() { r.awaitEnd(ctx, o.Early) })
 	keeping.Go(func() { r.reportSeconds(ctx) })
@@ -95,8 +90,8 @@ func Run(ctx context.Context, o Options) (Outcome, error) {
 		}
 	}
 
-	out := Outcome{Started: r.began.Add(r.window.Start()), Seconds: r.window.Length().Seconds(), Ledger: r.ledger}
-	out.Batching = r.batches.total()
+	out := Outcome{Ledger: r.ledger}
+	out.Started, out.Seconds, out.Batching = r.began.Add(r.window.Start()), r.window.Length().Seconds(), r.batches.total()
 	for i, c := range r.collectors {
 		out.Sides = append(out.Sides, c.Side(r.names[i]))
 	}
@@ -189,11 +184,12 @@ func (r *run) awaitConsumers(ctx context.Context) {
 	}
 }
 
-// reportSeconds calls Second shortly after each second.
+// reportSeconds calls Second shortly after each second, and ends the run at Plan.Bytes.
 func (r *run) reportSeconds(ctx context.Context) {
-	if r.Second == nil {
+	if r.Second == nil && r.Plan.Bytes == 0 {
 		return
 	}
+	var bytes int64
 	const soon = 50 * time.Millisecond // waits for samples from the very end of the second
 	timer := newTimer()
 	for n := 0; ; n++ {
@@ -208,11 +204,17 @@ func (r *run) reportSeconds(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		s := Second{Number: n, Sides: r.names}
+		var points []result.Point
 		for _, c := range r.collectors {
-			s.Points = append(s.Points, c.Second(n))
+			points = append(points, c.Second(n))
 		}
-		r.Second(s)
+		if r.Second != nil {
+			r.Second(n, r.names, points)
+		}
+		bytes += points[0].Bytes
+		if r.Plan.Bytes > 0 && bytes >= r.Plan.Bytes {
+			r.finish()
+		}
 	}
 }
 

@@ -3,7 +3,6 @@ package load
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"sync"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,15 +11,7 @@ import (
 // RunStrict runs a plan in which nothing may fail. Unlike Run, it returns an error if a record has failed or ctx has ended.
 func RunStrict(ctx context.Context, o Options) (Outcome, error) {
 	out, err := Run(ctx, o)
-	if err := cmp.Or(err, context.Cause(ctx)); err != nil {
-		return out, err
-	}
-	for _, side := range out.Sides {
-		if n := side.Failures(); n > 0 {
-			return out, fmt.Errorf("%s: %d records have failed: %v", side.Name, n, side.Errors)
-		}
-	}
-	return out, nil
+	return out, cmp.Or(err, context.Cause(ctx), out.CheckFailures())
 }
 
 // Send sends a number of records through a client at full speed, and waits until all are acknowledged.

@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
@@ -55,14 +56,8 @@ func (c Chronik) Cluster(_ context.Context, layout comparison.Layout) (compariso
 	if err != nil {
 		return nil, err
 	}
-	var flags []string
-	for _, setting := range append(promptCleanup(), "delete.topic.grace.ms=0") {
-		flags = append(flags, "-o", setting)
-	}
-	for _, node := range made.Nodes {
-		node.Configure(flags...)
-	}
-	return newNodes(made, false), nil
+	ConfigureChronik(made)
+	return Of(made), nil
 }
 
 // Node starts a single node.
@@ -71,5 +66,16 @@ func (c Chronik) Node(ctx context.Context, security comparison.Security) (compar
 	if err != nil {
 		return nil, err
 	}
-	return startSingle(ctx, newNodes(one, false), security)
+	return startSingle(ctx, Of(one), security)
+}
+
+// ConfigureChronik gives prepared chronik nodes promptCleanup, and then more settings, as name=value.
+func ConfigureChronik(c *cluster.Cluster, more ...string) {
+	var flags []string
+	for _, setting := range slices.Concat(promptCleanup(), []string{"delete.topic.grace.ms=0"}, more) {
+		flags = append(flags, "-o", setting)
+	}
+	for _, node := range c.Nodes {
+		node.Configure(flags...)
+	}
 }

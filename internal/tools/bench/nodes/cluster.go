@@ -1,14 +1,15 @@
 package nodes
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
-	"github.com/chronik/chronik/internal/tools/bench/disk"
 	"github.com/chronik/chronik/internal/tools/bench/warmup"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/process"
@@ -23,29 +24,31 @@ const (
 	startTopic  = "start"
 )
 
-// nodes implements comparison.Cluster.
-type nodes struct {
+// Measured is a cluster under measurement. It implements comparison.Cluster.
+type Measured struct {
 	*cluster.Cluster
-	jvms    bool
+	Keep bool // Close leaves the logs and data
+
 	release func() error // gives this process all cores again; nil if it has them
 	kills   int
-	disk    disk.Device
-	noDisk  error          // why disk is not known
-	cgroups []*disk.Cgroup // of the nodes, once LimitDisk has made them
+	disk    device
+	noDisk  error     // why disk is not known
+	cgroups []*cgroup // of the nodes, once LimitDisk has made them
 }
 
-func newNodes(c *cluster.Cluster, jvms bool) *nodes {
-	n := &nodes{Cluster: c, jvms: jvms}
-	n.disk, n.noDisk = disk.Of(c.Dir)
+// Of returns a cluster, running or not, as one to measure.
+func Of(c *cluster.Cluster) *Measured {
+	n := &Measured{Cluster: c}
+	n.disk, n.noDisk = deviceOf(c.Dir)
 	return n
 }
 
 // Bootstrap returns the addresses of all nodes.
-func (n *nodes) Bootstrap() []string { return n.Addrs() }
+func (n *Measured) Bootstrap() []string { return n.Addrs() }
 
 // Start starts all nodes at once, creates a topic with a replica on each, and produces one record. It returns the time
 // from the launch until that record was acknowledged, after waiting until every node is in the ISR.
-func (n *nodes) Start(ctx context.Context) (time.Duration, error) {
+func (n *Measured) Start(ctx context.Context) (time.Duration, error) {
 	began := time.Now()
 	if err := n.launch(); err != nil {
 		return 0, err
@@ -75,7 +78,7 @@ func (n *nodes) Start(ctx context.Context) (time.Duration, error) {
 }
 
 // launch starts the processes. A single node gets a core of its own.
-func (n *nodes) launch() (err error) {
+func (n *Measured) launch() (err error) {
 	if len(n.Nodes) == 1 {
 		n.release, err = onOwnCore(n.Nodes[0].Start)
 		return err
@@ -86,52 +89,62 @@ func (n *nodes) launch() (err error) {
 	return err
 }
 
-// Usage returns the nodes' total CPU time, the memory of the largest, and the writes of their disk.
-func (n *nodes) Usage() (u comparison.Usage, err error) {
+// Usage returns what the running nodes have used since their start, and the writes of their disk.
+func (n *Measured) Usage() (comparison.Usage, error) {
 	if err := n.UnexpectedExits(); err != nil {
-		return u, err
+		return comparison.Usage{}, err
 	}
-	var pids []int
-	for _, node := range n.Nodes {
-		pids = append(pids, node.PID())
-		ticks, err := process.Ticks(node.PID())
-		if err != nil {
-			return u, err
+	u := comparison.Usage{NodeCPU: make([]time.Duration, len(n.Nodes)), DiskCounted: n.noDisk == nil}
+	for i, node := range n.Nodes {
+		if !node.Running() {
+			continue
 		}
+		ticks, ticksErr := process.Ticks(node.PID())
 		bytes, err := process.ResidentBytes(node.PID())
-		if err != nil {
-			return u, err
+		if err := cmp.Or(ticksErr, err); err != nil {
+			return comparison.Usage{}, err
 		}
-		u.CPU += time.Duration(ticks * float64(time.Second) / process.TicksPerSecond)
+		u.NodeCPU[i] = time.Duration(ticks * float64(time.Second) / process.TicksPerSecond)
+		u.CPU += u.NodeCPU[i]
 		u.ResidentBytes = max(u.ResidentBytes, int64(bytes))
 	}
-	if n.jvms {
-		if u.Compiled, err = warmup.JVMs(pids...)(); err != nil {
-			return u, err
-		}
+	var err error
+	if u.Compiled, err = warmup.JVMs(n.JVMs()...)(); err != nil || !u.DiskCounted {
+		return u, err
 	}
-	if n.noDisk == nil {
-		u.DiskCounted = true
-		u.DiskWrites, err = n.disk.Writes()
-	}
+	writes, err := n.disk.writes()
+	u.DiskWrites = float64(writes)
 	return u, err
 }
 
-// LimitDisk limits each node to the given number of disk write operations per second (IOPS); 0 lifts the limit. The
-// first call moves each node's process into its own cgroup, which Close removes.
-func (n *nodes) LimitDisk(writes int) error {
+// JVMs returns the process ids of the running nodes that are JVMs, which all have a heap size on their command line.
+func (n *Measured) JVMs() (pids []int) {
+	for _, node := range n.Running() {
+		if strings.Contains(node.CommandLine(), " -Xmx") {
+			pids = append(pids, node.PID())
+		}
+	}
+	return pids
+}
+
+// LimitDisk is LimitDiskOf for all nodes.
+func (n *Measured) LimitDisk(writes int) error { return n.LimitDiskOf(writes, n.IDs()...) }
+
+// LimitDiskOf limits each of some nodes to the given number of disk write operations per second (IOPS); 0 lifts the limit. The
+// first call moves every node's process into its own cgroup, which Close removes.
+func (n *Measured) LimitDiskOf(writes int, ids ...int) error {
 	if n.noDisk != nil {
 		return n.noDisk
 	}
 	for _, node := range n.Nodes[len(n.cgroups):] {
-		g, err := n.disk.NewCgroup(node.PID())
+		g, err := n.disk.newCgroup(node.PID())
 		if err != nil {
 			return fmt.Errorf("make a cgroup: %w", err)
 		}
 		n.cgroups = append(n.cgroups, g)
 	}
-	for _, g := range n.cgroups {
-		if err := g.Limit(writes); err != nil {
+	for _, id := range ids {
+		if err := n.cgroups[id-1].limit(writes); err != nil {
 			return err
 		}
 	}
@@ -139,19 +152,22 @@ func (n *nodes) LimitDisk(writes int) error {
 }
 
 // Close kills the nodes, and removes their cgroups and data. A clean shutdown would only write files that are removed anyway.
-func (n *nodes) Close() (err error) {
+func (n *Measured) Close() (err error) {
 	for _, node := range n.Nodes {
 		err = errors.Join(err, node.Kill())
 	}
 	for _, g := range n.cgroups {
-		err = errors.Join(err, g.Remove())
+		err = errors.Join(err, g.remove())
 	}
 	if n.release != nil {
 		err = errors.Join(err, n.release())
 	}
-	return errors.Join(err, n.removeData(), n.Cluster.Close(false))
+	if !n.Keep {
+		err = errors.Join(err, n.removeData())
+	}
+	return errors.Join(err, n.Cluster.Close(n.Keep))
 }
 
-func (n *nodes) route(topic string) client.Route {
+func (n *Measured) route(topic string) client.Route {
 	return client.Route{Addrs: n.Addrs(), Topic: topic, TryMax: retryTimeout}
 }

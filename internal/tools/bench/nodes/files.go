@@ -15,7 +15,7 @@ import (
 const removalsMax = 32
 
 // removeData empties the nodes' data directories.
-func (n *nodes) removeData() error {
+func (n *Measured) removeData() error {
 	var g errgroup.Group
 	g.SetLimit(removalsMax)
 	for _, node := range n.Nodes {
@@ -28,11 +28,14 @@ func (n *nodes) removeData() error {
 }
 
 // Sync fsyncs the nodes' files.
-func (n *nodes) Sync(ctx context.Context) error { return n.eachFile(ctx, (*os.File).Sync) }
+func (n *Measured) Sync(ctx context.Context) error { return eachFile(ctx, n.Dir, (*os.File).Sync) }
 
-// eachFile calls do for each of the nodes' files. It skips files that are removed meanwhile.
-func (n *nodes) eachFile(ctx context.Context, do func(*os.File) error) error {
-	return filepath.WalkDir(n.Dir, func(path string, e fs.DirEntry, err error) error {
+// DropCaches evicts the nodes' files.
+func (n *Measured) DropCaches(ctx context.Context) error { return Evict(ctx, n.Dir) }
+
+// eachFile calls do for each file below a directory. It skips files that are removed meanwhile.
+func eachFile(ctx context.Context, dir string, do func(*os.File) error) error {
+	return filepath.WalkDir(dir, func(path string, e fs.DirEntry, err error) error {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}

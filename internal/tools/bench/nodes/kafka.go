@@ -3,6 +3,7 @@ package nodes
 import (
 	"context"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -55,21 +56,23 @@ func (k Kafka) Cluster(ctx context.Context, layout comparison.Layout) (compariso
 	if layout == comparison.OneNode {
 		prepare = cluster.OneKafka
 	}
-	c, err := prepare(ctx, k.tools, kafkaSettings()...)
+	c, err := prepare(ctx, k.tools, KafkaSettings()...)
 	if err != nil {
 		return nil, err
 	}
-	return newNodes(c, true), nil
+	return Of(c), nil
 }
 
-// kafkaSettings returns promptCleanup, in effect from the start instead of after half a minute.
-func kafkaSettings() []string { return append(promptCleanup(), "log.initial.task.delay.ms=1000") }
+// KafkaSettings returns promptCleanup, in effect from the start instead of after half a minute, and then more settings.
+func KafkaSettings(more ...string) []string {
+	return slices.Concat(promptCleanup(), []string{"log.initial.task.delay.ms=1000"}, more)
+}
 
 // Node starts a single node.
 func (k Kafka) Node(ctx context.Context, security comparison.Security) (comparison.Node, error) {
-	one, err := cluster.OneKafka(ctx, k.tools, append(kafkaSettings(), settingsOf(security)...)...)
+	one, err := cluster.OneKafka(ctx, k.tools, KafkaSettings(settingsOf(security)...)...)
 	if err != nil {
 		return nil, err
 	}
-	return startSingle(ctx, newNodes(one, true), security)
+	return startSingle(ctx, Of(one), security)
 }

@@ -3,24 +3,29 @@ package nodes
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"slices"
 	"strings"
+	"syscall"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
 // Three real nodes start, report their usage, recover from killed leaders, and leave no files behind.
 func TestChronik(t *testing.T) {
-	if testing.Short() || runtime.GOOS != "linux" {
-		t.Skip("starts processes, and reads their /proc")
+	if os.Getenv("CHRONIK_LONG") != "1" || runtime.GOOS != "linux" {
+		t.Skip("builds chronik-server, and reads /proc: set CHRONIK_LONG=1 on Linux")
 	}
 	server := filepath.Join(t.TempDir(), "chronik-server")
 	build := exec.Command("go", "build", "-pgo=off", "-o", server, "github.com/chronik/chronik/cmd/chronik-server")
@@ -39,11 +44,11 @@ func TestChronik(t *testing.T) {
 		if err := c.Close(); err != nil {
 			t.Error(err)
 		}
-		if left, err := filepath.Glob(filepath.Join(c.(*nodes).Dir, "*")); err != nil || len(left) > 0 {
+		if left, err := filepath.Glob(filepath.Join(c.(*Measured).Dir, "*")); err != nil || len(left) > 0 {
 			t.Errorf("left behind: %v, %v", left, err)
 		}
-		for _, g := range c.(*nodes).cgroups {
-			if err := g.Remove(); !errors.Is(err, fs.ErrNotExist) {
+		for _, g := range c.(*Measured).cgroups {
+			if err := g.remove(); !errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("a cgroup was left behind: %v", err)
 			}
 		}
@@ -104,7 +109,7 @@ func exerciseCluster(t *testing.T, c comparison.Cluster) {
 		t.Errorf("usage %+v, %v", before, err)
 	}
 	for _, there := range []bool{true, false} {
-		if c.(*nodes).hasFilesOf(startTopic) != there {
+		if c.(*Measured).hasFilesOf(startTopic) != there {
 			t.Errorf("the topic has files: %t", !there)
 		}
 		require.NoError(t, c.DeleteTopic(t.Context(), startTopic))
@@ -133,5 +138,24 @@ func TestNoServer(t *testing.T) {
 		if _, err := (Chronik{Server: program}).Describe(t.Context()); err == nil {
 			t.Errorf("%s was described", program)
 		}
+	}
+}
+
+func TestRunningProcessesAreMetered(t *testing.T) {
+	if runtime.GOOS != "linux" {
+		t.Skip("/proc is Linux's")
+	}
+	n := Of(&cluster.Cluster{Dir: t.TempDir()})
+	defer n.Close()
+	n.AddProgram("", nil, "true") // is never started
+	running := n.AddProgram("", nil, "sleep", "1000")
+	require.NoError(t, running.Start())
+	if u, err := n.Usage(); err != nil || u.ResidentBytes == 0 || len(u.NodeCPU) != 2 || u.CPU != u.NodeCPU[1] || u.Compiled != 0 {
+		t.Errorf("%+v, %v", u, err)
+	}
+	require.NoError(t, running.Process().Signal(syscall.SIGKILL))
+	require.NoError(t, retry.Every(time.Millisecond).Until(t.Context(), func() bool { return !running.Process().Running() }))
+	if _, err := n.Usage(); err == nil {
+		t.Error("a process that is not there was metered")
 	}
 }

@@ -2,7 +2,10 @@
 
 package nodes
 
-import "context"
+import (
+	"context"
+	"os"
+)
 
-// DropCaches fsyncs the nodes' files. They stay in the page cache on this platform.
-func (n *nodes) DropCaches(ctx context.Context) error { return n.Sync(ctx) }
+// Evict fsyncs a directory's files. They stay in the page cache on this platform.
+func Evict(ctx context.Context, dir string) error { return eachFile(ctx, dir, (*os.File).Sync) }

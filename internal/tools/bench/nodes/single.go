@@ -30,10 +30,10 @@ func settingsOf(security comparison.Security) []string {
 const scramModule = "org.apache.kafka.common.security.scram.ScramLoginModule required"
 
 // single implements comparison.Node. Clients reach it over TLS.
-type single struct{ *nodes }
+type single struct{ *Measured }
 
 // startSingle starts a node that was prepared with settingsOf. On failure it closes the node.
-func startSingle(ctx context.Context, n *nodes, security comparison.Security) (comparison.Node, error) {
+func startSingle(ctx context.Context, n *Measured, security comparison.Security) (comparison.Node, error) {
 	s := &single{n}
 	if err := s.start(ctx, security); err != nil {
 		return nil, errors.Join(err, s.Close())
@@ -41,20 +41,29 @@ func startSingle(ctx context.Context, n *nodes, security comparison.Security) (c
 	return s, nil
 }
 
-func (s *single) start(ctx context.Context, security comparison.Security) error {
-	made := filepath.Join(s.Dir, "certificates") // only the certificates in it are used
+// AddTLS gives nodes that have not started a listener with TLS, and writes CommandConfig. A password adds SASL for the load's user.
+func (n *Measured) AddTLS(password string) error {
+	made := filepath.Join(n.Dir, "certificates") // only the certificates in it are used
 	if _, _, err := setup.Create(made, setup.Plan{Hosts: []string{"localhost"}, KafkaPort: 1}, setup.DaysMax); err != nil {
 		return err
 	}
 	keystore, truststore := filepath.Join(made, "node1", "keystore.pem"), filepath.Join(made, "node1", "nodes-ca.pem")
-	protocol, password := "SSL", rand.Text()
-	if security == comparison.Secured {
+	protocol := "SSL"
+	if password != "" {
 		protocol = "SASL_SSL"
 	}
 	file := fmt.Appendf(nil, "security.protocol=%s\nssl.truststore.location=%s\n"+
 		"sasl.mechanism=SCRAM-SHA-512\nsasl.jaas.config=%s username=%q password=%q;\n",
 		protocol, truststore, scramModule, user, password)
-	if err := errors.Join(os.WriteFile(s.CommandConfig(), file, 0o600), s.SecureBy(protocol, keystore)); err != nil {
+	return errors.Join(os.WriteFile(n.CommandConfig(), file, 0o600), n.SecureBy(protocol, keystore))
+}
+
+func (s *single) start(ctx context.Context, security comparison.Security) error {
+	password := ""
+	if security == comparison.Secured {
+		password = rand.Text()
+	}
+	if err := s.AddTLS(password); err != nil {
 		return err
 	}
 	if err := s.Cluster.Start(ctx, s.IDs()...); err != nil {
@@ -79,4 +88,4 @@ func (s *single) start(ctx context.Context, security comparison.Security) error 
 func (s *single) Bootstrap() []string { return s.SecureAddrs() }
 
 // CommandConfig returns the path of the clients' properties file.
-func (s *single) CommandConfig() string { return filepath.Join(s.Dir, "client.properties") }
+func (n *Measured) CommandConfig() string { return filepath.Join(n.Dir, "client.properties") }

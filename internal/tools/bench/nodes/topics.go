@@ -22,7 +22,7 @@ func promptCleanup() []string {
 }
 
 // DeleteTopic deletes a topic, if it exists, and waits until its files are gone.
-func (n *nodes) DeleteTopic(ctx context.Context, topic string) error {
+func (n *Measured) DeleteTopic(ctx context.Context, topic string) error {
 	ctx, cancel := context.WithTimeout(ctx, retryTimeout)
 	defer cancel()
 	admin, err := client.Open(ctx, client.Options{Servers: n.Addrs()})
@@ -41,7 +41,7 @@ func (n *nodes) DeleteTopic(ctx context.Context, topic string) error {
 	return nil
 }
 
-func (n *nodes) hasFilesOf(topic string) (found bool) {
+func (n *Measured) hasFilesOf(topic string) (found bool) {
 	_ = filepath.WalkDir(n.Dir, func(path string, _ fs.DirEntry, _ error) error { // files vanish meanwhile
 		if found = strings.HasPrefix(filepath.Base(path), topic+"-"); found {
 			return fs.SkipAll

@@ -1,5 +1,5 @@
 // Package publish writes the saved results of a comparison into the manual: a table for each scenario, Kafka's warm-up, a plot of
-// latency against throughput, and a few rows for the README.
+// latency against throughput, and a few rows for the README. WriteBlock writes other figures.
 package publish
 
 import (
@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
-	"github.com/chronik/chronik/internal/tools/bench/manual"
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/saved"
 )
@@ -83,11 +82,11 @@ func writeBlocks(root string, note func(string), blocks []block) error {
 		if content == "" {
 			content, outcome = "Not measured.", "not measured"
 		}
-		err := manual.Write(filepath.Join(root, b.page), blockPrefix+b.name, strings.TrimSpace(content))
+		err := WriteBlock(filepath.Join(root, b.page), blockPrefix+b.name, strings.TrimSpace(content))
 		switch {
 		case err == nil:
 			note(fmt.Sprintf("%s, %s%s: %s", b.page, blockPrefix, b.name, outcome))
-		case !errors.Is(err, manual.ErrNoBlock):
+		case !errors.Is(err, ErrNoBlock):
 			return err
 		case b.content != "":
 			note("left out: " + err.Error())

@@ -13,16 +13,9 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/warmup"
 )
 
-// markdown returns a table whose first row is its head. The columns after the first few, which have text, are aligned right.
+// markdown returns a table whose first few columns have text.
 func markdown(textColumns int, rows [][]string) string {
-	var b strings.Builder
-	for i, cells := range rows {
-		b.WriteString("| " + strings.Join(cells, " | ") + " |\n")
-		if i == 0 {
-			b.WriteString("|" + strings.Repeat("---|", textColumns) + strings.Repeat("--:|", len(cells)-textColumns) + "\n")
-		}
-	}
-	return b.String()
+	return report.Markdown(rows, func(column int) bool { return column >= textColumns }, false)
 }
 
 // hasRatios reports whether the first two systems are the baseline and the subject.

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode/utf8"
 
 	"github.com/chronik/chronik/internal/platform/printable"
 )
@@ -21,18 +22,23 @@ func WriteTable(w io.Writer, c Comparison) error {
 
 func (v comparisonView) markdown() string {
 	var b strings.Builder
-	heads, rule := []string{"what"}, "|---|"
+	heads := []string{"what"}
 	for _, s := range v.Others() {
-		heads, rule = append(heads, s.Name+" ÷ "+v.Systems[0].Name), rule+"--:|"
+		heads = append(heads, s.Name+" ÷ "+v.Systems[0].Name)
 	}
 	for _, s := range v.Systems {
-		heads, rule = append(heads, strings.TrimSpace(s.Name+" "+s.Version)), rule+"--:|"
+		heads = append(heads, strings.TrimSpace(s.Name+" "+s.Version))
 	}
-	writeRow(&b, append(heads, "goal"))
-	b.WriteString(rule + "---|\n")
+	rows := [][]string{append(heads, "goal")}
 	for _, r := range v.Compared {
-		writeRow(&b, r.cells())
+		rows = append(rows, r.cells())
 	}
+	for _, cells := range rows {
+		for i := range cells {
+			cells[i] = escapeMarkdown(cells[i])
+		}
+	}
+	b.WriteString(Markdown(rows, func(column int) bool { return column > 0 && column < len(heads) }, false))
 	b.WriteString("\n")
 	for _, paragraph := range v.circumstances() {
 		b.WriteString(escapeMarkdown(paragraph) + "\n")
@@ -106,11 +112,26 @@ func (v comparisonView) circumstances() []string {
 	return append(parts, v.Remarks...)
 }
 
-func writeRow(b *strings.Builder, cells []string) {
-	for _, c := range cells {
-		b.WriteString("| " + escapeMarkdown(c) + " ")
+// Markdown returns a table whose first row is its head. Numeric columns are aligned right. With pad, the columns line up in a terminal.
+func Markdown(rows [][]string, numeric func(column int) bool, pad bool) string {
+	lines := make([]string, len(rows)+1)
+	for column := range rows[0] {
+		width := 0
+		for _, cells := range rows {
+			if pad {
+				width = max(width, utf8.RuneCountInString(cells[column]))
+			}
+		}
+		format, ruleEnd := "| %-*s ", "-"
+		if numeric(column) {
+			format, ruleEnd = "| %*s ", ":"
+		}
+		lines[1] += "|" + strings.Repeat("-", max(width, 1)+1) + ruleEnd
+		for i, cells := range rows {
+			lines[i+min(i, 1)] += fmt.Sprintf(format, width, cells[column])
+		}
 	}
-	b.WriteString("|\n")
+	return strings.Join(lines, "|\n") + "|\n"
 }
 
 // escapeMarkdown escapes Markdown's special characters, and joins the text into one line.

@@ -4,6 +4,7 @@ package result
 
 import (
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -24,6 +25,16 @@ type Result struct {
 	Required []Requirement     `json:"required,omitempty"`
 	Joins    []Join            `json:"joins,omitempty"`
 	Batching *Batching         `json:"batching,omitempty"` // nil: not counted
+}
+
+// CheckFailures returns an error if a record has failed.
+func (r *Result) CheckFailures() error {
+	for _, side := range r.Sides {
+		if n := side.Failures(); n > 0 {
+			return fmt.Errorf("%s: %d records have failed: %v", side.Name, n, side.Errors)
+		}
+	}
+	return nil
 }
 
 // Batching is how the producers grouped their records, the warm-up included.

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// JVMs returns a function for Options.Compilation: the mean compilation time of these HotSpot processes on Linux. It reads the
+// JVMs returns a function for Run: the mean compilation time of these HotSpot processes on Linux. It reads the
 // counters that jstat reads, and so needs no JMX port.
 func JVMs(pids ...int) func() (time.Duration, error) {
 	return func() (mean time.Duration, err error) {

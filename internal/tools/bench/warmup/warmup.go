@@ -7,45 +7,37 @@ import (
 	"time"
 )
 
-// Options describe a warm-up.
-type Options struct {
-	Rule Rule
-	// Round runs the load for a while, at most about Rule.Window, and returns its rate in any unit.
-	Round func(context.Context) (rate float64, err error)
-	// Compilation returns how long a JVM has compiled since its start. JVMs returns such a function.
-	Compilation func() (time.Duration, error)
-	// Progress, if not nil, is called after each round.
-	Progress func(Point)
-}
-
-// Run runs rounds until the rule is met, or Rule.Max has passed. The latter is no error: the curve says that it has not settled.
+// Run runs rounds until the rule is met, or its Max has passed. The latter is no error: the curve says that it has not settled.
 // With an error, it returns the curve so far.
-func Run(ctx context.Context, o Options) (Curve, error) {
+//
+// A round lasts about rule.Window at most, and returns its rate in any unit. compilation returns how long a JVM has compiled since
+// its start. progress is called after each round.
+func Run(ctx context.Context, rule Rule, round func(context.Context) (float64, error), compilation func() (time.Duration, error),
+	progress func(Point),
+) (Curve, error) {
 	var c Curve
 	began := time.Now()
-	before, err := o.Compilation()
+	before, err := compilation()
 	if err != nil {
 		return c, err
 	}
 	for {
-		rate, err := o.Round(ctx)
+		rate, err := round(ctx)
 		if ctx.Err() != nil {
 			return c, context.Cause(ctx)
 		}
 		if err != nil {
 			return c, err
 		}
-		compiled, err := o.Compilation()
+		compiled, err := compilation()
 		if err != nil {
 			return c, err
 		}
 		p := Point{Seconds: time.Since(began).Seconds(), Rate: rate, Compiled: (compiled - before).Seconds()}
 		c.Points = append(c.Points, p)
-		if o.Progress != nil {
-			o.Progress(p)
-		}
-		c.Settled = o.Rule.Settled(c.Points)
-		if c.Settled || p.Seconds >= o.Rule.Max.Seconds() {
+		progress(p)
+		c.Settled = rule.Settled(c.Points)
+		if c.Settled || p.Seconds >= rule.Max.Seconds() {
 			return c, nil
 		}
 	}

@@ -24,15 +24,13 @@ func TestRun(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			began, rounds := time.Now(), 0
-			curve, err := Run(t.Context(), Options{
-				Rule: rule,
-				Round: func(context.Context) (float64, error) {
-					time.Sleep(20 * time.Second)
-					rounds++
-					return c.rates[min(rounds, len(c.rates))-1], nil
-				},
-				Compilation: func() (time.Duration, error) { return time.Hour + min(time.Since(began), c.compiling), nil },
-			})
+			round := func(context.Context) (float64, error) {
+				time.Sleep(20 * time.Second)
+				rounds++
+				return c.rates[min(rounds, len(c.rates))-1], nil
+			}
+			compilation := func() (time.Duration, error) { return time.Hour + min(time.Since(began), c.compiling), nil }
+			curve, err := Run(t.Context(), rule, round, compilation, func(Point) {})
 			if err != nil || curve.String() != c.want || len(curve.Points) != rounds {
 				t.Errorf("%s: %s, %v: %v", name, curve, err, curve.Points)
 			}

@@ -7,11 +7,8 @@ import (
 	"slices"
 )
 
-// Secure adds a TLS listener to each node, chronik's or Kafka's, from its next start on. keystore is a PEM file with a
-// certificate and its private key. It may be called only once.
-func (c *Cluster) Secure(keystore string) error { return c.SecureBy("SSL", keystore) }
-
-// SecureBy is like Secure, with the listener's protocol: SSL or SASL_SSL. The protocol is also the listener's name.
+// SecureBy adds a TLS listener to each node, chronik's or Kafka's, from its next start on. Its protocol and name is SSL or SASL_SSL.
+// keystore is a PEM file with a certificate and its private key. It may be called only once.
 func (c *Cluster) SecureBy(protocol, keystore string) error {
 	for _, n := range c.Nodes {
 		if err := n.secure(protocol, keystore); err != nil {

@@ -32,16 +32,10 @@ func Files(pid int) (int, error) {
 	return len(names), errors.Join(err, dir.Close())
 }
 
-// ResidentBytesMax returns the peak resident set size since the process started, or since ResetResidentMax.
+// ResidentBytesMax returns the peak resident set size since the process started.
 func ResidentBytesMax(pid int) (float64, error) {
 	kib, err := statusNumber(fmt.Sprintf("/proc/%d/status", pid), "VmHWM:")
 	return kib * 1024, err
-}
-
-// ResetResidentMax resets the peak resident set size to the current one.
-func ResetResidentMax(pid int) error {
-	const highWaterMark = "5" // proc_pid_clear_refs(5)
-	return os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte(highWaterMark), 0)
 }
 
 // TicksPerSecond is the unit of CPU time in /proc. It is the same on all Linux platforms that Go supports.

@@ -1,8 +1,4 @@
-// Package manual writes measured figures into the manual. A page marks each place with two lines, and all between them is replaced:
-//
-//	<!-- figures NAME -->
-//	<!-- end figures -->
-package manual
+package publish
 
 import (
 	"errors"
@@ -14,6 +10,10 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/output"
 )
 
+// A page marks each place for figures with two lines, and all between them is replaced:
+//
+//	<!-- figures NAME -->
+//	<!-- end figures -->
 const (
 	opening = "<!-- figures "
 	closing = "<!-- end figures -->"
@@ -22,8 +22,8 @@ const (
 // ErrNoBlock means that a page has no block of the wanted name.
 var ErrNoBlock = errors.New("no such block")
 
-// Replace returns the page with content in the named block. Empty lines surround the content, which a table needs.
-func Replace(page, name, content string) (string, error) {
+// ReplaceBlock returns the page with content in the named block. Empty lines surround the content, which a table needs.
+func ReplaceBlock(page, name, content string) (string, error) {
 	mark := opening + name + " -->"
 	before, rest, found := strings.Cut(page, mark)
 	if !found {
@@ -39,13 +39,13 @@ func Replace(page, name, content string) (string, error) {
 	return before + mark + "\n\n" + strings.Trim(content, "\n") + "\n\n" + closing + after, nil
 }
 
-// Write replaces the named block of a Markdown file, atomically.
-func Write(path, name, content string) error {
+// WriteBlock replaces the named block of a Markdown file, atomically.
+func WriteBlock(path, name, content string) error {
 	old, err := os.ReadFile(path)
 	if err != nil {
 		return err
 	}
-	page, err := Replace(string(old), name, content)
+	page, err := ReplaceBlock(string(old), name, content)
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}

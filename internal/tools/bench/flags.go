@@ -1,4 +1,4 @@
-package main
+package bench
 
 import (
 	"fmt"
@@ -10,25 +10,26 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/platform/units"
-	"github.com/chronik/chronik/internal/tools/bench"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/output"
 	"github.com/chronik/chronik/internal/tools/bench/payload"
 	"github.com/chronik/chronik/internal/tools/bench/requirement"
 )
 
-// flags are the flags of the root command.
-type flags struct {
+// Flags are the flags that describe a benchmark.
+type Flags struct {
+	Report string // the file for an HTML report; empty for none
+
 	set     *pflag.FlagSet
 	cluster client.Flags
-	options bench.Options
+	options Options
 	format  string
 
-	mode, payload, keys, require, report string
+	mode, payload, keys, require string
 }
 
-// add adds the flags to a set, in the order that --help shows them in.
-func (f *flags) add(set *pflag.FlagSet) {
+// Add adds the flags to a set, in the order that --help shows them in.
+func (f *Flags) Add(set *pflag.FlagSet) {
 	f.set = set
 	set.SortFlags = false
 	o, p := &f.options, &f.options.Plan
@@ -42,9 +43,9 @@ func (f *flags) add(set *pflag.FlagSet) {
 
 	set.StringVar(&f.mode, "mode", string(load.Produce),
 		"`mode`: produce, consume, end-to-end, mixed (produce and consume) or catch-up (mixed, until the backlog is read)")
-	set.Var(newSeconds(&p.Duration, 30*time.Second), "duration",
+	set.Var(NewSeconds(&p.Duration, 30*time.Second), "duration",
 		"`time` to measure, such as 30, 30s or 2m; consume and catch-up end early when all records are read")
-	set.Var(newSeconds(&p.WarmUp, 3*time.Second), "warm-up", "`time` to run before measuring (consume: 0s unless given)")
+	set.Var(NewSeconds(&p.WarmUp, 3*time.Second), "warm-up", "`time` to run before measuring (consume: 0s unless given)")
 	set.Int64Var(&p.Records, "records", 0, "`number` of records after which producing ends early, the warm-up included (0: no limit)")
 	set.IntVar(&p.Concurrency, "concurrency", 128, "`number` of synchronous senders, which wait for each acknowledgement")
 	set.BoolVar(&p.Async, "async", false, "send at full speed, without waiting for acknowledgements")
@@ -74,13 +75,13 @@ func (f *flags) add(set *pflag.FlagSet) {
 	set.BoolVar(&o.Verify, "verify", false, "read everything back afterwards, and count what is missing, duplicated or damaged")
 	set.StringVar(&f.require, "require", "", "`conditions` that decide the exit code, such as \"throughput>=40000,p99<=100ms,errors=0\"")
 	set.StringVar(&f.format, "format", string(output.Table), "`format` of the result: table, json or csv")
-	set.StringVar(&f.report, "report", "", "`file` for a self-contained HTML report with plots")
+	set.StringVar(&f.Report, "report", "", "`file` for a self-contained HTML report with plots")
 	set.StringVar(&o.Name, "name", "", "`name` of the result (default: its mode)")
 	units.Accept(set)
 }
 
-// parse validates the flags and converts them to options.
-func (f *flags) parse() (bench.Options, output.Format, error) {
+// Parse validates the flags and converts them to options.
+func (f *Flags) Parse() (Options, output.Format, error) {
 	o := f.options
 	format, err := output.ParseFormat(f.format)
 	if err != nil {
@@ -97,7 +98,7 @@ func (f *flags) parse() (bench.Options, output.Format, error) {
 			return o, "", err
 		}
 	}
-	if err := checkFile("report", f.report); err != nil {
+	if err := CheckFile("report", f.Report); err != nil {
 		return o, "", err
 	}
 	if o.Options, err = f.cluster.Options(); err != nil {
@@ -111,13 +112,13 @@ func (f *flags) parse() (bench.Options, output.Format, error) {
 	if o.Name == "" {
 		o.Name = f.mode
 	}
-	o.Settings = settingsOf(f.set, o.Servers)
+	o.Settings = SettingsOf(f.set, o.Servers)
 	o.Settings["warm-up"], o.Settings["name"] = o.Plan.WarmUp.String(), o.Name
 	return o, format, o.Check()
 }
 
-// settingsOf returns the effective values of all flags, to be recorded in a result.
-func settingsOf(set *pflag.FlagSet, servers []string) map[string]string {
+// SettingsOf returns the effective values of all flags, to be recorded in a result.
+func SettingsOf(set *pflag.FlagSet, servers []string) map[string]string {
 	settings := map[string]string{}
 	set.VisitAll(func(flag *pflag.Flag) {
 		if flag.Name != "help" {
@@ -128,17 +129,8 @@ func settingsOf(set *pflag.FlagSet, servers []string) map[string]string {
 	return settings
 }
 
-// tableOrJSON reads the --format of a command whose result does not fit into CSV.
-func tableOrJSON(name string) (output.Format, error) {
-	format, err := output.ParseFormat(name)
-	if err != nil || format == output.CSV {
-		return "", fmt.Errorf("--format: %q is neither table nor json", name)
-	}
-	return format, nil
-}
-
-// checkFile checks that an output file can be written, so that a long measurement does not fail at its end.
-func checkFile(flag, path string) error {
+// CheckFile checks that an output file can be written, so that a long measurement does not fail at its end.
+func CheckFile(flag, path string) error {
 	if path == "" {
 		return nil
 	}
@@ -148,22 +140,25 @@ func checkFile(flag, path string) error {
 	return nil
 }
 
-// seconds is a duration that may be given as a bare number.
-type seconds time.Duration
+// Seconds is a duration that may be given as a bare number.
+type Seconds time.Duration
 
-func newSeconds(to *time.Duration, value time.Duration) *seconds {
+// NewSeconds sets a duration to its default, and returns it as the value of a flag.
+func NewSeconds(to *time.Duration, value time.Duration) *Seconds {
 	*to = value
-	return (*seconds)(to)
+	return (*Seconds)(to)
 }
 
-func (s *seconds) duration() time.Duration { return time.Duration(*s) }
+// Duration returns the value.
+func (s *Seconds) Duration() time.Duration { return time.Duration(*s) }
 
-func (s *seconds) String() string { return time.Duration(*s).String() }
+func (s *Seconds) String() string { return time.Duration(*s).String() }
 
 // Type implements pflag.Value.
-func (s *seconds) Type() string { return "time" }
+func (s *Seconds) Type() string { return "time" }
 
-func (s *seconds) Set(text string) error {
+// Set implements pflag.Value.
+func (s *Seconds) Set(text string) error {
 	if _, err := strconv.ParseFloat(text, 64); err == nil {
 		text += "s"
 	}
@@ -171,6 +166,6 @@ func (s *seconds) Set(text string) error {
 	if err != nil {
 		return fmt.Errorf("%q is no time: give seconds, such as 30, or a unit, such as 30s or 2m", text)
 	}
-	*s = seconds(d)
+	*s = Seconds(d)
 	return nil
 }

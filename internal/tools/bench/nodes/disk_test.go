@@ -1,4 +1,4 @@
-package disk
+package nodes
 
 import (
 	"os"
@@ -10,7 +10,7 @@ import (
 )
 
 // machine makes a root directory with the given files and with disk 8:0, and returns that disk's partition 8:1.
-func machine(t *testing.T, files map[string]string) Device {
+func machine(t *testing.T, files map[string]string) device {
 	t.Helper()
 	root := t.TempDir()
 	files["sys/devices/sda/dev"] = "8:0\n"
@@ -22,15 +22,15 @@ func machine(t *testing.T, files map[string]string) Device {
 	}
 	require.NoError(t, os.MkdirAll(filepath.Join(root, "sys/dev/block"), 0o755))
 	require.NoError(t, os.Symlink("../../devices/sda/sda1", filepath.Join(root, "sys/dev/block/8:1")))
-	return Device{root: root, number: "8:1"}
+	return device{root: root, number: "8:1"}
 }
 
 func TestWritesAreThoseThatTheDeviceCompleted(t *testing.T) {
 	d := machine(t, map[string]string{})
-	if writes, err := d.Writes(); err != nil || writes != 4711 {
+	if writes, err := d.writes(); err != nil || writes != 4711 {
 		t.Errorf("%d, %v", writes, err)
 	}
-	if _, err := Of("/proc"); err == nil {
+	if _, err := deviceOf("/proc"); err == nil {
 		t.Error("/proc is on a block device")
 	}
 }
@@ -47,11 +47,11 @@ func TestCgroupLimitsTheWholeDisk(t *testing.T) {
 				t.Errorf("%s has %q, not %q: %v", name, got, want, err)
 			}
 		}
-		g, err := d.NewCgroup(77)
+		g, err := d.newCgroup(77)
 		require.NoError(t, err)
 		has("cgroup.procs", "77")
 		has(file, lifted)
-		require.NoError(t, g.Limit(3000))
+		require.NoError(t, g.limit(3000))
 		has(file, limited)
 	}
 	const own, v1 = "8:pids:/\n7:blkio:/a\n0::/\n", "blkio.throttle.write_iops_device"
@@ -63,7 +63,7 @@ func TestCgroupLimitsTheWholeDisk(t *testing.T) {
 
 func TestNoCgroupWithoutAController(t *testing.T) {
 	d := machine(t, map[string]string{"proc/self/cgroup": "0::/a\n", "sys/fs/cgroup/cgroup.subtree_control": "cpu memory\n"})
-	if _, err := d.NewCgroup(77); err == nil || !strings.Contains(err.Error(), "nor the io controller") {
+	if _, err := d.newCgroup(77); err == nil || !strings.Contains(err.Error(), "nor the io controller") {
 		t.Error(err)
 	}
 }

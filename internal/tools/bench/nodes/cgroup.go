@@ -1,4 +1,4 @@
-package disk
+package nodes
 
 import (
 	"errors"
@@ -10,18 +10,18 @@ import (
 	"strings"
 )
 
-// Cgroup is a cgroup of one process, which can limit its writes to a disk.
+// cgroup is a cgroup of one process, which can limit its writes to a disk.
 //
 // With cgroup v1 the limit applies to what the process writes itself, by fsync or direct I/O. With v2 it also applies to the
 // kernel's write-back of its files.
-type Cgroup struct {
+type cgroup struct {
 	dir  string
 	disk string // major:minor
 	v2   bool
 }
 
-// NewCgroup moves a process into a new cgroup without a limit. It needs the right to make cgroups, which root usually has.
-func (d Device) NewCgroup(pid int) (*Cgroup, error) {
+// newCgroup moves a process into a new cgroup without a limit. It needs the right to make cgroups, which root usually has.
+func (d device) newCgroup(pid int) (*cgroup, error) {
 	disk, err := d.wholeDisk()
 	if err != nil {
 		return nil, err
@@ -30,16 +30,16 @@ func (d Device) NewCgroup(pid int) (*Cgroup, error) {
 	if err != nil {
 		return nil, err
 	}
-	g := &Cgroup{dir: filepath.Join(parent, fmt.Sprint("chronik-bench-", pid)), disk: disk, v2: v2}
+	g := &cgroup{dir: filepath.Join(parent, fmt.Sprint("chronik-bench-", pid)), disk: disk, v2: v2}
 	if err := os.Mkdir(g.dir, 0o755); err != nil {
 		return nil, err
 	}
-	err = g.Limit(0) // fails if the kernel cannot limit this disk
+	err = g.limit(0) // fails if the kernel cannot limit this disk
 	if err == nil {
 		err = g.write("cgroup.procs", strconv.Itoa(pid))
 	}
 	if err != nil {
-		return nil, errors.Join(err, g.Remove())
+		return nil, errors.Join(err, g.remove())
 	}
 	return g, nil
 }
@@ -70,8 +70,8 @@ func cgroupParent(root string) (dir string, v2 bool, err error) {
 	return top, true, nil
 }
 
-// Limit allows the process so many writes a second. 0 lifts the limit.
-func (g *Cgroup) Limit(writes int) error {
+// limit allows the process so many writes a second. 0 lifts the limit.
+func (g *cgroup) limit(writes int) error {
 	switch {
 	case !g.v2:
 		return g.write("blkio.throttle.write_iops_device", fmt.Sprintf("%s %d", g.disk, writes))
@@ -82,9 +82,9 @@ func (g *Cgroup) Limit(writes int) error {
 	}
 }
 
-// Remove removes the cgroup. Its process must have ended.
-func (g *Cgroup) Remove() error { return os.Remove(g.dir) }
+// remove removes the cgroup. Its process must have ended.
+func (g *cgroup) remove() error { return os.Remove(g.dir) }
 
-func (g *Cgroup) write(name, text string) error {
+func (g *cgroup) write(name, text string) error {
 	return os.WriteFile(filepath.Join(g.dir, name), []byte(text), 0o644)
 }

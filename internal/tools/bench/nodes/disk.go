@@ -1,6 +1,4 @@
-// Package disk counts the write requests of the block device that holds a directory, and limits those of a process with a
-// cgroup. It works on Linux only, and starts no goroutines.
-package disk
+package nodes
 
 import (
 	"fmt"
@@ -10,28 +8,28 @@ import (
 	"strings"
 )
 
-// Device is a block device, or a partition of one.
-type Device struct {
+// device is a block device, or a partition of one.
+type device struct {
 	root   string // the directory that has sys and proc
 	number string // major:minor
 }
 
-// Of returns the device that holds a directory. It fails for a file system that has none, such as tmpfs or overlayfs.
-func Of(dir string) (Device, error) {
+// deviceOf returns the device that holds a directory. It fails for a file system that has none, such as tmpfs or overlayfs.
+func deviceOf(dir string) (device, error) {
 	number, err := deviceNumber(dir)
 	if err != nil {
-		return Device{}, err
+		return device{}, err
 	}
-	d := Device{root: "/", number: number}
-	if _, err := d.Writes(); err != nil {
-		return Device{}, fmt.Errorf("%s is on no block device: %w", dir, err)
+	d := device{root: "/", number: number}
+	if _, err := d.writes(); err != nil {
+		return device{}, fmt.Errorf("%s is on no block device: %w", dir, err)
 	}
 	return d, nil
 }
 
-// Writes returns how many write requests the device has completed, as iostat counts them: after the kernel has merged
+// writes returns how many write requests the device has completed, as iostat counts them: after the kernel has merged
 // adjacent ones, and whichever process or kernel thread caused them.
-func (d Device) Writes() (int64, error) {
+func (d device) writes() (int64, error) {
 	text, err := os.ReadFile(d.file("stat"))
 	if err != nil {
 		return 0, err
@@ -45,7 +43,7 @@ func (d Device) Writes() (int64, error) {
 }
 
 // wholeDisk returns the major:minor of the device, or of its disk if it is a partition. A cgroup limits whole disks only.
-func (d Device) wholeDisk() (string, error) {
+func (d device) wholeDisk() (string, error) {
 	if _, err := os.Stat(d.file("partition")); err != nil {
 		return d.number, nil //nolint:nilerr // only a partition has that file
 	}
@@ -54,6 +52,6 @@ func (d Device) wholeDisk() (string, error) {
 }
 
 // file returns the path of one of the device's files in sysfs. It is not cleaned, because ".." follows a symbolic link.
-func (d Device) file(name string) string {
+func (d device) file(name string) string {
 	return filepath.Join(d.root, "sys/dev/block", d.number) + "/" + name
 }
