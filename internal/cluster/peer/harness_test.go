@@ -111,7 +111,8 @@ type hostOptions struct {
 	check   func(Hello) *Rejection
 	tls     *TLS
 	handler *recorder
-	listen  string // default: any port
+	listen  string  // default: any port
+	memory  *memNet // if set, it replaces the sockets, and listen names the address
 	// raft, if set, takes what arrives. Before Run is called ready is.
 	raft  *raftHandler
 	ready func(*Network)
@@ -122,9 +123,16 @@ func startHost(t testing.TB, o hostOptions) *host {
 	if o.listen == "" {
 		o.listen = "127.0.0.1:0"
 	}
-	listener, err := net.Listen("tcp", o.listen)
-	require.NoError(t, err)
-	o.where.set(o.node, listener.Addr().String())
+	var listener net.Listener
+	if o.memory != nil {
+		listener = o.memory.listen(o.listen)
+	} else {
+		var err error
+		listener, err = net.Listen("tcp", o.listen)
+		require.NoError(t, err)
+		o.listen = listener.Addr().String()
+	}
+	o.where.set(o.node, o.listen)
 	if o.handler == nil {
 		o.handler = newRecorder()
 	}
@@ -139,6 +147,9 @@ func startHost(t testing.TB, o hostOptions) *host {
 		Node: o.node, Listener: listener, Addresses: o.where.get, Hello: func() Hello { return h.hello }, CheckPeer: o.check,
 		TLS: o.tls, Handler: handler, Logger: slog.New(slog.DiscardHandler),
 	})
+	if o.memory != nil {
+		h.dial = o.memory.dial
+	}
 	if o.ready != nil {
 		o.ready(h.Network)
 	}

@@ -6,9 +6,11 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"go.etcd.io/raft/v3/raftpb"
@@ -130,6 +132,7 @@ func TestRaftMessages(t *testing.T) {
 // Goal: a snapshot larger than any frame arrives whole, in pieces, with other messages
 // in between; and one that is refused is told of as not delivered.
 func TestALargeSnapshotGoesInPieces(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(10)) // or the garbage takes half a gigabyte
 	where := new(addresses)
 	a := startHost(t, hostOptions{node: 1, where: where})
 	there, here := newRecordingQuorum(), newRecordingQuorum()
@@ -222,7 +225,7 @@ type voter struct {
 	end func()
 }
 
-func startVoter(t *testing.T, node model.NodeID, where *addresses) *voter {
+func startVoter(t *testing.T, node model.NodeID, w *memNet, where *addresses) *voter {
 	t.Helper()
 	mem := vfs.NewMem()
 	require.NoError(t, mem.MkdirAll("data"))
@@ -231,7 +234,8 @@ func startVoter(t *testing.T, node model.NodeID, where *addresses) *voter {
 	var running sync.WaitGroup
 	v, handler := new(voter), &raftHandler{ctx: ctx}
 	var raft *Raft
-	v.host = startHost(t, hostOptions{node: node, where: where, raft: handler, ready: func(n *Network) {
+	name := fmt.Sprint("node", node)
+	v.host = startHost(t, hostOptions{node: node, memory: w, listen: name, where: where, raft: handler, ready: func(n *Network) {
 		raft = NewRaft(n, raftKind, raftPieceKind)
 		handler.raft = raft
 		var err error
@@ -247,6 +251,7 @@ func startVoter(t *testing.T, node model.NodeID, where *addresses) *voter {
 	v.end = sync.OnceFunc(func() {
 		cancel()
 		v.stop()
+		w.close(name)
 		running.Wait()
 		_ = v.Quorum.Close()
 	})
@@ -255,18 +260,21 @@ func startVoter(t *testing.T, node model.NodeID, where *addresses) *voter {
 }
 
 // Goal: three voters elect, commit, and elect anew when the leader is gone.
-func TestAQuorumOverLoopback(t *testing.T) {
-	where := new(addresses)
+func TestAQuorumOverTheNetwork(t *testing.T) { synctest.Test(t, testAQuorumOverTheNetwork) }
+
+func testAQuorumOverTheNetwork(t *testing.T) {
+	w, where := &memNet{listeners: map[string]*memListener{}}, new(addresses)
 	voters := map[model.NodeID]*voter{}
 	for _, node := range []model.NodeID{1, 2, 3} {
-		voters[node] = startVoter(t, node, where)
+		voters[node] = startVoter(t, node, w, where)
 	}
 	// submit has whoever leads decide, and says who that was.
 	submit := func() model.NodeID {
 		t.Helper()
 		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // against hanging, measures nothing
 		defer cancel()
-		for {
+		for ; ; time.Sleep(10 * time.Millisecond) {
+			require.NoError(t, ctx.Err())
 			for node, v := range voters {
 				_, err := v.Submit(ctx, controller.InitCluster{ID: "c"})
 				if err == nil {
