@@ -7,6 +7,7 @@
 //   - kafkadir writes the directories of a stopped Kafka, for the tests of their adoption.
 //   - modeltest runs whole nodes in virtual time, and compares each replica with a model (docs/internals/model-test.md).
 //   - brokertest runs real brokers, in the test's process or as processes.
+//   - virtual runs real brokers in virtual time, with disks and network in memory, for tests that wait for their timers.
 //   - archtest checks the rules of the source tree, such as the order of these folders.
 //   - require ends a test on an error, and polls for a condition.
 //   - logtest captures log output.

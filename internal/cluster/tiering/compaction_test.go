@@ -7,6 +7,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 // compactedSettings have every record compacted within moments.
@@ -32,39 +34,43 @@ func (f *fixture) firstOffset() int64 {
 // What the cleaner removes leaves the store within the interval. A log that is no longer compacted is evicted, with its
 // gaps (KAFKA-15388).
 func TestACompactedLogIsRewritten(t *testing.T) {
-	f := newFixture(t)
-	f.start(t.TempDir(), nil, "remote.log.copy.interval.ms=200")
-	f.create(1, 1, compactedSettings()...)
-	f.put("a", []byte("old"))
-	f.put("b", []byte("kept"))
-	f.awaitRemoteOffsets(0, 1)
-	f.put("a", []byte("new"))
-	f.awaitRemoteOffsets(1, 2)
-	if remote := f.remote(); !remote.Compacted || remote.LocalStart != 0 {
-		t.Fatalf("the remote log is %+v", remote)
-	}
-	f.alter("cleanup.policy=delete")
-	f.awaitEvicted()
-	if first := f.firstOffset(); first != 1 {
-		t.Fatalf("the first record is at %d", first)
-	}
+	virtual.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.start(vfs.NewMem(), "remote.log.copy.interval.ms=200")
+		f.create(1, 1, compactedSettings()...)
+		f.put("a", []byte("old"))
+		f.put("b", []byte("kept"))
+		f.awaitRemoteOffsets(0, 1)
+		f.put("a", []byte("new"))
+		f.awaitRemoteOffsets(1, 2)
+		if remote := f.remote(); !remote.Compacted || remote.LocalStart != 0 {
+			t.Fatalf("the remote log is %+v", remote)
+		}
+		f.alter("cleanup.policy=delete")
+		f.awaitEvicted()
+		if first := f.firstOffset(); first != 1 {
+			t.Fatalf("the first record is at %d", first)
+		}
+	})
 }
 
 // The cleaner does not wait for the store. If it removes a tombstone that was never copied, appending would keep the
 // deleted key in the store.
 func TestAMissedTombstoneRewritesTheRemoteLog(t *testing.T) {
-	f := startOne(t, compactedSettings()...)
-	f.put("a", []byte("deleted"))
-	f.awaitRemoteOffsets(0)
-	f.breakStore(memstore.Fail)
-	f.put("a", nil)
-	f.await("the removal of the tombstone", func() bool {
-		f.put("b", []byte("kept"))
-		return f.firstOffset() > 1
+	virtual.Test(t, func(t *testing.T) {
+		f := startOne(t, compactedSettings()...)
+		f.put("a", []byte("deleted"))
+		f.awaitRemoteOffsets(0)
+		f.breakStore(memstore.Fail)
+		f.put("a", nil)
+		f.await("the removal of the tombstone", func() bool {
+			f.put("b", []byte("kept"))
+			return f.firstOffset() > 1
+		})
+		f.breakStore(memstore.None)
+		f.await("a copy", func() bool { return f.remote().End > 1 })
+		if offsets := f.remoteOffsets(f.remote()); slices.Contains(offsets, 0) {
+			t.Fatalf("the store has the offsets %v", offsets)
+		}
 	})
-	f.breakStore(memstore.None)
-	f.await("a copy", func() bool { return f.remote().End > 1 })
-	if offsets := f.remoteOffsets(f.remote()); slices.Contains(offsets, 0) {
-		t.Fatalf("the store has the offsets %v", offsets)
-	}
 }

@@ -2,7 +2,6 @@ package tiering_test
 
 import (
 	"context"
-	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 const (
@@ -36,41 +36,45 @@ func (f *fixture) expectNoEviction(line string) {
 }
 
 func TestOnlyWhatWasReadBackIsEvicted(t *testing.T) {
-	f := startOne(t)
-	f.copyFirstSegment()
-	f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
-		if call.Op == objstore.OpGet && strings.HasSuffix(call.Key, ".data") {
-			return memstore.Fail
-		}
-		return memstore.None
+	virtual.Test(t, func(t *testing.T) {
+		f := startOne(t)
+		f.copyFirstSegment()
+		f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+			if call.Op == objstore.OpGet && strings.HasSuffix(call.Key, ".data") {
+				return memstore.Fail
+			}
+			return memstore.None
+		})
+		f.alter("local.retention.ms=1")
+		f.expectNoEviction(notEvictedLine)
+		f.store.SetHook(nil)
+		f.awaitEvicted()
 	})
-	f.alter("local.retention.ms=1")
-	f.expectNoEviction(notEvictedLine)
-	f.store.SetHook(nil)
-	f.awaitEvicted()
 }
 
 func TestAFullDiskEvictsNothingInDoubt(t *testing.T) {
-	f, disk := newFixture(t), &shrinkingDisk{FS: vfs.OS()}
-	f.start(t.TempDir(), disk)
-	f.create(1, 1)
-	brokertest.CreateTopic(t, f.admin, "deleted", 1, 1)
-	_, err := f.admin.DeleteTopic(f.ctx(), "deleted")
-	require.NoError(t, err)
-	f.copyFirstSegment()
-	require.NoError(t, f.store.Delete(f.ctx(), []string{tiering.MarkerKey(f.node.Image().Bucket.ID)}))
-	disk.short.Store(true)
-	f.await("the purge that follows the eviction", func() bool {
-		f.produce(1) // a write has the space checked
-		return f.node.Image().SoftDeleted.Len() == 0
+	virtual.Test(t, func(t *testing.T) {
+		f, disk := newFixture(t), &shrinkingDisk{FS: vfs.NewMem()}
+		f.start(disk, "log.dir.reserve.bytes=-1")
+		f.create(1, 1)
+		brokertest.CreateTopic(t, f.admin, "deleted", 1, 1)
+		_, err := f.admin.DeleteTopic(f.ctx(), "deleted")
+		require.NoError(t, err)
+		f.copyFirstSegment()
+		require.NoError(t, f.store.Delete(f.ctx(), []string{tiering.MarkerKey(f.node.Image().Bucket.ID)}))
+		disk.short.Store(true)
+		f.await("the purge that follows the eviction", func() bool {
+			f.produce(1) // a write has the space checked
+			return f.node.Image().SoftDeleted.Len() == 0
+		})
+		f.expectNoEviction(inDoubtLine)
 	})
-	f.expectNoEviction(inDoubtLine)
 }
 
 // startThree starts a cluster whose nodes all have a copied segment.
-func startThree(t *testing.T) (*fixture, *brokertest.Cluster) {
+func startThree(t *testing.T) (*fixture, *virtual.Cluster) {
 	f := newFixture(t)
-	c := brokertest.StartTieredCluster(t, f.logger(), f.store, nodeSettings("auto.leader.rebalance.enable=false")...)
+	c := virtual.StartCluster(t, f.logger(), f.store, nodeSettings("auto.leader.rebalance.enable=false")...)
 	f.node = c.Nodes[0]
 	f.connect(f.node.Client)
 	f.create(1, 3)
@@ -80,34 +84,38 @@ func startThree(t *testing.T) (*fixture, *brokertest.Cluster) {
 }
 
 func TestANodeWithACopyOfTheBucketKeepsItsRecords(t *testing.T) {
-	f, c := startThree(t)
-	c.Stop(3)
-	c.Stores[2] = f.store.Clone()
-	c.Start(3)
-	f.await("the doubt", func() bool { return f.log.Count("node 3 does not see what") > 0 })
-	f.alter("local.retention.ms=1")
-	f.expectNoEviction(notEvictedLine)
-
-	c.Stop(3)
-	f.produce(1) // node 3 will have to start over
-	f.awaitEvicted()
-	for range 2 { // the second start finds the new log start on the disk
-		before := f.log.Count("what node 3 writes")
-		c.Start(3)
-		f.await("the doubt of node 3", func() bool { return f.log.Count("what node 3 writes") > before })
+	virtual.Test(t, func(t *testing.T) {
+		f, c := startThree(t)
 		c.Stop(3)
-		if segments := f.segments(c.Nodes[2]); !slices.Contains(segments, 0) {
-			t.Fatalf("node 3 has the segments %v", segments)
+		c.Stores[2] = f.store.Clone()
+		c.Start(3)
+		f.await("the doubt", func() bool { return f.log.Count("node 3 does not see what") > 0 })
+		f.alter("local.retention.ms=1")
+		f.expectNoEviction(notEvictedLine)
+
+		c.Stop(3)
+		f.produce(1) // node 3 will have to start over
+		f.awaitEvicted()
+		// After two evictions the first copy would show its age. Only a probe can tell this one from the bucket.
+		c.Stores[2] = f.store.Clone()
+		for range 2 { // the second start finds the new log start on the disk
+			before := f.log.Count("what node 3 writes")
+			c.Start(3)
+			f.await("the doubt of node 3", func() bool { return f.log.Count("what node 3 writes") > before })
+			c.Stop(3)
+			if segments := f.segments(c.Nodes[2]); !slices.Contains(segments, 0) {
+				t.Fatalf("node 3 has the segments %v", segments)
+			}
 		}
-	}
-	c.Stores[2] = f.store
-	c.Start(3)
-	f.await("the removal", func() bool { return !slices.Contains(f.segments(c.Nodes[2]), 0) })
+		c.Stores[2] = f.store
+		c.Start(3)
+		f.await("the removal", func() bool { return !slices.Contains(f.segments(c.Nodes[2]), 0) })
+	})
 }
 
 func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
 	for _, store := range []string{"intact", "damaged", "damaged and refusing"} {
-		t.Run(store, func(t *testing.T) {
+		virtual.Run(t, store, func(t *testing.T) {
 			f, c := startThree(t)
 			c.Stop(3)
 			f.produce(1)
@@ -122,8 +130,7 @@ func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
 				return len(f.topic().Partitions[0].ISR) == 3 && !slices.Contains(f.segments(c.Nodes[2]), 0)
 			})
 			setAside := func(kind string) bool {
-				files, _ := filepath.Glob(filepath.Join(c.Nodes[2].Dir, "*-"+kind, "*.log"))
-				return len(files) > 0
+				return len(virtual.Glob(c.Nodes[2].Disk, virtual.Dir+"/*-"+kind+"/*.log")) > 0
 			}
 			if !setAside("unconfirmed") {
 				t.Fatal("node 3 has deleted its records")
@@ -152,7 +159,7 @@ func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
 
 func TestAReturningReplicaSavesWhatTheStoreHasLost(t *testing.T) {
 	for _, store := range []string{"writable", "refusing"} {
-		t.Run(store, func(t *testing.T) {
+		virtual.Run(t, store, func(t *testing.T) {
 			f, c := startThree(t)
 			c.Stop(3)
 			f.produce(1)
@@ -172,7 +179,7 @@ func TestAReturningReplicaSavesWhatTheStoreHasLost(t *testing.T) {
 			})
 			c.Start(3)
 			f.await("the removal", func() bool { return !slices.Contains(f.segments(c.Nodes[2]), 0) })
-			kept, _ := filepath.Glob(filepath.Join(c.Nodes[2].Dir, "*-diverged", "00000000000000000000.log"))
+			kept := virtual.Glob(c.Nodes[2].Disk, virtual.Dir+"/*-diverged/00000000000000000000.log")
 			if (len(kept) == 0) != (store == "writable") {
 				t.Errorf("node 3 has set aside %v", kept)
 			}

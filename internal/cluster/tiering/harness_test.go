@@ -24,10 +24,12 @@ import (
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 const (
-	topic = "t"
+	topic  = "t"
+	logDir = virtual.Dir + "/t-0"
 	// valueBytes is the size of a record. A segment has at least a mebibyte, and so ten records; an object has two.
 	valueBytes = 100_000
 )
@@ -36,7 +38,7 @@ const (
 func nodeSettings(more ...string) []string {
 	return append([]string{
 		"remote.storage.object.bytes=220000", "log.retention.check.interval.ms=50", "log.cleaner.backoff.ms=20",
-		"remote.storage.lag.max.ms=-1", "admin.addr=none", "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
+		"remote.storage.lag.max.ms=-1", "transaction.state.log.num.partitions=1",
 	}, more...)
 }
 
@@ -45,14 +47,13 @@ type fixture struct {
 	t        *testing.T
 	store    *memstore.Store
 	log      logtest.Buffer
-	node     *brokertest.Broker // whose metadata the test looks at
+	node     *virtual.Node // whose metadata the test looks at
 	client   *kgo.Client
 	admin    *kadm.Client
 	produced int
 }
 
 func newFixture(t *testing.T) *fixture {
-	t.Parallel()
 	return &fixture{t: t, store: memstore.New()}
 }
 
@@ -60,10 +61,10 @@ func (f *fixture) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(io.MultiWriter(&f.log, f.t.Output()), nil))
 }
 
-// start starts one broker; fs may be nil.
-func (f *fixture) start(dir string, fs vfs.FS, settings ...string) {
+// start starts one broker.
+func (f *fixture) start(disk vfs.FS, settings ...string) {
 	f.t.Helper()
-	f.node = brokertest.StartWith(f.t, dir, broker.Options{Logger: f.logger(), Store: f.store, FS: fs}, nodeSettings(settings...)...)
+	f.node = virtual.Start(f.t, broker.Options{Logger: f.logger(), Store: f.store, FS: disk}, nodeSettings(settings...)...)
 	f.connect(f.node.Client)
 }
 
@@ -77,7 +78,7 @@ func (f *fixture) connect(client func(...kgo.Opt) *kgo.Client) {
 func startOne(t *testing.T, topicSettings ...string) *fixture {
 	t.Helper()
 	f := newFixture(t)
-	f.start(t.TempDir(), nil)
+	f.start(vfs.NewMem())
 	f.create(1, 1, topicSettings...)
 	return f
 }
@@ -181,9 +182,8 @@ func (f *fixture) awaitLocalRetention() {
 }
 
 // segments returns the base offsets of the segments on a node's disk.
-func (f *fixture) segments(node *brokertest.Broker) (bases []int) {
-	names, _ := filepath.Glob(filepath.Join(node.Dir, topic+"-0", "*.log"))
-	for _, name := range names {
+func (f *fixture) segments(node *virtual.Node) (bases []int) {
+	for _, name := range virtual.Glob(node.Disk, logDir+"/*.log") {
 		var base int
 		fmt.Sscanf(filepath.Base(name), "%d.log", &base)
 		bases = append(bases, base)

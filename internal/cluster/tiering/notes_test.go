@@ -12,7 +12,9 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 func (f *fixture) hasNote() bool {
@@ -20,33 +22,35 @@ func (f *fixture) hasNote() bool {
 }
 
 func TestANewLeaderKnowsALossUntilItIsOver(t *testing.T) {
-	const lost = "first_offset=2 last_offset=2"
-	f, c := startThree(t)
-	f.alter("local.retention.ms=1")
-	f.awaitEvicted()
-	f.flipBit(2)
-	_, err := client.BucketJobs{Node: f.client.SeedBrokers()[0]}.Verify(f.ctx(), bucketjob.Verify{ReadAll: true})
-	require.NoError(t, err)
-	f.awaitMessage(lost)
-	f.await("a note", f.hasNote)
+	virtual.Test(t, func(t *testing.T) {
+		const lost = "first_offset=2 last_offset=2"
+		f, c := startThree(t)
+		f.alter("local.retention.ms=1")
+		f.awaitEvicted()
+		f.flipBit(2)
+		_, err := client.BucketJobs{Node: f.client.SeedBrokers()[0]}.Verify(f.ctx(), bucketjob.Verify{ReadAll: true})
+		require.NoError(t, err)
+		f.awaitMessage(lost)
+		f.await("a note", f.hasNote)
 
-	// No scrub can list the logs, so only the note leads to the damage.
-	f.store.SetHook(failLogListings)
-	leader := f.topic().Partitions[0].Leader
-	f.node = c.Nodes[leader%3]
-	c.Stop(int(leader))
-	f.await("the loss on the new leader", func() bool { return f.log.Count(lost) > 1 })
-	f.store.SetHook(nil)
-	f.connect(f.node.Client)
-	verified, err := client.BucketJobs{Node: f.client.SeedBrokers()[0]}.Verify(f.ctx(), bucketjob.Verify{})
-	require.NoError(t, err)
-	if want := []bucketjob.Loss{{Topic: topic, From: 2, End: 3}}; !slices.Equal(verified.Lost, want) {
-		t.Fatalf("%+v", verified)
-	}
+		// No scrub can list the logs, so only the note leads to the damage.
+		f.store.SetHook(failLogListings)
+		leader := f.topic().Partitions[0].Leader
+		f.node = c.Nodes[leader%3]
+		c.Stop(int(leader))
+		f.await("the loss on the new leader", func() bool { return f.log.Count(lost) > 1 })
+		f.store.SetHook(nil)
+		f.connect(f.node.Client)
+		verified, err := client.BucketJobs{Node: f.client.SeedBrokers()[0]}.Verify(f.ctx(), bucketjob.Verify{})
+		require.NoError(t, err)
+		if want := []bucketjob.Loss{{Topic: topic, From: 2, End: 3}}; !slices.Equal(verified.Lost, want) {
+			t.Fatalf("%+v", verified)
+		}
 
-	f.flipBit(2)
-	f.alterBrokers("remote.sweep.interval.ms=100")
-	f.await("the deletion of the note", func() bool { return !f.hasNote() })
+		f.flipBit(2)
+		f.alterBrokers("remote.sweep.interval.ms=100")
+		f.await("the deletion of the note", func() bool { return !f.hasNote() })
+	})
 }
 
 func failLogListings(_ context.Context, call memstore.Call) memstore.Fault {
@@ -57,17 +61,19 @@ func failLogListings(_ context.Context, call memstore.Call) memstore.Fault {
 }
 
 func TestANodeScrubsAtItsStart(t *testing.T) {
-	f, dir := newFixture(t), t.TempDir()
-	f.start(dir, nil)
-	f.create(1, 1, "local.retention.ms=1")
-	f.produce(1)
-	f.awaitEvicted()
-	f.node.Stop()
-	f.removeObjects(".data")
-	began := time.Now()
-	f.start(dir, nil)
-	f.awaitMessage("Records are lost")
-	if took := time.Since(began); took >= time.Minute {
-		t.Errorf("the first scrub came after %s", took)
-	}
+	virtual.Test(t, func(t *testing.T) {
+		f, disk := newFixture(t), vfs.NewMem()
+		f.start(disk)
+		f.create(1, 1, "local.retention.ms=1")
+		f.produce(1)
+		f.awaitEvicted()
+		f.node.Stop()
+		f.removeObjects(".data")
+		began := time.Now()
+		f.start(disk)
+		f.awaitMessage("Records are lost")
+		if took := time.Since(began); took >= time.Minute {
+			t.Errorf("the first scrub came after %s", took)
+		}
+	})
 }

@@ -9,7 +9,9 @@ import (
 	"github.com/chronik/chronik/internal/cluster/tiering/policy"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 // mount is a store that a test can replace.
@@ -114,9 +116,9 @@ func TestALostPointOrStampIsNoOlderCopy(t *testing.T) {
 
 func TestNothingIsEvictedIntoAnOlderCopyAfterARestart(t *testing.T) {
 	for name, lag := range map[string]string{"with points": "100", "without points": "-1"} {
-		t.Run(name, func(t *testing.T) {
-			f, dir, setting := newFixture(t), t.TempDir(), "remote.storage.lag.max.ms="+lag
-			f.start(dir, nil, setting)
+		virtual.Run(t, name, func(t *testing.T) {
+			f, disk, setting := newFixture(t), vfs.NewMem(), "remote.storage.lag.max.ms="+lag
+			f.start(disk, setting)
 			f.create(1, 1, "local.retention.ms=1")
 			f.produce(1)
 			f.awaitEvicted()
@@ -127,7 +129,7 @@ func TestNothingIsEvictedIntoAnOlderCopyAfterARestart(t *testing.T) {
 			}
 			f.node.Stop()
 			f.store = older
-			f.start(dir, nil, setting)
+			f.start(disk, setting)
 			evicted := f.remote().LocalStart
 			f.produce(1)
 			f.awaitMessage("is an older copy")
@@ -136,7 +138,7 @@ func TestNothingIsEvictedIntoAnOlderCopyAfterARestart(t *testing.T) {
 			}
 			f.node.Stop()
 			f.store = current
-			f.start(dir, nil, setting)
+			f.start(disk, setting)
 			f.awaitEvicted()
 			f.checkRecords(0)
 		})

@@ -13,7 +13,9 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 // removeObjects deletes the objects whose keys contain a text, and returns their keys.
@@ -56,11 +58,10 @@ func (f *fixture) awaitMessage(text string) {
 }
 
 func TestTheScrubRepairsFromTheDisk(t *testing.T) {
-	t.Parallel()
 	for _, setting := range []string{"cleanup.policy=delete", "cleanup.policy=compact", "remote.log.copy.disable=true"} {
-		t.Run(setting, func(t *testing.T) {
+		virtual.Run(t, setting, func(t *testing.T) {
 			f := newFixture(t)
-			f.start(t.TempDir(), nil, "remote.sweep.interval.ms=100", "remote.log.copy.interval.ms=100")
+			f.start(vfs.NewMem(), "remote.sweep.interval.ms=100", "remote.log.copy.interval.ms=100")
 			f.create(1, 1)
 			for i := range 4 {
 				f.send(&kgo.Record{Key: []byte{byte(i)}, Value: valueAt(i)})
@@ -85,62 +86,68 @@ func TestTheScrubRepairsFromTheDisk(t *testing.T) {
 }
 
 func TestAFailedReadRebuildsTheManifest(t *testing.T) {
-	f, dir := newFixture(t), t.TempDir()
-	f.start(dir, nil)
-	f.create(1, 1, "local.retention.ms=1")
-	f.produce(5)
-	f.awaitEvicted()
-	f.node.Stop()
-	f.removeObjects(".root")
-	f.start(dir, nil)
-	f.checkRecords(0)
+	virtual.Test(t, func(t *testing.T) {
+		f, disk := newFixture(t), vfs.NewMem()
+		f.start(disk)
+		f.create(1, 1, "local.retention.ms=1")
+		f.produce(5)
+		f.awaitEvicted()
+		f.node.Stop()
+		f.removeObjects(".root")
+		f.start(disk)
+		f.checkRecords(0)
+	})
 }
 
 func TestCopyingGoesOnPastAnObjectThatCannotBeTrimmed(t *testing.T) {
-	f := newFixture(t)
-	f.start(t.TempDir(), nil, "remote.log.copy.interval.ms=100")
-	f.create(1, 1, "remote.storage.enable=false")
-	f.produce(4)
-	f.alter("remote.storage.enable=true", "local.retention.ms=1")
-	f.awaitEvicted()
-	f.removeObjects(f.objectAt(0).Key)
-	f.deleteRecords(1)
-	f.awaitMessage("first_offset=1 last_offset=1")
-	f.produce(1)
-	f.awaitEvicted()
+	virtual.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.start(vfs.NewMem(), "remote.log.copy.interval.ms=100")
+		f.create(1, 1, "remote.storage.enable=false")
+		f.produce(4)
+		f.alter("remote.storage.enable=true", "local.retention.ms=1")
+		f.awaitEvicted()
+		f.removeObjects(f.objectAt(0).Key)
+		f.deleteRecords(1)
+		f.awaitMessage("first_offset=1 last_offset=1")
+		f.produce(1)
+		f.awaitEvicted()
+	})
 }
 
 func TestALossIsNamedAndGivenUpOnlyOnRequest(t *testing.T) {
-	f := newFixture(t)
-	f.start(t.TempDir(), nil, "remote.sweep.interval.ms=100")
-	f.create(1, 1, "local.retention.ms=1")
-	f.produce(5)
-	f.awaitEvicted()
-	f.flipBit(1)
-	f.awaitMessage("first_offset=1 last_offset=1")
-	f.flipBit(1)
-	f.awaitMessage("can be read again")
+	virtual.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.start(vfs.NewMem(), "remote.sweep.interval.ms=100")
+		f.create(1, 1, "local.retention.ms=1")
+		f.produce(5)
+		f.awaitEvicted()
+		f.flipBit(1)
+		f.awaitMessage("first_offset=1 last_offset=1")
+		f.flipBit(1)
+		f.awaitMessage("can be read again")
 
-	f.flipBit(2)
-	f.awaitMessage("first_offset=2 last_offset=2")
-	jobs := client.BucketJobs{Node: f.client.SeedBrokers()[0]}
-	verified, err := jobs.Verify(f.ctx(), bucketjob.Verify{})
-	require.NoError(t, err)
-	if want := []bucketjob.Loss{{Topic: topic, From: 2, End: 3}}; !slices.Equal(verified.Lost, want) {
-		t.Fatalf("%+v", verified)
-	}
-	f.flipBit(3)
-	if _, err := jobs.Verify(f.ctx(), bucketjob.Verify{AcceptLoss: verified.Lost}); err == nil || !strings.Contains(err.Error(), "more is lost") {
-		t.Fatal(err)
-	}
-	f.flipBit(3)
-	verified.Lost[0].From = 0 // intact records stay
-	if verified, err = jobs.Verify(f.ctx(), bucketjob.Verify{AcceptLoss: verified.Lost}); err != nil || verified.Problems > 0 {
-		t.Fatal(verified, err)
-	}
-	consumer, ctx := f.node.Client(kgo.ConsumeTopics(topic)), f.ctx()
-	for got := []int64{}; !slices.Equal(got, []int64{0, 1, 3, 4}); {
-		require.NoError(t, ctx.Err())
-		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, r.Offset) })
-	}
+		f.flipBit(2)
+		f.awaitMessage("first_offset=2 last_offset=2")
+		jobs := client.BucketJobs{Node: f.client.SeedBrokers()[0]}
+		verified, err := jobs.Verify(f.ctx(), bucketjob.Verify{})
+		require.NoError(t, err)
+		if want := []bucketjob.Loss{{Topic: topic, From: 2, End: 3}}; !slices.Equal(verified.Lost, want) {
+			t.Fatalf("%+v", verified)
+		}
+		f.flipBit(3)
+		if _, err := jobs.Verify(f.ctx(), bucketjob.Verify{AcceptLoss: verified.Lost}); err == nil || !strings.Contains(err.Error(), "more is lost") {
+			t.Fatal(err)
+		}
+		f.flipBit(3)
+		verified.Lost[0].From = 0 // intact records stay
+		if verified, err = jobs.Verify(f.ctx(), bucketjob.Verify{AcceptLoss: verified.Lost}); err != nil || verified.Problems > 0 {
+			t.Fatal(verified, err)
+		}
+		consumer, ctx := f.node.Client(kgo.ConsumeTopics(topic)), f.ctx()
+		for got := []int64{}; !slices.Equal(got, []int64{0, 1, 3, 4}); {
+			require.NoError(t, ctx.Err())
+			consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, r.Offset) })
+		}
+	})
 }

@@ -27,7 +27,7 @@ func layers() [][]string {
 		folder("gateway", "memory", "body forward oidc", "login", "console records"),
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "doctor kubernetes nodes setup", "bench cli localcluster"),
-		folder("testkit", "inprocess logtest minio require", "kafkadir", "archtest brokertest modeltest sim sweep", "explore"),
+		folder("testkit", "inprocess logtest minio require", "kafkadir", "archtest brokertest modeltest sim sweep virtual", "explore"),
 		[][]string{{"chroniktest", "cmd", "packaging", "test"}},
 	)
 }
@@ -69,7 +69,7 @@ func restrictions() []Restriction {
 		{
 			Imports: []string{"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm"},
 			Except: []string{"internal/client", "internal/gateway", "internal/mirror", "internal/tools", "internal/testkit/brokertest",
-				"internal/testkit/modeltest", "internal/testkit/sweep", "chroniktest", "packaging/check", "test"},
+				"internal/testkit/modeltest", "internal/testkit/sweep", "internal/testkit/virtual", "chroniktest", "packaging/check", "test"},
 			Why: "a broker is a client only of a mirror's source",
 		},
 		{

@@ -12,12 +12,13 @@ import (
 // types and methods that have it. It has no type information, so an ambiguous name leads to all candidates.
 //
 // It skips what runs in virtual time:
-//   - the function argument, as a whole, of synctest.Test or of a helper that uses that argument only in a bubble;
+//   - the function argument, as a whole, of synctest.Test, virtual.Test or virtual.Run, or of a helper that uses that
+//     argument only in a bubble;
 //   - a block with the statement synctest.Wait(), which panics outside a bubble.
 func realTime(files []GoFile, visit func(ast.Node)) {
 	r := reachability{
 		names: map[string]bool{}, members: map[string]bool{}, testTypes: map[string]bool{},
-		bubbles: map[string]int{"synctest.Test": 1},
+		bubbles: map[string]int{"synctest.Test": 1, "virtual.Test": 1, "virtual.Run": 2},
 	}
 	var pending []ast.Node
 	for _, f := range files {

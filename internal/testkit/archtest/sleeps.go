@@ -7,10 +7,6 @@ import (
 	"slices"
 )
 
-// delayInjectors lists the tests that sleep to make the code under test slow, not to wait for it, and that need real time
-// because they use real sockets.
-var delayInjectors = []string{"internal/cluster/restorepoint.TestEveryPointIsAConsistentCut"}
-
 // Sleeps finds tests that wait for real time to pass: with time.Sleep, with retry.Sleep, or by receiving from a new timer other
 // than as one of several cases of a select. Sleeping is allowed where time is virtual; realTime says how that is recognised.
 func Sleeps(t *Tree) []Problem {
@@ -25,7 +21,7 @@ func Sleeps(t *Tree) []Problem {
 			if s, ok := n.(*ast.SelectStmt); ok && len(s.Body.List) > 1 {
 				markCases(s, timeouts)
 			}
-			if isSleep(n) && !timeouts[n] && !injectsDelay(files, n) {
+			if isSleep(n) && !timeouts[n] {
 				sleeps = append(sleeps, n.Pos())
 			}
 		})
@@ -61,18 +57,6 @@ func isSleep(n ast.Node) bool {
 		timer = field.X
 	}
 	return slices.Contains([]string{"time.After", "time.Tick", "time.NewTimer", "time.NewTicker"}, callee(timer))
-}
-
-// injectsDelay reports whether a node is inside one of delayInjectors.
-func injectsDelay(files []GoFile, n ast.Node) bool {
-	for _, f := range files {
-		for _, d := range f.Syntax.Decls {
-			if test, ok := d.(*ast.FuncDecl); ok && test.Pos() <= n.Pos() && n.End() <= test.End() {
-				return slices.Contains(delayInjectors, f.Dir()+"."+test.Name.Name)
-			}
-		}
-	}
-	return false
 }
 
 // callee returns the name of what a call calls, or "" for any other node.

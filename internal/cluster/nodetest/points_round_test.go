@@ -1,0 +1,232 @@
+package nodetest_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
+)
+
+// never is a remote.log.copy.interval.ms that does not end during a test, so only a partition's first records are copied.
+const never = "remote.log.copy.interval.ms=4000000000000000000"
+
+// createOn creates a topic of one partition on the given nodes. Settings are name=value.
+func createOn(t *testing.T, client *kgo.Client, name string, replicas []int32, settings ...string) {
+	t.Helper()
+	topic := kmsg.CreateTopicsRequestTopic{
+		Topic: name, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
+	}
+	for _, setting := range settings {
+		name, value, _ := strings.Cut(setting, "=")
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+	}
+	require.Eventually(t, func() error {
+		answer, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, TimeoutMillis: 60_000}).RequestWith(t.Context(), client)
+		if err != nil || answer.Topics[0].ErrorCode != 0 && answer.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
+			return errors.Join(err, fmt.Errorf("the response is %v", answer))
+		}
+		return nil
+	})
+}
+
+// fillFirstObjects writes a record to each partition, and waits until the copier has them. Later ones stay in the tails.
+func fillFirstObjects(t *testing.T, store *memstore.Store, client *kgo.Client, topic string, partitions int32) {
+	t.Helper()
+	produce(t, client, topic, partitions, "first")
+	awaitEach(t, store, topic, func(p point.Partition) bool { return p.From == 1 })
+}
+
+func awaitEach(t *testing.T, store *memstore.Store, topic string, wanted func(point.Partition) bool) *point.Point {
+	t.Helper()
+	return awaitPoint(t, store, "with all of "+topic, func(p *point.Point) bool {
+		found := p.Image.Topics.ByName(topic)
+		return found != nil && !slices.ContainsFunc(p.Partitions[found.ID], func(p point.Partition) bool { return !wanted(p) })
+	})
+}
+
+func values(records []entry) string {
+	var all []string
+	for _, r := range records {
+		all = append(all, string(r.value))
+	}
+	return strings.Join(all, " ")
+}
+
+// The sweep's listings show that time passes.
+func TestQuietPartitionsShareObjectsAndAnIdleNodeWritesNothing(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		partitions := int32(30)
+		if require.Long() {
+			partitions = 10_000
+		}
+		store := memstore.New()
+		var idleListings, points, tails atomic.Int64
+		store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+			switch {
+			case call.Op == objstore.OpList:
+				idleListings.Add(1)
+			case call.Op != objstore.OpGet || strings.Contains(call.Key, "/logs/"):
+				idleListings.Store(0)
+			}
+			if call.Op == objstore.OpPut && strings.Contains(call.Key, "/points/") {
+				points.Add(1)
+			} else if call.Op == objstore.OpPut && strings.Contains(call.Key, "/tails/") {
+				tails.Add(1)
+			}
+			return memstore.None
+		})
+		b := virtual.Start(t, broker.Options{Store: store}, settings(never, "remote.sweep.interval.ms=30", "remote.restore.retention.ms=0")...)
+		client := b.Client(producing()...)
+		brokertest.EnsureTopic(t, kadm.NewClient(client), "quiet", partitions, 1)
+		fillFirstObjects(t, store, client, "quiet", partitions)
+		var p *point.Point
+		for cut := model.Offset(2); cut <= 5; cut++ {
+			produce(t, client, "quiet", partitions, fmt.Sprint(cut))
+			p = awaitEach(t, store, "quiet", func(p point.Partition) bool { return p.Cut == cut && len(p.Runs) == 1 })
+		}
+		if got := values(contents(t, store.Clone(), p)[model.TopicPartition{Topic: "quiet", Partition: 7}]); got != "first 2 3 4 5" {
+			t.Errorf("got %q", got)
+		}
+		require.Eventually(t, func() error {
+			if idleListings.Load() < 30 {
+				return errors.New("the node goes on writing, deleting, or reading manifests")
+			}
+			return nil
+		})
+		t.Logf("%d tail objects for %d points", tails.Load(), points.Load())
+		if tails.Load() > points.Load() {
+			t.Error("a round has written more than one")
+		}
+	})
+}
+
+// Stopping each node in turn changes the controller and each partition's leader.
+func TestTailsAreUploadedOnceAndOnlyCoveredPartitionsNeedLeaders(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		logger, log := newLog(t)
+		cluster := virtual.StartCluster(t, logger, store, settings(never)...)
+		client := cluster.Client(producing()...)
+		brokertest.EnsureTopic(t, kadm.NewClient(client), "quiet", 3, 3)
+		createOn(t, client, "untiered", []int32{2}, "remote.storage.enable=false")
+		createOn(t, client, "delayed", []int32{2}, "remote.copy.lag.ms=3600000", "remote.copy.lag.bytes=-1")
+		produce(t, client, "untiered", 1, "gone")
+		produce(t, client, "delayed", 1, "gone")
+		fillFirstObjects(t, store, client, "quiet", 3)
+		produce(t, client, "quiet", 3, "second")
+		before := awaitEach(t, store, "quiet", func(p point.Partition) bool { return p.Cut == 2 })
+		require.Eventually(t, func() error {
+			if cluster.Nodes[0].Image().Bucket.Newest.Time < before.Time {
+				return errors.New("the point is not committed")
+			}
+			return nil
+		})
+
+		for node := 1; node <= 3; node++ {
+			if node == 3 {
+				createOn(t, cluster.Client(), "alone", []int32{3})
+			}
+			cluster.Stop(node)
+			if node == 3 {
+				require.Eventually(t, func() error {
+					if !strings.Contains(log.String(), "alone-0") || !strings.Contains(log.String(), "No restore point can be written") {
+						return errors.New("no line says what waits")
+					}
+					return nil
+				})
+				cluster.Start(node)
+			}
+			produce(t, cluster.Client(producing()...), "quiet", 1, "more")
+			after := awaitCut(t, store, "quiet", model.Offset(2+node))
+			for _, n := range []model.Partition{1, 2} {
+				if was, is := partitionOf(before, "quiet", n), partitionOf(after, "quiet", n); !slices.Equal(was.Runs, is.Runs) {
+					t.Errorf("after node %d has stopped, partition %d has %+v, and had %+v", node, n, is, was)
+				}
+			}
+			for topic, want := range map[string]point.Coverage{"untiered": point.Untiered, "delayed": point.Delayed} {
+				if got := partitionOf(after, topic, 0); got.Coverage != want || got.Cut != 1 {
+					t.Errorf("after node %d has stopped, %s is %+v", node, topic, got)
+				}
+			}
+			if node != 3 {
+				cluster.Start(node)
+				awaitInSync(t, store, "quiet", 3)
+			}
+		}
+	})
+}
+
+func awaitInSync(t *testing.T, store *memstore.Store, topic string, replicas int) {
+	t.Helper()
+	awaitPoint(t, store, "with all replicas in sync", func(p *point.Point) bool {
+		found := p.Image.Topics.ByName(topic)
+		return found != nil && !slices.ContainsFunc(found.Partitions, func(placed meta.Partition) bool {
+			return len(placed.ActiveISR(p.Image.Brokers)) != replicas
+		})
+	})
+}
+
+// The new leader's log reaches the same offset with other records, before any round sees it.
+func TestTailIsUploadedAnewAfterAnUncleanElection(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		logger, _ := newLog(t)
+		cluster := virtual.StartCluster(t, logger, store, settings(never, "remote.log.refill.timeout.ms=0")...)
+		client := cluster.Client(producing()...)
+		createOn(t, client, "t", []int32{1, 2}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
+		fillFirstObjects(t, store, client, "t", 1)
+		cluster.Stop(2)
+		awaitInSync(t, store, "t", 1)
+		produce(t, client, "t", 1, "lost")
+		awaitCut(t, store, "t", 2)
+
+		store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return memstore.Fail })
+		cluster.Stop(1, 3)
+		cluster.Start(2, 3)
+		produce(t, cluster.Client(producing()...), "t", 1, "kept")
+		store.SetHook(nil)
+		p := awaitPoint(t, store, "after the election", func(p *point.Point) bool { return p.Image.Topics.ByName("t").Partitions[0].Leader == 2 })
+		if got := values(contents(t, store, p)[model.TopicPartition{Topic: "t"}]); got != "first kept" {
+			t.Errorf("got %q", got)
+		}
+	})
+}
+
+func TestPointsGoOnAfterTheNewestIsLost(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store, disk := memstore.New(), vfs.NewMem()
+		b := virtual.Start(t, broker.Options{FS: disk, Store: store}, settings(never)...)
+		client := b.Client(producing()...)
+		brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
+		fillFirstObjects(t, store, client, "t", 1)
+		produce(t, client, "t", 1, "second")
+		awaitCut(t, store, "t", 2)
+		b.Stop()
+		require.NoError(t, store.Delete(t.Context(), slices.DeleteFunc(store.Keys(), func(key string) bool {
+			return strings.Contains(key, "/logs/") || strings.HasSuffix(key, "/cluster")
+		})))
+		virtual.Start(t, broker.Options{FS: disk, Store: store}, settings(never)...)
+		if got := values(contents(t, store, awaitCut(t, store, "t", 2))[model.TopicPartition{Topic: "t"}]); got != "first second" {
+			t.Errorf("got %q", got)
+		}
+	})
+}
