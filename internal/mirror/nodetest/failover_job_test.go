@@ -1,10 +1,10 @@
-package failover_test
+package nodetest_test
 
 import (
 	"context"
 	"errors"
 	"log/slog"
-	"os"
+	"net"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -19,27 +19,37 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/node/broker"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/inprocess"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 // sites is a source and its mirror. The mirror's user may neither list transactions nor read __consumer_offsets, so no
 // checkpoint is taken while a transaction is open.
 type sites struct {
 	source, transactor, target *side
-	sourceNode, targetNode     *brokertest.Broker
-	connect                    func(...kgo.Opt) *side // to the source
-	targetDir                  string
+	sourceNode, targetNode     *virtual.Node
+	connect                    func(...kgo.Opt) *side                          // to the source
+	dialSource                 func(context.Context, string) (net.Conn, error) // for the target
+}
+
+// newSites starts only the source.
+func newSites(t *testing.T, settings ...string) *sites {
+	node := virtual.Start(t, broker.Options{}, small(settings...)...)
+	return &sites{sourceNode: node, source: sideOf(t, node.Options()), dialSource: node.Dial}
 }
 
 func startSites(t *testing.T, log slog.Handler) *sites {
-	inner, login := "127.0.0.1:"+brokertest.FreePort(t), kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())
-	s := &sites{targetDir: t.TempDir(), sourceNode: brokertest.Start(t, t.TempDir(), small(
-		"listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://"+inner, "sasl.enabled.mechanisms=PLAIN", "super.users=User:root",
+	inner, login := inprocess.ClientAddress(2), kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())
+	s := newSites(t,
+		"listeners=PLAINTEXT://"+inprocess.ClientAddress(1)+",SASL_PLAINTEXT://"+inner, "sasl.enabled.mechanisms=PLAIN", "super.users=User:root",
 		`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule `+
 			`required user_root="secret";`,
-		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")...)}
-	s.connect = func(opts ...kgo.Opt) *side { return sideOf(t, inner, append(opts, login)...) }
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+	asRoot := s.sourceNode.Options()
+	asRoot.Servers = []string{inner}
+	s.connect = func(opts ...kgo.Opt) *side { return sideOf(t, asRoot, append(opts, login)...) }
 	s.source, s.transactor = s.connect(), s.connect(kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
 	_, err := s.source.CreateACLs(s.source.ctx, kadm.NewACLs().Topics("t", "late").Groups("g", "late").
 		ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ANONYMOUS").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
@@ -49,9 +59,14 @@ func startSites(t *testing.T, log slog.Handler) *sites {
 	return s
 }
 
+// startTarget starts the target, on its disk if it has run before.
 func (s *sites) startTarget(t *testing.T, log slog.Handler) {
-	s.targetNode = brokertest.StartWith(t, s.targetDir, broker.Options{Logger: slog.New(log)}, small("log.cleaner.backoff.ms=20")...)
-	s.target = sideOf(t, s.targetNode.Addr)
+	o := broker.Options{Logger: slog.New(log), DialSource: s.dialSource}
+	if s.targetNode != nil {
+		o.FS = s.targetNode.Disk
+	}
+	s.targetNode = virtual.Start(t, o, small("log.cleaner.backoff.ms=20")...)
+	s.target = sideOf(t, s.targetNode.Options())
 }
 
 func (s *sites) openTransaction(t *testing.T) {
@@ -116,10 +131,8 @@ var steps = []string{
 }
 
 func TestAFailoverContinuesAfterARestartAtEachStep(t *testing.T) {
-	t.Parallel()
 	for _, step := range steps {
-		t.Run(step, func(t *testing.T) {
-			t.Parallel()
+		virtual.Run(t, step, func(t *testing.T) {
 			stalled := stall{slog.DiscardHandler, step, make(chan struct{})}
 			s := startSites(t, stalled)
 			s.diverge(t)
@@ -130,23 +143,25 @@ func TestAFailoverContinuesAfterARestartAtEachStep(t *testing.T) {
 }
 
 func TestAFailoverCutsNothingThatItCannotSave(t *testing.T) {
-	t.Parallel()
-	s := startSites(t, slog.DiscardHandler)
-	s.diverge(t)
-	obstacle := filepath.Join(s.targetDir, fetch.SavedDir, s.targetNode.Image().Topics.ByName("t").ID.String())
-	require.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(obstacle), 0o700), os.WriteFile(obstacle, nil, 0o600)))
-	if _, err := s.target.failover(s.target.ctx, mirrorjob.Failover{}); err == nil || !strings.Contains(err.Error(), "repeat the command") {
-		t.Fatal(err)
-	}
-	s.target.awaitEnd("t", 0, 4)
-	require.NoError(t, os.Remove(obstacle))
-	s.checkRewound(t, s.target.mustFailover(mirrorjob.Failover{}))
+	virtual.Test(t, func(t *testing.T) {
+		s := startSites(t, slog.DiscardHandler)
+		s.diverge(t)
+		disk := s.targetNode.Disk
+		obstacle := filepath.Join(virtual.Dir, fetch.SavedDir, s.targetNode.Image().Topics.ByName("t").ID.String())
+		require.NoError(t, errors.Join(disk.MkdirAll(filepath.Dir(obstacle)), vfs.WriteFile(disk, obstacle, nil)))
+		if _, err := s.target.failover(s.target.ctx, mirrorjob.Failover{}); err == nil || !strings.Contains(err.Error(), "repeat the command") {
+			t.Fatal(err)
+		}
+		s.target.awaitEnd("t", 0, 4)
+		require.NoError(t, disk.Remove(obstacle))
+		s.checkRewound(t, s.target.mustFailover(mirrorjob.Failover{}))
+	})
 }
 
 func (s *sites) checkRewound(t *testing.T, r *mirrorjob.FailoverResult) {
 	for i, p := range r.Partitions {
-		file, err := os.Stat(p.Saved[strings.LastIndex(p.Saved, " ")+1:])
-		if err != nil || file.Size() == 0 {
+		file, err := s.targetNode.Disk.Stat(p.Saved[strings.LastIndex(p.Saved, " ")+1:])
+		if err != nil || file.Size == 0 {
 			t.Errorf("%+v: %v", p, err)
 		}
 		r.Partitions[i].Saved = ""
@@ -171,20 +186,21 @@ func (s *sites) checkRewound(t *testing.T, r *mirrorjob.FailoverResult) {
 }
 
 func TestWithoutACheckpointAFailoverHasToKeepAll(t *testing.T) {
-	t.Parallel()
-	s := startSites(t, slog.DiscardHandler)
-	s.openTransaction(t)
-	s.source.write("t", 0, "a")
-	s.target.mirror(s.sourceNode.Addr, noSchemas)
-	s.target.awaitEnd("t", 0, 2)
-	s.sourceNode.Stop()
-	_, err := s.target.failover(s.target.ctx, mirrorjob.Failover{})
-	if err == nil || !strings.Contains(err.Error(), "--keep-all") || s.targetNode.Image().Topics.ByName("t").Mirror.Phase != model.MirrorFollowing {
-		t.Fatal(errors.Join(err, errors.New("a failover without a checkpoint has to be refused, and to change nothing")))
-	}
-	r := s.target.mustFailover(mirrorjob.Failover{KeepAll: true})
-	got, end := valuesOf(s.target.read("t")[0]), s.targetNode.Image().Topics.ByName("t").MirroredOf(0).End
-	if !slices.Equal(got, []string{"a"}) || end != 2 || !slices.Equal(r.Partitions, []mirrorjob.FailoverPartition{{Topic: "t", End: 2}}) {
-		t.Errorf("t has %q, the source's records end at %d, and the result is %+v", got, end, r)
-	}
+	virtual.Test(t, func(t *testing.T) {
+		s := startSites(t, slog.DiscardHandler)
+		s.openTransaction(t)
+		s.source.write("t", 0, "a")
+		s.target.mirror(s.sourceNode.Addr, noSchemas)
+		s.target.awaitEnd("t", 0, 2)
+		s.sourceNode.Stop()
+		_, err := s.target.failover(s.target.ctx, mirrorjob.Failover{})
+		if err == nil || !strings.Contains(err.Error(), "--keep-all") || s.targetNode.Image().Topics.ByName("t").Mirror.Phase != model.MirrorFollowing {
+			t.Fatal(errors.Join(err, errors.New("a failover without a checkpoint has to be refused, and to change nothing")))
+		}
+		r := s.target.mustFailover(mirrorjob.Failover{KeepAll: true})
+		got, end := valuesOf(s.target.read("t")[0]), s.targetNode.Image().Topics.ByName("t").MirroredOf(0).End
+		if !slices.Equal(got, []string{"a"}) || end != 2 || !slices.Equal(r.Partitions, []mirrorjob.FailoverPartition{{Topic: "t", End: 2}}) {
+			t.Errorf("t has %q, the source's records end at %d, and the result is %+v", got, end, r)
+		}
+	})
 }

@@ -1,4 +1,4 @@
-package failover_test
+package nodetest_test
 
 import (
 	"bytes"
@@ -15,17 +15,16 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/node/broker"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 const hidden = "HIDDEN"
 
 // dialWithGaps connects to a source through a proxy that removes the batches with the value hidden from Fetch
 // responses, as Redpanda does with its own batches.
-func dialWithGaps(ctx context.Context, address string) (net.Conn, error) {
-	source, err := new(net.Dialer).DialContext(ctx, "tcp", address)
+func (s *sites) dialWithGaps(ctx context.Context, address string) (net.Conn, error) {
+	source, err := s.sourceNode.Dial(ctx, address)
 	if err != nil {
 		return nil, err
 	}
@@ -88,29 +87,30 @@ func withoutHidden(frame []byte, version int16) []byte {
 
 // An open transaction makes each search read the gaps.
 func TestGapsInAnUncompactedTopicDoNotStopCheckpoints(t *testing.T) {
-	t.Parallel()
-	s := &sites{sourceNode: brokertest.Start(t, t.TempDir(), small()...)}
-	plain := kgo.ProducerBatchCompression(kgo.NoCompression())
-	s.source, s.transactor = sideOf(t, s.sourceNode.Addr, plain), sideOf(t, s.sourceNode.Addr, kgo.TransactionalID("open"))
-	s.source.create("t", 1)
-	s.openTransaction(t)
-	s.source.write("t", 0, hidden, "a", hidden, "b")
-	s.targetNode = brokertest.StartWith(t, t.TempDir(), broker.Options{DialSource: dialWithGaps, Logger: slog.New(slog.DiscardHandler)}, small()...)
-	s.target = sideOf(t, s.targetNode.Addr)
-	s.target.mirror(s.sourceNode.Addr)
-	s.target.awaitCheckpoint(s.targetNode, "t", 5)
+	virtual.Test(t, func(t *testing.T) {
+		s := newSites(t)
+		plain := kgo.ProducerBatchCompression(kgo.NoCompression())
+		s.source, s.transactor = sideOf(t, s.sourceNode.Options(), plain), sideOf(t, s.sourceNode.Options(), kgo.TransactionalID("open"))
+		s.source.create("t", 1)
+		s.openTransaction(t)
+		s.source.write("t", 0, hidden, "a", hidden, "b")
+		s.dialSource = s.dialWithGaps
+		s.startTarget(t, slog.DiscardHandler)
+		s.target.mirror(s.sourceNode.Addr)
+		s.target.awaitCheckpoint(s.targetNode, "t", 5)
 
-	// A gap at the end of an idle log is never filled.
-	s.source.write("t", 0, "c", hidden)
-	s.source.commit("g", "t", 7)
-	s.source.create("later", 1)
-	s.target.awaitCheckpoint(s.targetNode, "later", 0)
-	s.sourceNode.Stop()
-	if r := s.target.mustFailover(mirrorjob.Failover{}); r.Partitions[1].End != 6 {
-		t.Errorf("%+v", r)
-	}
-	require.Eventually(t, func() error { return unless(s.target.committed("g", "t", 0).At == 6, "the group is beyond the log") })
-	if got := valuesOf(s.target.read("t")[0]); !slices.Equal(got, []string{"a", "b", "c"}) {
-		t.Errorf("t has %q", got)
-	}
+		// A gap at the end of an idle log is never filled.
+		s.source.write("t", 0, "c", hidden)
+		s.source.commit("g", "t", 7)
+		s.source.create("later", 1)
+		s.target.awaitCheckpoint(s.targetNode, "later", 0)
+		s.sourceNode.Stop()
+		if r := s.target.mustFailover(mirrorjob.Failover{}); r.Partitions[1].End != 6 {
+			t.Errorf("%+v", r)
+		}
+		require.Eventually(t, func() error { return unless(s.target.committed("g", "t", 0).At == 6, "the group is beyond the log") })
+		if got := valuesOf(s.target.read("t")[0]); !slices.Equal(got, []string{"a", "b", "c"}) {
+			t.Errorf("t has %q", got)
+		}
+	})
 }

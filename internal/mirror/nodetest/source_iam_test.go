@@ -1,4 +1,4 @@
-package source_test
+package nodetest_test
 
 import (
 	"crypto/hmac"

@@ -1,4 +1,4 @@
-package failover_test
+package nodetest_test
 
 import (
 	"bytes"
@@ -56,7 +56,7 @@ func TestTheGuide(t *testing.T) {
 	require.NoError(t, err)
 	eastDir, eastSettings := t.TempDir(), small("listeners=PLAINTEXT://127.0.0.1:"+brokertest.FreePort(t))
 	eastNode, westNode := brokertest.Start(t, eastDir, eastSettings...), brokertest.Start(t, t.TempDir(), small()...)
-	east, west := sideOf(t, eastNode.Addr), sideOf(t, westNode.Addr)
+	east, west := sideOf(t, at(eastNode.Addr)), sideOf(t, at(westNode.Addr))
 	g := guide{t: t, text: string(text), variables: map[string]string{"EAST": eastNode.Addr, "WEST": westNode.Addr, "HOME": t.TempDir()}}
 	has := func(s *side, offset int64, want ...string) {
 		t.Helper()
@@ -77,7 +77,7 @@ func TestTheGuide(t *testing.T) {
 	g.run("Watch it")
 	_, err = east.DeleteTopic(east.ctx, "invoices")
 	require.NoError(t, err)
-	(&sites{target: west, targetNode: westNode}).awaitUncovered("invoices")
+	west.awaitUncovered(westNode, "invoices")
 	g.run("Fail over one topic")
 	if got := valuesOf(west.read("invoices")[0]); !slices.Equal(got, []string{"i"}) {
 		t.Errorf("invoices has %q", got)
@@ -90,7 +90,7 @@ func TestTheGuide(t *testing.T) {
 	west.commit("g", "t", 2)
 
 	eastNode = brokertest.Start(t, eastDir, eastSettings...)
-	east = sideOf(t, eastNode.Addr)
+	east = sideOf(t, at(eastNode.Addr))
 	east.write("t", 0, "lost")
 	g.run("Reverse the mirror")
 	has(east, 2, "a", "b")

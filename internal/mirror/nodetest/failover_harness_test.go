@@ -1,4 +1,4 @@
-package failover_test
+package nodetest_test
 
 import (
 	"context"
@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -35,9 +36,18 @@ type side struct {
 	kafka *kgo.Client
 }
 
-func sideOf(t *testing.T, addr string, opts ...kgo.Opt) *side {
-	c := brokertest.Client(t, addr, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))...)
-	admin, err := client.New(client.Options{Servers: []string{addr}, Timeout: time.Minute, Tuning: opts})
+// at returns the options for a node of brokertest.
+func at(addr string) client.Options {
+	return client.Options{Servers: []string{addr}, Timeout: time.Minute}
+}
+
+func sideOf(t *testing.T, o client.Options, opts ...kgo.Opt) *side {
+	o.Tuning = opts
+	if o.Dial != nil {
+		opts = append(opts, kgo.Dialer(o.Dial))
+	}
+	c := brokertest.Client(t, o.Servers[0], append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond))...)
+	admin, err := client.New(o)
 	require.NoError(t, err)
 	t.Cleanup(admin.Close)
 	return &side{Cluster: admin, t: t, ctx: brokertest.Context(t), kafka: c}
@@ -140,14 +150,17 @@ func (s *side) mustFailover(f mirrorjob.Failover) *mirrorjob.FailoverResult {
 	return r
 }
 
+// imager is a node, real or virtual.
+type imager interface{ Image() *meta.Image }
+
 // awaitCheckpoint waits until the checkpoint has partition 0 of a topic up to an offset.
-func (s *side) awaitCheckpoint(node *brokertest.Broker, topic string, at model.Offset) {
+func (s *side) awaitCheckpoint(node imager, topic string, want model.Offset) {
 	s.t.Helper()
 	require.Eventually(s.t, func() error {
 		image, end := node.Image(), model.NoOffset
 		if t, m := image.Topics.ByName(topic), image.Mirrors.ByName(mirrorName); t != nil && m != nil {
 			_, end, _ = m.Checkpoint.Bounds(t.ID, 0)
 		}
-		return unless(end >= at, "no checkpoint has reached "+topic)
+		return unless(end >= want, "no checkpoint has reached "+topic)
 	})
 }

@@ -1,11 +1,10 @@
-package failover_test
+package nodetest_test
 
 import (
 	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
-	"os"
 	"slices"
 	"sync"
 	"testing"
@@ -57,7 +56,7 @@ func process(ctx context.Context, session *kgo.GroupTransactSession, to string) 
 func TestAFailoverUnderLoadKeepsExactlyOnce(t *testing.T) { failOverUnderLoad(t, true) }
 
 func TestWithoutTheOffsetsTopicAFailoverUnderLoadSkipsNoRecord(t *testing.T) {
-	if os.Getenv("CHRONIK_LONG") != "1" {
+	if !require.Long() {
 		t.Skip("a checkpoint may take 10 s; set CHRONIK_LONG=1")
 	}
 	failOverUnderLoad(t, false)
@@ -69,7 +68,7 @@ func failOverUnderLoad(t *testing.T, readsOffsets bool) {
 	node := brokertest.Start(t, t.TempDir(), small(
 		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "allow.everyone.if.no.acl.found=true")...)
 	cluster := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, small()...)
-	source, target := sideOf(t, node.Addr, kgo.TransactionalID("feeder")), sideOf(t, cluster.Nodes[0].Addr)
+	source, target := sideOf(t, at(node.Addr), kgo.TransactionalID("feeder")), sideOf(t, at(cluster.Nodes[0].Addr))
 	stages := []struct{ from, to string }{{"in", "middle"}, {"middle", "out"}}
 	for _, topic := range []string{"in", "middle", "out"} {
 		source.create(topic, partitions)

@@ -1,4 +1,4 @@
-package verify_test
+package nodetest_test
 
 import (
 	"bytes"
@@ -22,8 +22,8 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// plain returns new options for each client, because franz-go writes to the list of codecs.
-func plain() []kgo.Opt {
+// uncompressed returns new options for each client, because franz-go writes to the list of codecs.
+func uncompressed() []kgo.Opt {
 	return []kgo.Opt{kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(10 * time.Millisecond)}
 }
@@ -38,7 +38,7 @@ func write(t *testing.T, to *kgo.Client, partition int32, values ...string) {
 // startSource has the topic t, with three batches in each partition.
 func startSource(t *testing.T, partitions int32) *brokertest.Broker {
 	source := brokertest.Start(t, t.TempDir())
-	client := source.Client(plain()...)
+	client := source.Client(uncompressed()...)
 	_, err := kadm.NewClient(client).CreateTopic(brokertest.Context(t), partitions, 1, nil, "t")
 	require.NoError(t, err)
 	for p := range partitions {
@@ -50,17 +50,15 @@ func startSource(t *testing.T, partitions int32) *brokertest.Broker {
 // await verifies until the partitions' results are as wanted, since the mirror may lag.
 func await(t *testing.T, jobs mirrors.Client, want ...string) {
 	t.Helper()
-	var got []string
-	for ctx := brokertest.Context(t); !slices.Equal(got, want); {
-		result, err := jobs.Verify(ctx, "m", mirrorjob.Verify{})
-		if err != nil {
-			t.Fatalf("got %q, want %q: %v", got, want, err)
-		}
-		got = nil
+	require.Eventually(t, func() error {
+		result, err := jobs.Verify(brokertest.Context(t), "m", mirrorjob.Verify{})
+		require.NoError(t, err)
+		var got []string
 		for _, p := range result.Partitions {
 			got = append(got, fmt.Sprintf("%d-%d%s%s", p.From, p.To, p.Difference, p.Error))
 		}
-	}
+		return unless(slices.Equal(got, want), fmt.Sprintf("got %q, want %q", got, want))
+	})
 }
 
 func TestAllLeadersVerifyUpToThePromotion(t *testing.T) {
@@ -79,8 +77,8 @@ func TestAllLeadersVerifyUpToThePromotion(t *testing.T) {
 
 	_, err = jobs.Run(ctx, mirrorjob.Request{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 1}})
 	require.NoError(t, err)
-	write(t, target.Client(plain()...), 0, "here")
-	write(t, source.Client(plain()...), 0, "there")
+	write(t, target.Client(uncompressed()...), 0, "here")
+	write(t, source.Client(uncompressed()...), 0, "there")
 	await(t, jobs, "0-3", "2-3", "0-3")
 }
 
@@ -122,7 +120,7 @@ func TestWhatIsNotCopiedIsNotEqual(t *testing.T) {
 	var before kadm.Offsets
 	before.AddOffset("t", 0, 2, -1)
 	require.Eventually(t, func() error { // the fetcher may still get the first of these records
-		write(t, source.Client(plain()...), 0, "more")
+		write(t, source.Client(uncompressed()...), 0, "more")
 		r, err := jobs.Verify(ctx, "m", mirrorjob.Verify{Topics: []string{"t"}})
 		if err == nil && !strings.HasSuffix(r.Partitions[0].Error, "are not copied: the mirror is paused") {
 			err = fmt.Errorf("got %+v", r.Partitions)
@@ -149,7 +147,7 @@ func TestACopyThatStartsEarlierUntilARareCheckpointIsNotEqual(t *testing.T) {
 	_, err := jobs.Run(ctx, mirrorjob.Request{Mirror: "m", Update: &mirrorjob.Update{IntervalMs: new(int64(600_000))}})
 	require.NoError(t, err)
 	require.Eventually(t, func() error { // one more checkpoint may be taken
-		write(t, source.Client(plain()...), 0, "more")
+		write(t, source.Client(uncompressed()...), 0, "more")
 		ends, err := kadm.NewClient(source.Client()).ListEndOffsets(ctx, "t")
 		require.NoError(t, err)
 		var before kadm.Offsets
@@ -167,7 +165,7 @@ func TestACopyThatStartsEarlierUntilARareCheckpointIsNotEqual(t *testing.T) {
 func TestTransactionsAreReadAsAConsumerReadsThem(t *testing.T) {
 	t.Parallel()
 	source, target, ctx := startSource(t, 1), brokertest.Start(t, t.TempDir()), brokertest.Context(t)
-	producer := source.Client(append(plain(), kgo.TransactionalID("x"))...)
+	producer := source.Client(append(uncompressed(), kgo.TransactionalID("x"))...)
 	for _, outcome := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 		require.NoError(t, producer.BeginTransaction())
 		write(t, producer, 0, "ended")

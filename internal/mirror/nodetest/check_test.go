@@ -1,0 +1,199 @@
+package nodetest_test
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+	"github.com/twmb/franz-go/pkg/sasl/plain"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/check"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/node/broker"
+	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/inprocess"
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
+)
+
+// trial is a check of a source from a target that has no Submit, and so cannot be changed.
+type trial struct {
+	target *virtual.Node
+	source client.Options
+	spec   model.MirrorSpec
+	free   int64
+	step   func(name string)
+}
+
+func (r trial) run(t *testing.T) *mirrorjob.CheckResult {
+	t.Helper()
+	c := &site.Cluster{Image: r.target.Image, Logger: slog.New(slog.DiscardHandler)}
+	m, err := c.OpenWith(&meta.Mirror{Spec: r.spec}, r.source)
+	require.NoError(t, err)
+	defer m.Close()
+	disks := func(context.Context, model.NodeID) (int64, error) { return r.free, nil }
+	result, err := check.Run(brokertest.Context(t), m, mirrorjob.Check{Spec: r.spec}, check.Node{Disks: disks}, func(p mirrorjob.Progress) {
+		if r.step != nil {
+			r.step(p.Step)
+		}
+	})
+	require.NoError(t, err)
+	return result
+}
+
+func expect(t *testing.T, r *mirrorjob.CheckResult, severity mirrorjob.Severity, text string, names ...string) {
+	t.Helper()
+	if !slices.ContainsFunc(r.Findings, func(f mirrorjob.Finding) bool {
+		return f.Severity == severity && strings.Contains(f.Text, text) && slices.Equal(f.Names, names)
+	}) {
+		t.Errorf("no %s %q about %q in %q", severity, text, names, r.Findings)
+	}
+}
+
+func fill(t *testing.T, c *kgo.Client, topic string, records int) {
+	t.Helper()
+	for range records {
+		require.NoError(t, c.ProduceSync(brokertest.Context(t), &kgo.Record{Topic: topic, Value: make([]byte, 10_000)}).FirstErr())
+	}
+}
+
+func create(t *testing.T, c *kgo.Client, settings map[string]*string, topics ...string) {
+	t.Helper()
+	created, err := kadm.NewClient(c).CreateTopics(brokertest.Context(t), 1, 1, settings, topics...)
+	require.NoError(t, errors.Join(err, created.Error()))
+}
+
+func TestSizesSettingsAndWriters(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		source := virtual.Start(t, broker.Options{}, "num.partitions=7", "unclean.leader.election.enable=true",
+			"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
+		target, writer := virtual.Start(t, broker.Options{}), source.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
+		create(t, writer, nil, "orders", "nightly", "both", "test-1")
+		create(t, writer, map[string]*string{"min.insync.replicas": new("2"), "unclean.leader.election.enable": new("false")}, "safe")
+		create(t, writer, map[string]*string{"unclean.leader.election.enable": new("true")}, "pending")
+		create(t, target.Client(), nil, "both")
+		fill(t, writer, "orders", 20)
+		fill(t, writer, "nightly", 1)
+		open := source.Client(kgo.TransactionalID("billing"))
+		require.NoError(t, open.BeginTransaction())
+		fill(t, open, "pending", 1)
+		before := source.Image().Topics.Len()
+
+		r := trial{
+			target: target, source: source.Options(), free: 100_000,
+			spec: model.MirrorSpec{Topics: []string{".*", "order"}, ExcludedTopics: []string{"test-.*"}, Rate: 1},
+			step: func(name string) {
+				if name == "looking for producers" {
+					fill(t, writer, "orders", 3)
+				}
+			},
+		}.run(t)
+		if orders := r.Topics[2]; orders.Offsets != 20 || orders.Written != 3 || orders.Bytes < 200_000 || orders.Estimated || r.ReadRate <= 0 {
+			t.Errorf("orders is %+v, and the rate %d", orders, r.ReadRate)
+		}
+		expect(t, r, mirrorjob.Problem, "The replicas need")
+		expect(t, r, mirrorjob.Problem, "larger than the free space", "orders-0")
+		expect(t, r, mirrorjob.Problem, "exist here already", "both")
+		expect(t, r, mirrorjob.Warning, "Patterns match no topic", "order")
+		expect(t, r, mirrorjob.Problem, "faster than --rate")
+		expect(t, r, mirrorjob.Warning, "Brokers' settings", "num.partitions (7 there, 1 here)")
+		expect(t, r, mirrorjob.Warning, "unclean.leader.election.enable is true", "both", "nightly", "orders")
+		expect(t, r, mirrorjob.Warning, "min.insync.replicas is not copied", "safe")
+		expect(t, r, mirrorjob.Warning, "Transactions were open", "pending-0")
+		expect(t, r, mirrorjob.Note, "being written to", "orders")
+		expect(t, r, mirrorjob.Note, "quiet now", "nightly", "pending")
+		expect(t, r, mirrorjob.Note, "transactional producers", "billing (Ongoing)")
+		expect(t, r, mirrorjob.Note, "leave out topics", "test-1")
+		if source.Image().Topics.Len() != before {
+			t.Error("the source has other topics now")
+		}
+	})
+}
+
+func TestSpellingsThatADiskCannotKeep(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		source, target := virtual.Start(t, broker.Options{}), virtual.Start(t, broker.Options{FS: vfs.NewWindowsMem()})
+		create(t, source.Client(), nil, "Both", "Pair", "pair", "other")
+		create(t, target.Client(), nil, "both")
+		r := trial{target: target, source: source.Options()}.run(t)
+		expect(t, r, mirrorjob.Problem, "only in case", "Both", "pair")
+	})
+}
+
+func TestMissingRights(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		source := virtual.Start(t, broker.Options{}, "listeners=SASL_PLAINTEXT://"+inprocess.ClientAddress(1), "sasl.enabled.mechanisms=PLAIN",
+			`listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required `+
+				`user_admin="a" user_mirror="m";`,
+			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin")
+		root, ctx := plain.Auth{User: "admin", Pass: "a"}.AsMechanism(), brokertest.Context(t)
+		writer := source.Client(kgo.SASL(root), kgo.ProducerBatchCompression(kgo.NoCompression()))
+		create(t, writer, nil, "readable", "visible", "hidden")
+		fill(t, writer, "readable", 10)
+		admin := kadm.NewClient(writer)
+		for _, acl := range []*kadm.ACLBuilder{
+			kadm.NewACLs().Allow("User:mirror").Topics("readable").Operations(kadm.OpRead, kadm.OpDescribeConfigs),
+			kadm.NewACLs().Allow("User:mirror").Topics("visible").Operations(kadm.OpDescribe),
+			kadm.NewACLs().Allow("User:shop").Topics("readable").Operations(kadm.OpWrite),
+		} {
+			_, err := admin.CreateACLs(ctx, acl.ResourcePatternType(kadm.ACLPatternLiteral))
+			require.NoError(t, err)
+		}
+		_, err := admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "shop", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "s"}})
+		require.NoError(t, err)
+		as := trial{target: virtual.Start(t, broker.Options{}), free: 1 << 40}
+
+		as.source = source.Options()
+		as.source.SASL = plain.Auth{User: "mirror", Pass: "m"}.AsMechanism()
+		r := as.run(t)
+		expect(t, r, mirrorjob.Problem, "may not read records", "visible")
+		expect(t, r, mirrorjob.Problem, "may not read topics' settings", "visible")
+		expect(t, r, mirrorjob.Warning, "may not read ACLs")
+		expect(t, r, mirrorjob.Warning, "may not read quotas")
+		expect(t, r, mirrorjob.Warning, "are invisible")
+		expect(t, r, mirrorjob.Note, "may not read sizes")
+		if readable := r.Topics[0]; !readable.Estimated || readable.Bytes < 100_000 || readable.Bytes > 102_000 || r.Seconds < 0 {
+			t.Errorf("readable is %+v, and takes %d s", readable, r.Seconds)
+		}
+
+		as.source.SASL = root
+		r = as.run(t)
+		expect(t, r, mirrorjob.Warning, "SCRAM users", "shop")
+		expect(t, r, mirrorjob.Warning, "enforces none")
+		expect(t, r, mirrorjob.Note, "these principals", "User:shop")
+		if r.Findings[0].Severity == mirrorjob.Problem {
+			t.Errorf("an administrator has a problem: %q", r.Findings)
+		}
+	})
+}
+
+// The client is kept from sending any request that a consumer without a group would not.
+func TestEveryAdminAPIIsOptional(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		source, versions := virtual.Start(t, broker.Options{}), new(kversion.Versions)
+		create(t, source.Client(), nil, "orders")
+		fill(t, source.Client(), "orders", 2)
+		for key, version := range map[kmsg.Key]int16{kmsg.ApiVersions: 2, kmsg.Metadata: 7, kmsg.ListOffsets: 4, kmsg.Fetch: 10} {
+			versions.SetMaxKeyVersion(key.Int16(), version)
+		}
+		as := trial{target: virtual.Start(t, broker.Options{}), free: 1 << 40, source: source.Options()}
+		as.source.Tuning = []kgo.Opt{kgo.MaxVersions(versions)}
+		r := as.run(t)
+		expect(t, r, mirrorjob.Note, "no topic ids")
+		if len(r.Topics) != 1 || r.Bytes == 0 || r.Findings[0].Severity == mirrorjob.Problem {
+			t.Errorf("%+v", r)
+		}
+	})
+}
