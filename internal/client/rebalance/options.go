@@ -8,6 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/balance"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // Options configures a run.
@@ -48,9 +49,11 @@ const (
 	movesMax, ordersMax = 50, 200
 	// One roomShare-th of each disk is left free.
 	roomShare = 20
-	// pollInterval is how often the brokers are asked for progress.
-	pollInterval = 500 * time.Millisecond
 )
+
+// polls are the intervals at which the brokers are asked for progress. They start short, since small partitions move within
+// milliseconds.
+var polls = retry.Backoff{Min: 10 * time.Millisecond, Max: 500 * time.Millisecond}
 
 // session is one run, connected to the cluster.
 type session struct {

@@ -19,9 +19,9 @@ import (
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
-// electionTries bounds the attempts at an election, and verifyTries those of the final check, which are pollInterval
-// apart. Every electAgain checks, elections that another replica has won are repeated.
-const electionTries, verifyTries, electAgain = 10, 30, 5
+// electionTries bounds the attempts at an election, and verifyTries those of the final check, one for each of the
+// polls. Every electAgain checks, elections that another replica has won are repeated.
+const electionTries, verifyTries, electAgain = 15, 35, 5
 
 // Run rebalances the cluster. When ctx ends, Run starts no further move, reports those in progress, which continue, and
 // returns an error.
@@ -105,9 +105,8 @@ func (e *execution) run(ctx context.Context) error {
 		return err
 	}
 	told := time.Now()
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
-	for {
+	for n := 0; ; n++ {
+		next := time.Now().Add(polls.Delay(n))
 		if err := e.step(ctx); err != nil {
 			return e.stopped(ctx, t, err)
 		}
@@ -121,10 +120,7 @@ func (e *execution) run(ctx context.Context) error {
 			told = now
 			e.progress()
 		}
-		select {
-		case <-tick.C:
-		case <-ctx.Done():
-		}
+		_ = retry.Sleep(ctx, time.Until(next)) // the next step reports an interruption
 	}
 	e.progress()
 	if err := errors.Join(t.cleanUp(ctx), e.verify(ctx)); err != nil {
@@ -199,7 +195,7 @@ func (e *execution) verify(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := retry.Sleep(ctx, pollInterval); err != nil {
+		if err := retry.Sleep(ctx, polls.Delay(tries-1)); err != nil {
 			return err
 		}
 	}
