@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"runtime"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -24,10 +25,16 @@ var portCursor = rand.Uint32N(lastPort - firstPort)
 
 // FreePort returns a port that is free at this moment, as is its admin port, and that neither this process nor another
 // that uses this package has been given lately. It may be called concurrently.
-func FreePort() (int, error) {
+//
+// The ports at the given distances above it are free and reserved too. That is for a program that derives several ports
+// from one: each reservation holds a file open, so a whole row would take hundreds.
+func FreePort(above ...int) (int, error) {
+	taken := func(port int) bool {
+		return port >= lastPort || !reserve(port) || !unused(port) || !unused(port+AdminPortOffset)
+	}
 	for range lastPort - firstPort {
 		port := firstPort + int(atomic.AddUint32(&portCursor, 1)%(lastPort-firstPort))
-		if reserve(port) && unused(port) && unused(port+AdminPortOffset) {
+		if !taken(port) && !slices.ContainsFunc(above, func(distance int) bool { return taken(port + distance) }) {
 			return port, nil
 		}
 	}

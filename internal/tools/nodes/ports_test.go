@@ -41,3 +41,11 @@ func TestAGivenPortIsReserved(t *testing.T) {
 		t.Errorf("port %d was given twice", port)
 	}
 }
+
+func TestPortsAboveAreReservedToo(t *testing.T) {
+	port, err := FreePort(1, 200)
+	require.NoError(t, err)
+	if reserve(port+1) || reserve(port+200) || port+200 >= lastPort {
+		t.Errorf("the ports above %d are not reserved", port)
+	}
+}
