@@ -3,6 +3,7 @@ package main
 import (
 	"fmt"
 	"os"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"testing"
@@ -11,10 +12,14 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/cli"
+	"github.com/chronik/chronik/internal/tools/nodes"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
 // consent is what a destructive command does without --yes and without a terminal.
@@ -129,7 +134,7 @@ func TestEveryCommandIsDestructiveOrHarmless(t *testing.T) {
 // twoClusters are production, which the current profile names, and staging. Both have the same things.
 type twoClusters struct {
 	*testing.T
-	prod, staging *brokertest.Broker
+	prod, staging oneNode
 }
 
 func (w twoClusters) run(args ...string) (code int, said string) {
@@ -148,13 +153,34 @@ func (w twoClusters) must(line string) string {
 	return said
 }
 
+// oneNode is a cluster of one node, which runs until the test ends.
+type oneNode struct {
+	addr, registry string
+	mirrors        mirrors.Client
+}
+
+// startNode starts a process. A node inside this program would slow down each of its thousands of runs as chronik.
+func startNode(t *testing.T) oneNode {
+	server, err := buildServer()
+	require.NoError(t, err)
+	port, err := nodes.FreePort()
+	require.NoError(t, err)
+	httpAddr := fmt.Sprint("127.0.0.1:", port)
+	c, err := cluster.OneChronik(server, "offsets.topic.num.partitions=1", "http.addr="+httpAddr, "super.users=User:ANONYMOUS",
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
+	require.NoError(t, err)
+	t.Cleanup(func() { require.NoError(t, c.Close(false)) })
+	n := c.Node(1)
+	require.NoError(t, n.Start())
+	require.NoError(t, n.AwaitReady(t.Context()))
+	admin, err := client.New(client.Options{Servers: []string{n.Addr}, Timeout: waitMax})
+	require.NoError(t, err)
+	t.Cleanup(admin.Close)
+	return oneNode{n.Addr, "http://" + httpAddr, mirrors.Client{Cluster: admin}}
+}
+
 func startTwoClusters(t *testing.T) twoClusters {
-	start := func() *brokertest.Broker {
-		return brokertest.Start(t, t.TempDir(), "offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1",
-			"http.addr=127.0.0.1:0", "super.users=User:ANONYMOUS", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer")
-	}
-	w, source := twoClusters{t, start(), start()}, start()
-	source.CreateTopic(t, "copied", 1)
+	w, source := twoClusters{t, startNode(t), startNode(t)}, startNode(t)
 	t.Chdir(t.TempDir())
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("HOME", t.TempDir())
@@ -163,13 +189,14 @@ func startTwoClusters(t *testing.T) twoClusters {
 		require.NoError(t, os.Unsetenv(name))
 	}
 	for name, text := range map[string]string{
-		"password": "secret", "s.avsc": `"string"`, "staging": "bootstrap.servers=" + w.staging.Addr, "absent.yaml": "topics: {orders: {absent: true}}",
+		"password": "secret", "s.avsc": `"string"`, "staging": "bootstrap.servers=" + w.staging.addr, "absent.yaml": "topics: {orders: {absent: true}}",
 	} {
 		require.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
-	w.must("profile create prod -b " + w.prod.Addr + " --schema-registry " + w.prod.HTTPURL())
-	w.must("profile create staging -b " + w.staging.Addr)
-	for _, b := range []*brokertest.Broker{w.prod, w.staging} {
+	w.must("topic create copied -p 1 -b " + source.addr)
+	w.must("profile create prod -b " + w.prod.addr + " --schema-registry " + w.prod.registry)
+	w.must("profile create staging -b " + w.staging.addr)
+	for _, b := range []oneNode{w.prod, w.staging} {
 		for _, line := range []string{
 			"topic create orders gone -p 2", "topic delete gone", "topic produce orders -p 0", "group seek billing -t orders --to +1",
 			"group seek billing --to +2", "schema register orders-value s.avsc", "user create alice --password-file password",
@@ -177,9 +204,11 @@ func startTwoClusters(t *testing.T) twoClusters {
 			"cluster config set log.retention.ms=9w", "client metrics set all interval.ms=9000", "group config set billing share.retry.backoff.ms=9s",
 			"policy set orders partitions.max=99",
 		} {
-			w.must(line + " --yes -b " + b.Addr)
+			w.must(line + " --yes -b " + b.addr)
 		}
-		b.Mirror("dr", source, model.MirrorSpec{NoSchemas: true, NoACLs: true, NoQuotas: true})
+		spec := model.MirrorSpec{Source: []string{source.addr}, NoSchemas: true, NoACLs: true, NoQuotas: true}
+		_, err := b.mirrors.Create(t.Context(), "dr", mirrorjob.Create{Spec: spec}, nil)
+		require.NoError(t, err)
 	}
 	w.must("backup saved orders")
 	return w
@@ -188,17 +217,18 @@ func startTwoClusters(t *testing.T) twoClusters {
 // state returns all that the commands of the table could change.
 func (w twoClusters) state() string {
 	state := w.must("profile list --format json") + w.must("profile describe prod")
-	for _, b := range []*brokertest.Broker{w.prod, w.staging} {
+	for _, b := range []oneNode{w.prod, w.staging} {
 		for _, line := range []string{
 			"topic list", "topic describe orders", "topic consume orders -e", "group history billing", "schema list", "schema mode",
 			"schema compatibility", "user list", "user group list", "acl list", "quota list", "cluster config list", "client metrics list",
 			"group config list billing",
 			"policy list",
 		} {
-			state += w.must(line + " -b " + b.Addr)
+			state += w.must(line + " -b " + b.addr)
 		}
-		image := b.Image()
-		state += fmt.Sprintln(image.Mirrors.ByName("dr").Spec, image.Topics.OfMirror("dr")[0].Mirror.Phase, image.Cordoned(1))
+		mirror, err := b.mirrors.Status(w.Context(), "dr")
+		require.NoError(w, err)
+		state += fmt.Sprintln(mirror.Spec, mirror.Topics[0].Phase, strings.Contains(w.must("node list -b "+b.addr), " cordoned "))
 	}
 	return state
 }
@@ -254,7 +284,7 @@ var removedIfEmpty = []string{"topics", "exclude-topics", "groups", "exclude-gro
 
 // slipsOfPlace tries the ways to name one cluster or registry and mean another.
 func (w twoClusters) slipsOfPlace(line string) {
-	prod, staging := w.prod.Addr, w.staging.Addr
+	prod, staging := w.prod.addr, w.staging.addr
 	for _, slip := range [][3]string{
 		{"twice", "", "-b " + prod + " -b " + staging},
 		{"twice", "", "--profile prod --profile staging"},
@@ -278,12 +308,13 @@ func (w twoClusters) slipsOfPlace(line string) {
 	}
 	if strings.HasPrefix(line, "schema") {
 		w.refused("--schema-registry is empty", line+" --schema-registry _")
-		w.refused("twice", line+" --schema-registry cluster --schema-registry "+w.staging.HTTPURL())
+		w.refused("twice", line+" --schema-registry cluster --schema-registry "+w.staging.registry)
 		w.refused("say which registry", line+" --profile prod --command-config password")
 	}
 }
 
 func TestASlipDestroysNothing(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // each run builds all commands anew, and the heap is small
 	w := startTwoClusters(t)
 	before := w.state()
 	for _, row := range destructiveTable {
@@ -293,7 +324,7 @@ func TestASlipDestroysNothing(t *testing.T) {
 		}
 		if row.consent == asks || row.consent == refuses {
 			code, said := w.run(strings.Fields(row.line + " --profile staging")...)
-			asked := code == 1 && strings.Contains(said, "Cluster "+w.staging.Addr+" (profile staging): ")
+			asked := code == 1 && strings.Contains(said, "Cluster "+w.staging.addr+" (profile staging): ")
 			if code == 2 || row.consent == asks && !asked {
 				t.Errorf("%s: exit %d: %s", row.line, code, said)
 			}
@@ -320,11 +351,11 @@ func TestASlipDestroysNothing(t *testing.T) {
 	}
 
 	// A question names the registry that is reached, and a profile still works with other addresses of its cluster.
-	if _, said := w.run("schema", "delete", "orders-value"); !strings.Contains(said, "Registry "+strings.TrimPrefix(w.prod.HTTPURL(), "http://")) {
+	if _, said := w.run("schema", "delete", "orders-value"); !strings.Contains(said, "Registry "+strings.TrimPrefix(w.prod.registry, "http://")) {
 		t.Error(said)
 	}
 	w.must("profile alter staging -b 127.0.0.1:0")
-	w.must("topic trim orders --all --yes --profile staging -b " + w.staging.Addr)
+	w.must("topic trim orders --all --yes --profile staging -b " + w.staging.addr)
 	if w.state() == before || w.must("topic consume orders -e") != "a\nb\nc\n" {
 		t.Error("the trim has not gone to staging alone")
 	}

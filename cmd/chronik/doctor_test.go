@@ -18,7 +18,9 @@ import (
 
 // The commands that the doctor suggests are taken from its source, so that rare findings are covered too.
 func TestTheDoctorsCommandsExist(t *testing.T) {
-	server, found := buildServer(t), map[string]bool{}
+	server, err := buildServer()
+	require.NoError(t, err)
+	found := map[string]bool{}
 	files, _ := filepath.Glob("../../internal/tools/doctor/*.go")
 	for _, file := range slices.DeleteFunc(files, func(file string) bool { return strings.HasSuffix(file, "_test.go") }) {
 		source, err := os.ReadFile(file)

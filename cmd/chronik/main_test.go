@@ -3,12 +3,14 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
+	"sync"
 	"testing"
 	"time"
 
@@ -22,7 +24,7 @@ import (
 const waitMax = 40 * time.Second
 
 func TestMain(m *testing.M) {
-	testscript.Main(m, map[string]func(){"chronik": func() {
+	testscript.Main(suite{m}, map[string]func(){"chronik": func() {
 		if os.Getenv("CHRONIK_BROKERS") == "" { // a script can empty a variable, but not unset it
 			_ = os.Unsetenv("CHRONIK_BROKERS") // it fails only for an invalid name
 		}
@@ -30,10 +32,24 @@ func TestMain(m *testing.M) {
 	}})
 }
 
+// scriptsAtOnce is the default of -parallel. Scripts mostly wait, so two cores keep several going. Each runs up to five
+// nodes, so one for each core of a large machine would need too much memory.
+const scriptsAtOnce = "6"
+
+// suite prepares the process that runs the tests, as opposed to those in which this program is chronik.
+type suite struct{ *testing.M }
+
+func (s suite) Run() int {
+	skipSyncs()
+	_ = flag.Set("test.parallel", scriptsAtOnce) // the command line is parsed later, and overrides it
+	return s.M.Run()
+}
+
 // TestScripts runs testdata/script in parallel: what a user types and sees, against real nodes.
 // Each script has a home directory of its own. The functions in Cmds say what they add.
 func TestScripts(t *testing.T) {
-	server := buildServer(t)
+	server, err := buildServer()
+	require.NoError(t, err)
 	oldData, err := filepath.Abs("../../internal/testkit/brokertest/testdata/metadata-version-31")
 	require.NoError(t, err)
 	testscript.Run(t, testscript.Params{
@@ -67,25 +83,29 @@ func TestScripts(t *testing.T) {
 			"kafkadir":    scriptCommand(1, scriptKafkaDir),
 			"release":     scriptCommand(1, scriptRelease),
 			"secured":     scriptCommand(1, scriptSecured),
+			"slow":        scriptCommand(0, scriptSlow),
 			"suggested":   scriptCommand(1, scriptSuggested),
 			"transact":    scriptCommand(1, scriptTransact),
 		},
 	})
 }
 
-// buildServer builds without the profile, which would have every package compiled again.
+// buildServer returns the path of chronik-server. It is built once, beside testscript's chronik, and is removed with that.
 // TEST_SERVER names a chronik-server to take instead.
-func buildServer(t *testing.T) string {
+var buildServer = sync.OnceValues(func() (string, error) {
 	if path := os.Getenv("TEST_SERVER"); path != "" {
-		return path
+		return path, nil
 	}
-	path := filepath.Join(t.TempDir(), "chronik-server")
-	if out, err := exec.Command("go", "build", "-pgo=off", "-buildvcs=false", "-ldflags=-s -w", "-o", path,
-		"../chronik-server").CombinedOutput(); err != nil {
-		t.Fatalf("build chronik-server: %v\n%s", err, out)
+	chronik, err := exec.LookPath("chronik")
+	if err != nil {
+		return "", err
 	}
-	return path
-}
+	path := filepath.Join(filepath.Dir(chronik), "chronik-server")
+	if out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "../chronik-server").CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build chronik-server: %w\n%s", err, out)
+	}
+	return path, nil
+})
 
 func scriptCommand(argsMin int, run func(*testscript.TestScript, []string)) func(*testscript.TestScript, bool, []string) {
 	return func(ts *testscript.TestScript, negated bool, args []string) {
@@ -123,6 +143,11 @@ func scriptEventually(ts *testscript.TestScript, args []string) {
 		}
 		return nil
 	})
+}
+
+// scriptSlow is "slow". It skips the script, as require.Slow does a test.
+func scriptSlow(ts *testscript.TestScript, _ []string) {
+	require.Slow(ts.Value(testKey{}).(testing.TB))
 }
 
 // scriptExits is "exits CODE PROGRAM ARG...".

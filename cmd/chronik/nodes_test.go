@@ -8,7 +8,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -35,12 +34,16 @@ type testNode struct {
 	spec          cluster.Spec
 }
 
+// clusterDefaults come before a script's own settings. The first spares each cluster 50 logs. The second keeps nodes on a busy
+// machine from being fenced; one that is killed is noticed by its closed connections.
+var clusterDefaults = []string{"offsets.topic.num.partitions=3", "broker.session.timeout.ms=9000"}
+
 // scriptCluster is "cluster N [name=value...]". It starts nodes, and waits until each knows all. It sets
 // $CHRONIK_BROKERS, and for each node $NODE1, $ADMIN1, $RAFT1 (all host:port) and $DATA1.
 // The node's output is in node1.log.
 func scriptCluster(ts *testscript.TestScript, args []string) {
 	c := ts.Value(clusterKey{}).(*testCluster)
-	c.settings, c.nodes = args[1:], map[int]*testNode{}
+	c.settings, c.nodes = slices.Concat(clusterDefaults, args[1:]), map[int]*testNode{}
 	var all []*testNode
 	var brokers []string
 	for i := range scriptNumber(ts, args[0]) {
@@ -153,16 +156,11 @@ func scriptStandalone(ts *testscript.TestScript, args []string) {
 	ts.Setenv("CHRONIK_BROKERS", n.Addr)
 }
 
-// portRow is held while a script takes consecutive ports. Two that did so at once would take each other's next port.
-var portRow sync.Mutex
-
 // scriptSecured is "secured DIR". It runs chronik-server init, and starts its one node.
 // $NODE1 is the node's listener that requires a client certificate.
 func scriptSecured(ts *testscript.TestScript, args []string) {
 	c := ts.Value(clusterKey{}).(*testCluster)
-	portRow.Lock()
-	port, err := cluster.FreePorts(int(setup.SASLPort) + 1)
-	portRow.Unlock()
+	port, err := nodes.FreePort(int(setup.ClusterPort), int(setup.SASLPort))
 	ts.Check(err)
 	ts.Check(ts.Exec(c.server, "init", "--dir", args[0], "--kafka-port", strconv.Itoa(port)))
 	n := &testNode{spec: cluster.Spec{ID: 1, WorkDir: ts.MkAbs("."), LogPath: ts.MkAbs("node1.log")}}

@@ -1,0 +1,6 @@
+//go:build !linux
+
+package main
+
+// skipSyncs does nothing, since it needs Linux.
+func skipSyncs() bool { return false }
