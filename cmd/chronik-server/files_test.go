@@ -12,6 +12,7 @@ import (
 	"testing"
 	"unicode/utf16"
 
+	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -121,7 +122,7 @@ func (o outcome) check(t *testing.T, file, text string) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	log := &startLog{ready: stop}
-	code := run(ctx, args, log, log, process{build: newBroker})
+	code := run(ctx, args, log, log, process{build: brokerOn(brokertest.CachedDisk())})
 	switch {
 	case strings.Contains(log.String(), canary):
 		t.Errorf("a secret is logged:\n%s", log)

@@ -17,6 +17,7 @@ import (
 	"os"
 
 	"github.com/chronik/chronik/internal/platform/tuning"
+	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 // Exit codes.
@@ -29,7 +30,7 @@ const (
 )
 
 func main() {
-	os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr, process{tune: tuning.CoarsenTimers, build: newBroker}))
+	os.Exit(run(context.Background(), os.Args[1:], os.Stdout, os.Stderr, process{tune: tuning.CoarsenTimers, build: brokerOn(vfs.OS())}))
 }
 
 // run is main with its environment passed as arguments, for tests. It returns the exit code.

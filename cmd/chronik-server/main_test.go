@@ -17,6 +17,7 @@ import (
 
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/tools/nodes"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -31,7 +32,8 @@ func TestMain(m *testing.M) {
 // what they see. fake-server is chronik-server with a broker that does what
 // FAKE_BROKER says. PORT is the first of the ports that dev needs for three nodes.
 func TestCommandLine(t *testing.T) {
-	port := freePorts(t, 103)
+	port, err := nodes.FreePort(1, 2, 100, 101, 102)
+	require.NoError(t, err)
 	testscript.Run(t, testscript.Params{Dir: "testdata/script", Setup: func(env *testscript.Env) error {
 		env.Setenv("PORT", strconv.Itoa(port))
 		return nil

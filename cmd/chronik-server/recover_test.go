@@ -73,7 +73,9 @@ func (s *site) start(args []string) *runningNode {
 	n, built := &runningNode{ended: make(chan struct{})}, make(chan struct{})
 	root := newRootCommand(process{build: func(c *config.Config, _ *slog.Logger) (_ node, err error) {
 		defer close(built)
-		n.Broker, err = broker.New(broker.Options{Config: c, Logger: slog.New(slog.NewTextHandler(s.t.Output(), nil)).With("on", c.NodeID)})
+		n.Broker, err = broker.New(broker.Options{
+			Config: c, FS: brokertest.CachedDisk(), Logger: slog.New(slog.NewTextHandler(s.t.Output(), nil)).With("on", c.NodeID),
+		})
 		return n.Broker, err
 	}})
 	root.SetArgs(args)
@@ -272,7 +274,7 @@ func (s *site) growToThree(one *runningNode) {
 			return err
 		})
 	}
-	s.wantOutput("", []string{"balance", "--bootstrap-servers", s.address(1)}, "error: <nil>")
+	s.wantOutput("", []string{"balance", "--sample", "10ms", "--bootstrap-servers", s.address(1)}, "error: <nil>")
 	require.Eventually(s.t, func() error {
 		if p := one.Image().Topics.ByName("followed").Partitions[0]; len(p.ISR) < 3 || p.Leader == model.NoNode {
 			return fmt.Errorf("followed is %+v", p)

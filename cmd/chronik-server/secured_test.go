@@ -18,6 +18,7 @@ import (
 
 	"github.com/chronik/chronik/internal/security/certificate"
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -78,7 +79,7 @@ func TestKafkasFilesWithSASLBetweenBrokersFormACluster(t *testing.T) {
 		nodes.Go(func() {
 			defer stop()
 			code := run(ctx, []string{"--log-format", "json", "--log-level", "debug", "--config", file}, log, log,
-				process{build: newBroker})
+				process{build: brokerOn(brokertest.CachedDisk())})
 			if code != exitOK || log.node != id || strings.Contains(log.String(), canary) {
 				t.Errorf("node %d: exit code %d:\n%s", id, code, log)
 			}

@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/tuning"
+	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/tools/localcluster"
 )
 
@@ -196,11 +197,14 @@ func stopOnSignals(ctx context.Context, log *slog.Logger, stops ...os.Signal) (s
 	}
 }
 
-func newBroker(c *config.Config, logger *slog.Logger) (node, error) {
-	newConsole := func(o consoleconfig.Options) (admin.Console, error) { return console.New(o) }
-	b, err := broker.New(broker.Options{Config: c, Logger: logger, Console: newConsole})
-	if err != nil {
-		return nil, err
+// brokerOn returns the function that builds a real broker, with its files on disk.
+func brokerOn(disk vfs.FS) func(*config.Config, *slog.Logger) (node, error) {
+	return func(c *config.Config, logger *slog.Logger) (node, error) {
+		newConsole := func(o consoleconfig.Options) (admin.Console, error) { return console.New(o) }
+		b, err := broker.New(broker.Options{Config: c, Logger: logger, FS: disk, Console: newConsole})
+		if err != nil {
+			return nil, err
+		}
+		return b, nil
 	}
-	return b, nil
 }
