@@ -22,6 +22,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // counter is an application whose n-th transaction writes "name n" to each partition of the topic "out", and commits the offset
@@ -174,7 +175,11 @@ func TestBackupsBesideTransactions(t *testing.T) {
 	t.Parallel()
 	c := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, smallCoordinators...)
 	saveAndCheck := newSource(t, c.Nodes[0].Addr).load(4)
-	for range 12 {
+	backups := 4
+	if require.Long() {
+		backups = 24
+	}
+	for range backups {
 		saveAndCheck()
 	}
 }

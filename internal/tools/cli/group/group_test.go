@@ -89,7 +89,7 @@ func TestPartitionsWithoutACommitHaveLag(t *testing.T) {
 	// Consumers that choose their own partitions are not expected to commit the others.
 	w.run("seek g --topic t:1 --to end", "exit 0")
 	w.run("list", `g classic Empty \d+ 0 0s - `)
-	stuck := w.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit())
+	stuck := w.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.FetchMaxWait(20*time.Millisecond))
 	require.NoError(t, stuck.PollFetches(ctx).Err())
 	w.run("describe g", "lag 5 .* t 0 - 6 5 5h.* t 1 0 0 0 0s .* In t-0 the group has committed no offset")
 	require.NoError(t, stuck.LeaveGroupContext(ctx))

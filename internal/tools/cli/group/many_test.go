@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"net/http"
-	"os"
 	"strings"
 	"testing"
 	"time"
@@ -25,7 +24,7 @@ import (
 // ids, and -v shows the times.
 func TestManyGroupsTopicsAndTransactions(t *testing.T) {
 	groups, topics, ids := 2000, 2, 2
-	if os.Getenv("CHRONIK_LONG") != "" {
+	if require.Long() {
 		groups, topics, ids = 50_000, 5000, 10_000
 	}
 	w := newWorld(t, "admin.addr=127.0.0.1:0")

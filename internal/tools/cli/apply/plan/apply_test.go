@@ -103,11 +103,14 @@ func applyUntilKilled(t *testing.T, address string, declared manifest.Objects, r
 func TestRandomFilesConvergeAlsoAfterAKilledRun(t *testing.T) {
 	t.Parallel()
 	cluster := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, withACLs...)
-	seed := rand.Uint64()
+	seed, rounds := uint64(1), 6
+	if require.Long() {
+		seed, rounds = rand.Uint64(), 24
+	}
 	t.Logf("seed %d", seed)
 	g := manifesttest.Generator{Rand: rand.New(rand.NewPCG(seed, 0)), Nodes: 3}
 	expected, kills := manifest.Objects{}, 0
-	for round := range 12 {
+	for round := range rounds {
 		text := g.Next()
 		declared, address := parse(t, text), cluster.Nodes[round%3].Addr
 		if round%2 == 1 && applyUntilKilled(t, address, declared, int32(g.Rand.IntN(3*round))) {

@@ -157,6 +157,14 @@ func (h *history) rest(from placed) Range {
 	return r
 }
 
+// seeds returns how many cases a search tries.
+func seeds(usual, long uint64) uint64 {
+	if require.Long() {
+		return long
+	}
+	return usual
+}
+
 func options(fs vfs.FS) Options {
 	return Options{FS: fs, Dir: testDir, End: model.NoOffset, Progress: func(int64, int64) {}}
 }
@@ -223,7 +231,7 @@ func (h *history) repair(t *testing.T, what string, fs vfs.FS, lost ...Range) *R
 // Each batch is damaged in turn, and each segment cut or removed. With the other files intact, no transaction stays in doubt.
 // Without them, none that was aborted is served.
 func TestEveryDamage(t *testing.T) {
-	for seed := range uint64(2) {
+	for seed := range seeds(1, 2) {
 		h := newHistory(t, seed)
 		for _, witnesses := range []bool{true, false} {
 			f := func(what string, b placed, damage func(vfs.FS), lost ...Range) {
@@ -254,7 +262,7 @@ func TestEveryDamage(t *testing.T) {
 
 func TestSeveralHoles(t *testing.T) {
 	h := newHistory(t, 3)
-	for seed := range uint64(150) {
+	for seed := range seeds(30, 150) {
 		fs, rng := h.fs.Clone(), rand.New(rand.NewPCG(seed, 1))
 		for _, i := range rng.Perm(len(h.batches))[:8] {
 			flip(t, fs, h.batches[i], []int{10, 22, 70}[rng.IntN(3)])
