@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/platform/release"
 	"github.com/chronik/chronik/internal/tools/bench"
+	"github.com/chronik/chronik/internal/tools/bench/limits"
 	"github.com/chronik/chronik/internal/tools/bench/output"
 )
 
@@ -76,7 +77,7 @@ func newCommand() *cobra.Command {
 	f.Add(c.Flags())
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return &usageError{err} })
 	complete(c)
-	c.AddCommand(newCompareCommand(kafkaAndChronik), newGroupsCommand(), newLimitsCommand())
+	c.AddCommand(newCompareCommand(kafkaAndChronik), newGroupsCommand(), newLimitsCommand(limits.DefaultEffort()))
 	return c
 }
 

@@ -12,10 +12,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/spf13/cobra"
+
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
+	"github.com/chronik/chronik/internal/tools/bench/limits"
 	"github.com/chronik/chronik/internal/tools/bench/load"
 	"github.com/chronik/chronik/internal/tools/bench/report"
 )
@@ -58,15 +61,7 @@ func (s testSystem) Close() error                                      { return 
 
 // runCompare runs the compare command on the given systems. Its loads end after a few records.
 func runCompare(ctx context.Context, t *testing.T, all []comparison.System, line ...string) (code int, stdout, stderr string) {
-	var out bytes.Buffer
-	var errs logtest.Buffer
-	c := newCommand()
-	for _, sub := range c.Commands() {
-		if sub.Name() == "compare" {
-			c.RemoveCommand(sub)
-		}
-	}
-	c.AddCommand(newCompareCommand(func(_ context.Context, _ *compareFlags, o *comparison.Options) (javaProducers, error) {
+	sub := newCompareCommand(func(_ context.Context, _ *compareFlags, o *comparison.Options) (javaProducers, error) {
 		o.Systems = all
 		for _, scenario := range o.Scenarios {
 			for i := range scenario.Shapes {
@@ -74,8 +69,22 @@ func runCompare(ctx context.Context, t *testing.T, all []comparison.System, line
 			}
 		}
 		return nil, nil
-	}))
-	code = execute(ctx, c, append([]string{"compare", "--limits=false", "--settle", "0", "--results", t.TempDir()}, line...), &out, &errs)
+	})
+	return runWith(ctx, sub, append([]string{"compare", "--limits=false", "--settle", "0", "--results", t.TempDir()}, line...)...)
+}
+
+// runWith runs a command line, with sub in place of the subcommand of its name.
+func runWith(ctx context.Context, sub *cobra.Command, line ...string) (code int, stdout, stderr string) {
+	var out bytes.Buffer
+	var errs logtest.Buffer
+	c := newCommand()
+	for _, usual := range c.Commands() {
+		if usual.Name() == sub.Name() {
+			c.RemoveCommand(usual)
+		}
+	}
+	c.AddCommand(sub)
+	code = execute(ctx, c, line, &out, &errs)
 	return code, out.String(), errs.String()
 }
 
@@ -243,8 +252,9 @@ func TestWrongComparisons(t *testing.T) {
 // A very short measurement is enough to run every step.
 func TestLimits(t *testing.T) {
 	t.Parallel()
+	small := func() *cobra.Command { return newLimitsCommand(limits.Effort{CopyBytes: 1 << 20}) }
 	short := []string{"limits", "--dir", t.TempDir(), "--each", "5ms", "--file-size", "2"}
-	code, out, errs := command(t, append(short, "--format", "json")...)
+	code, out, errs := runWith(t.Context(), small(), append(short, "--format", "json")...)
 	var found struct {
 		Cores   int
 		Ceiling struct{ Unsynced, Synced float64 }
@@ -256,7 +266,7 @@ func TestLimits(t *testing.T) {
 	if !strings.Contains(errs, "measuring loopback TCP\n") {
 		t.Errorf("%s", errs)
 	}
-	code, out, errs = command(t, short...)
+	code, out, errs = runWith(t.Context(), small(), short...)
 	if code != exitOK || !strings.Contains(out, "\nceiling of producing 3 copies, all on this machine  ") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}

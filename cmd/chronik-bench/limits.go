@@ -33,14 +33,14 @@ type limitsFlags struct {
 	fileMiB     int64
 }
 
-func newLimitsCommand() *cobra.Command {
+func newLimitsCommand(usual limits.Effort) *cobra.Command {
 	var f limitsFlags
 	c := &cobra.Command{
 		Use: "limits", Short: "Measure the machine's memory, network and disk", Long: limitsDescription, Example: limitsExamples,
 		Args: noArguments,
-		RunE: func(cmd *cobra.Command, _ []string) error { return measureLimits(cmd, &f) },
+		RunE: func(cmd *cobra.Command, _ []string) error { return measureLimits(cmd, &f, usual) },
 	}
-	usual, set := limits.DefaultEffort(), c.Flags()
+	set := c.Flags()
 	set.SortFlags = false
 	f.each = bench.Seconds(usual.Each)
 	set.StringVar(&f.dir, "dir", ".", "`directory` on the disk that brokers write to")
@@ -52,7 +52,7 @@ func newLimitsCommand() *cobra.Command {
 	return c
 }
 
-func measureLimits(cmd *cobra.Command, f *limitsFlags) error {
+func measureLimits(cmd *cobra.Command, f *limitsFlags, e limits.Effort) error {
 	format, err := tableOrJSON(f.format)
 	switch {
 	case err != nil:
@@ -66,7 +66,6 @@ func measureLimits(cmd *cobra.Command, f *limitsFlags) error {
 	note := func(text string) { fmt.Fprintln(stderr, text) } //nolint:errcheck // progress output is best effort
 	ctx, release := cancelOnSignal(cmd.Context(), note)
 	defer release()
-	e := limits.DefaultEffort()
 	e.Each, e.FileBytes = f.each.Duration(), f.fileMiB<<20
 	found, err := e.Measure(ctx, f.dir, func(what string) { note("measuring " + what) })
 	if err != nil {
