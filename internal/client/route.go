@@ -113,9 +113,6 @@ func (r *Route) dialNext() (net.Conn, error) {
 	return net.Dial("tcp", addr)
 }
 
-// Leader returns the leader's address. It may be called only while the Route is connected.
-func (r *Route) Leader() net.Addr { return r.leader.RemoteAddr() }
-
 // Close closes the connection to the leader. The Route stays usable, and looks for the leader again.
 func (r *Route) Close() {
 	if r.leader != nil {
