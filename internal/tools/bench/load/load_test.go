@@ -103,7 +103,7 @@ func TestTransactionsAreAcknowledgedTogether(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		cluster := newFakeCluster(t)
 		s := runSenders(t, Plan{Duration: time.Second, Rate: 100}, 1, cluster, func(w sender) runner {
-			return newTransactions(w, cluster, 10)
+			return newTransactions(w, cluster, 10, time.Second)
 		})
 		side := s.collector.Side(sideProduce)
 		// The first of each ten waits for the other nine, 10 ms each.
@@ -122,7 +122,7 @@ func TestTransactionsThatCannotBeBegunEnd(t *testing.T) {
 		cluster := newFakeCluster(t)
 		cluster.refuses = errors.New("fenced")
 		s := runSenders(t, Plan{Duration: time.Second}, 1, cluster, func(w sender) runner {
-			return newTransactions(w, cluster, 10)
+			return newTransactions(w, cluster, 10, time.Second)
 		})
 		if side := s.collector.Side(sideProduce); side.Records != 0 || side.Errors["fenced"] < 50 {
 			t.Errorf("%d records, errors %v", side.Records, side.Errors)

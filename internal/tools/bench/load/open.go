@@ -116,7 +116,7 @@ func (r *run) addSender(to *kgo.Client, i int) {
 	case r.Plan.Async:
 		r.senders = append(r.senders, newAsyncSender(w, r.Plan.buffered()))
 	case r.Plan.Transactional:
-		r.senders = append(r.senders, newTransactions(w, to, r.Plan.TransactionRecords))
+		r.senders = append(r.senders, newTransactions(w, to, r.Plan.TransactionRecords, r.Plan.DeliveryTimeout))
 	default:
 		r.senders = append(r.senders, newSyncSender(w))
 	}

@@ -1,10 +1,12 @@
 package load
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -22,10 +24,14 @@ type transactions struct {
 	sender
 	in    transactor
 	slots []*slot
+	// endMax bounds EndTransaction, which would wait for a coordinator forever.
+	endMax time.Duration
+	// unended is how the last transaction has yet to be ended, or nil. Until then the client begins no other.
+	unended *kgo.TransactionEndTry
 }
 
-func newTransactions(w sender, in transactor, records int) *transactions {
-	t := &transactions{sender: w, in: in}
+func newTransactions(w sender, in transactor, records int, endMax time.Duration) *transactions {
+	t := &transactions{sender: w, in: in, endMax: endMax}
 	for range records {
 		t.slots = append(t.slots, &slot{Slot: w.maker.NewSlot()})
 	}
@@ -65,6 +71,11 @@ func (t *transactions) run(ctx context.Context) {
 
 // transaction runs one transaction and returns its records. No records and no error mean that the window has ended.
 func (t *transactions) transaction(ctx context.Context, timer *time.Timer) (sent []*slot, err error) {
+	if t.unended != nil {
+		if err := t.end(ctx, *t.unended); err != nil {
+			return nil, err
+		}
+	}
 	if err := t.in.BeginTransaction(); err != nil {
 		return nil, err
 	}
@@ -85,12 +96,29 @@ func (t *transactions) transaction(ctx context.Context, timer *time.Timer) (sent
 		t.to.Produce(ctx, &s.record, done)
 		sent = append(sent, s)
 	}
-	if err := t.in.Flush(ctx); err != nil {
+	// Flush does not wait for the records that the client has refused because ctx had ended.
+	if err := cmp.Or(t.in.Flush(ctx), ctx.Err()); err != nil {
 		return sent, err
 	}
 	end := kgo.TryCommit
 	if failed != nil || len(sent) == 0 {
 		end = kgo.TryAbort
 	}
-	return sent, errors.Join(failed, t.in.EndTransaction(ctx, end))
+	return sent, errors.Join(failed, t.end(ctx, end))
+}
+
+// end ends the transaction, and notes what the client wants next if that fails.
+func (t *transactions) end(ctx context.Context, how kgo.TransactionEndTry) error {
+	ctx, cancel := context.WithTimeout(ctx, t.endMax)
+	defer cancel()
+	err := t.in.EndTransaction(ctx, how)
+	switch {
+	case errors.Is(err, kerr.OperationNotAttempted), errors.Is(err, kerr.TransactionAbortable):
+		t.unended = new(kgo.TryAbort)
+	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, kerr.UnknownServerError): // the outcome is unknown
+		t.unended = new(how)
+	default:
+		t.unended = nil
+	}
+	return err
 }
