@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench"
 	"github.com/chronik/chronik/internal/tools/bench/limits"
 	"github.com/chronik/chronik/internal/tools/bench/output"
+	"github.com/chronik/chronik/internal/tools/flaghelp"
 )
 
 const description = `chronik-bench measures the throughput and latency of any Kafka cluster. By default, 128
@@ -75,6 +76,7 @@ func newCommand() *cobra.Command {
 		},
 	}
 	f.Add(c.Flags())
+	c.SetUsageFunc(flaghelp.Plain(c.UsageFunc()))
 	c.SetFlagErrorFunc(func(_ *cobra.Command, err error) error { return &usageError{err} })
 	complete(c)
 	c.AddCommand(newCompareCommand(kafkaAndChronik), newGroupsCommand(), newLimitsCommand(limits.DefaultEffort()))

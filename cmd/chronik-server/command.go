@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/release"
+	"github.com/chronik/chronik/internal/tools/flaghelp"
 )
 
 const description = `chronik-server is a Kafka-compatible message broker: existing Kafka clients and
@@ -71,6 +72,7 @@ func newRootCommand(p process) *cobra.Command {
 	root.RunE = func(cmd *cobra.Command, _ []string) error {
 		return serve(cmd, flags, p)
 	}
+	root.SetUsageFunc(flaghelp.Plain(root.UsageFunc()))
 	root.SetFlagErrorFunc(flagError)
 	root.SetVersionTemplate("chronik-server {{.Version}}\n")
 	registerCompletions(root)

@@ -24,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/schema"
 	"github.com/chronik/chronik/internal/tools/cli/topic"
 	"github.com/chronik/chronik/internal/tools/cli/txn"
+	"github.com/chronik/chronik/internal/tools/flaghelp"
 )
 
 const description = `chronik inspects and manages a chronik or Apache Kafka cluster.
@@ -61,6 +62,7 @@ func newRoot(env *cli.Env) *cobra.Command {
 		Long:    description,
 		Version: release.Describe(),
 	}
+	root.SetUsageFunc(flaghelp.Plain(root.UsageFunc()))
 	root.SetVersionTemplate("chronik {{.Version}}\n")
 	env.AddFlags(root)
 	root.AddCommand(topic.Command(env), group.Command(env), schema.Command(env))
