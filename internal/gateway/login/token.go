@@ -59,14 +59,5 @@ func (b *bearer) check(ctx context.Context) error {
 func (*bearer) Name() string { return "OAUTHBEARER" }
 
 func (b *bearer) Authenticate(ctx context.Context, host string) (sasl.Session, []byte, error) {
-	_, first, err := oauth.Auth{Token: b.token.Load().Access}.AsMechanism().Authenticate(ctx, host)
-	return b, first, err
-}
-
-// Challenge acknowledges a refusal (RFC 7628, 3.2.3). The broker then logs why, and fails the login.
-func (*bearer) Challenge(refusal []byte) (done bool, answer []byte, err error) {
-	if len(refusal) > 0 {
-		return false, []byte{1}, nil
-	}
-	return true, nil, nil
+	return oauth.Auth{Token: b.token.Load().Access}.AsMechanism().Authenticate(ctx, host)
 }

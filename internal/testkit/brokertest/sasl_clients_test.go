@@ -16,22 +16,17 @@ func TestFranzGoProducesByEveryMechanism(t *testing.T) {
 	b, ctx := startSASLBroker(t), Context(t)
 	CreateTopic(t, b.admin, "t", 1, 1)
 	var want []string
-	f := func(mechanisms []string, refusal string) {
-		t.Helper()
-		for _, mechanism := range mechanisms {
-			p := saslProducer{b.alice(mechanism), b.Addr, mechanism}
-			if err := p.byFranz(ctx); err != nil {
-				t.Fatalf("%s: %v", p.value, err)
-			}
-			want = append(want, p.value)
-			p.password += "AA"
-			if err := p.byFranz(ctx); !strings.Contains(fmt.Sprint(err), refusal) {
-				t.Errorf("%s with a wrong password: %v", p.value, err)
-			}
+	for _, mechanism := range saslMechanisms {
+		p := saslProducer{b.alice(mechanism), b.Addr, mechanism}
+		if err := p.byFranz(ctx); err != nil {
+			t.Fatalf("%s: %v", p.value, err)
+		}
+		want = append(want, p.value)
+		p.password += "AA"
+		if err := p.byFranz(ctx); !strings.Contains(fmt.Sprint(err), "SASL_AUTHENTICATION_FAILED") {
+			t.Errorf("%s with a wrong password: %v", p.value, err)
 		}
 	}
-	f(saslMechanisms[:3], "SASL_AUTHENTICATION_FAILED")
-	f(saslMechanisms[3:], "unexpected data in oauth response")
 
 	consumer := b.Client(kgo.SASL(b.alice("SCRAM-SHA-512").franz()), kgo.ConsumeTopics("t"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
