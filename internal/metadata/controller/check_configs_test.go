@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/release"
 	"github.com/chronik/chronik/internal/security/quota"
 )
 
@@ -122,7 +123,10 @@ func (c *cluster) storable(t *testing.T) (lines []string) {
 
 // Goal: until the version is raised, nothing is stored that the release of that version does not know.
 func TestAVersionTakesTheSettingsOfItsRelease(t *testing.T) {
-	for v := meta.Oldest; v < meta.Newest; v++ {
+	for v := meta.Oldest; v <= meta.Newest; v++ {
+		if strings.HasPrefix(release.Version, v.Since()+".0") {
+			continue // this build is that release, which may still add settings
+		}
 		got, path := clusterAt(t, v).storable(t), fmt.Sprintf("testdata/settings-%d.txt", v.Level())
 		file, err := os.ReadFile(path)
 		if err != nil {
@@ -131,7 +135,7 @@ func TestAVersionTakesTheSettingsOfItsRelease(t *testing.T) {
 		want := strings.Split(strings.TrimSpace(string(file)), "\n")[1:]
 		for _, line := range got {
 			if !slices.Contains(want, line) {
-				t.Errorf("%s lacks %q: a new setting needs Since %d, and new values an earlier rule", path, line, meta.Newest.Level())
+				t.Errorf("%s lacks %q: a new setting needs a Since that is not released, and new values an earlier rule", path, line)
 			}
 		}
 		for _, line := range want {
