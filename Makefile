@@ -3,6 +3,7 @@
 GOLANGCI_LINT_VERSION := v2.15.0
 ACTIONLINT_VERSION := v1.7.12
 RUFF_VERSION := 0.17.8
+GOVULNCHECK_VERSION := v1.11.0
 
 # How long each fuzz target runs, and how often the crash test kills the broker.
 T ?= 10s
@@ -101,6 +102,11 @@ $(LINT):
 $(RUFF):
 	python3 -m venv .cache/ruff-$(RUFF_VERSION)
 	.cache/ruff-$(RUFF_VERSION)/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION)
+
+.PHONY: vulncheck
+vulncheck: ## look for known vulnerabilities in Go and in the three modules' dependencies: ARGS="-db URL"
+	go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) $(ARGS) ./... ./test/...
+	go run golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION) -C packaging $(ARGS) ./...
 
 # npm writes this file last.
 NODE_MODULES := web/node_modules/.package-lock.json

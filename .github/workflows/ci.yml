@@ -59,15 +59,31 @@ jobs:
       COMMAND: make nightly ONLY='${{ matrix.part }}'
     steps: *steps
 
+  # Also at night, because vulnerabilities become known without a change here.
+  vulncheck:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v5
+      # Go's newest patch. An image or a runner gets it later, or no longer.
+      - &newest-go
+        uses: actions/setup-go@v6
+        with:
+          go-version: "1.26"
+          check-latest: true
+          cache: false
+      - run: make vulncheck
+
   release:
     if: github.ref_type == 'tag'
-    needs: check
+    needs: [check, vulncheck]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     container: golang:1.26-bookworm
     steps:
       - *checkout
       - *trust
+      - *newest-go
       - run: make release
       - uses: actions/upload-artifact@v4
         with:
