@@ -41,6 +41,10 @@ type upgradeData struct {
 	// other is the cluster at the other end of the mirrors, or nil if the release has none.
 	other   *cluster.Cluster
 	atOther *kgo.Client
+	// promoted is set once carriedIn is no longer mirrored.
+	promoted bool
+	// firstSchema is the id of the first round's schema.
+	firstSchema int
 
 	round int
 	keys  map[string]string // what compactedTopic has
@@ -86,13 +90,6 @@ func (d *upgradeData) close() {
 		client.Close()
 	}
 	d.closeMirrors()
-}
-
-func (d *upgradeData) client(c *harness.Check, more ...kgo.Opt) *kgo.Client {
-	more = append(more, kgo.SeedBrokers(d.Addrs()...), kgo.MetadataMinAge(100*time.Millisecond), kgo.ManualFlushing())
-	client, err := kgo.NewClient(more...)
-	c.NoError(err)
-	return client
 }
 
 // chronik runs the chronik command from the same directory as server.
@@ -224,8 +221,10 @@ func (d *upgradeData) nextRound(c *harness.Check) {
 	d.shares(c)
 	if d.from.hasBuckets() {
 		d.extendsBucket(c)
-		d.extendsMirrors(c)
 		d.extendsSchemas(c)
+		if !d.promoted {
+			d.extendsMirrors(c)
+		}
 	}
 }
 

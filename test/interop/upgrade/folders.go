@@ -12,8 +12,10 @@ import (
 // checkBuckets has the two builds use each other's buckets, on clusters of their own.
 func (b builds) checkBuckets(s *harness.Suite) {
 	s.Check("an old bucket is restored without its manifests, and the take-over stops the old node", b.takesOver)
-	s.Check("a cluster that the old release has restored is upgraded, and moves its bucket", b.movesRestored)
-	s.Check("a cluster that the old release has restored moves its bucket as it is upgraded", b.movesRestoredAtOnce)
+	if b.from.trustsBucket {
+		s.Check("a cluster that the old release has restored is upgraded, and moves its bucket", b.movesRestored)
+		s.Check("a cluster that the old release has restored moves its bucket as it is upgraded", b.movesRestoredAtOnce)
+	}
 	s.Check("the old release reads and restores what this build has repaired", b.rollsBackRepairs)
 	s.Check("a new controller sweeps among old nodes, and elects an old one uncleanly", b.electsOld)
 	s.Check("an old controller sweeps with a new node, and elects it uncleanly", b.electsNew)
@@ -44,7 +46,10 @@ func (b builds) takesOver(c *harness.Check) {
 	lost.flags = fastSweep()
 	lost.runs(b.old, 1)
 	lost.do("topic delete orders --yes")
-	refusal := regexp.MustCompile(`The sweep is not complete.*does not have this cluster's id`)
+	refusal := regexp.MustCompile(inDoubt)
+	if b.from.trustsBucket {
+		refusal = regexp.MustCompile(`The sweep is not complete.*does not have this cluster's id`)
+	}
 	c.Await(func() error {
 		return harness.ErrorUnless(refusal.MatchString(c.ReadLog(lost.Node(1))), "the old node is not fenced")
 	})
@@ -120,7 +125,7 @@ func (b builds) rollsBackRepairs(c *harness.Check) {
 	s.remove(append(s.files(rootFiles), s.files(dataFiles)[1])...)
 	// Ending a conflict with a clone makes the cluster skip generations.
 	owner := filepath.Join(filepath.Dir(s.files(markerFiles)[0]), "owner")
-	c.NoError(os.Mkdir(owner, 0o700))
+	c.NoError(os.MkdirAll(owner, 0o700))
 	c.WriteFile(filepath.Join(owner, policy.ConflictName(1)), "\n")
 	s.runs(b.now, 1)
 	s.do("cluster store accept --allow-loss --yes")
@@ -133,9 +138,10 @@ func (b builds) rollsBackRepairs(c *harness.Check) {
 	next.do("cluster restore --from", s.url())
 	next.has("orders", "0", "2", "3")
 
-	// An unfinished restore and an unfinished refill leave these files.
-	c.WriteFile(filepath.Join(s.Node(1).DataDir, ".restore"), "{}")
-	c.WriteFile(filepath.Join(s.Node(1).DataDir, "orders-0", "holes-checkpoint"), "")
+	if b.from.trustsBucket { // an unfinished restore and an unfinished refill leave these files, which it does not know
+		c.WriteFile(filepath.Join(s.Node(1).DataDir, ".restore"), "{}")
+		c.WriteFile(filepath.Join(s.Node(1).DataDir, "orders-0", "holes-checkpoint"), "")
+	}
 	s.flags = fastSweep()
 	s.runs(b.old, 1)
 	s.evict(4)

@@ -55,6 +55,7 @@ func (d *upgradeData) extendsMirrors(c *harness.Check) {
 func (d *upgradeData) promotes(c *harness.Check) {
 	d.chronik(c, d.now, "mirror", "failover", carriedIn, "--dry-run")
 	d.chronik(c, d.now, "mirror", "promote", carriedIn)
+	d.promoted = true
 	d.writeBatch(c, d.plain, carriedIn, d.round)
 	d.counts(c, carriedIn, 0, (d.round+1)*batchRecords)
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/tools/nodes/command"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/test/interop/groups"
@@ -23,11 +24,15 @@ type release struct {
 	goesBack bool
 	// getsStuck: it cannot fill a new replica of a log whose start is inside a batch.
 	getsStuck bool
+	// trustsBucket: it neither checks nor repairs its bucket, and its restore does not fence the lost cluster.
+	trustsBucket bool
+	// takesInvalidDefaults: its registry does not check the defaults of a new Avro schema.
+	takesInvalidDefaults bool
 	// level is the newest of metadata.version that it knows, and levelName what Kafka's tools
 	// call it.
 	level, levelName string
 	// raiseCode and raiseText are an active controller's answer to somebody who wants a later
-	// level.
+	// level, once this build has one.
 	raiseCode error
 	raiseText string
 	// ends is why it stops in a cluster of a later level.
@@ -40,7 +45,7 @@ func earlierReleases() []release {
 		{
 			release: "0.1", tag: "v0.1.0", commit: "935b547990f64d18f67e97ae52ed8cd85684c759", level: "29", levelName: "4.2-IV1",
 			raiseCode: kerr.UnsupportedVersion, raiseText: "UpdateFeatures is not known to the node that is the active controller",
-			ends: "metadata version 5 is not supported: this version of chronik knows 1; start a later version",
+			ends: fmt.Sprintf("metadata version %d is not supported: this version of chronik knows 1; start a later version", meta.Newest),
 		},
 		{
 			release: "0.2", goesBack: true, tag: "v0.2.0", commit: "e44528fe30e8299e0fc8b906d97edfd74c695c11", level: "30",
@@ -56,9 +61,15 @@ func earlierReleases() []release {
 		},
 		{
 			release: "0.4", goesBack: true, tag: "v0.4.0", commit: "7fb8b7be1b191730d30bac82440efc7705fb2c05",
-			level: levelBuckets, levelName: nameBuckets,
+			level: levelBuckets, levelName: nameBuckets, trustsBucket: true, takesInvalidDefaults: true,
 			raiseCode: kerr.InvalidUpdateVersion, raiseText: "The controller knows metadata.version 29 (4.2-IV1) to 32 (4.4-IV1).",
 			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 32 (4.4-IV1): start release later than this one or later",
+		},
+		{
+			release: "0.5", goesBack: true, tag: "v0.5.0", commit: "7fadaa863f7e452d48b52bd2c3b938c09fb130b8",
+			level: "33", levelName: "4.4-IV2",
+			raiseCode: kerr.InvalidUpdateVersion, raiseText: "The controller knows metadata.version 29 (4.2-IV1) to 33 (4.4-IV2).",
+			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 33 (4.4-IV2): start release later than this one or later",
 		},
 	}
 }
@@ -71,6 +82,9 @@ func releasesToTest(t *toolchain.Tools) []release {
 	}
 	return all
 }
+
+// hasLevelNow reports whether the release knows this build's newest level. Then there is nothing to raise, and the way back stays open.
+func (e release) hasLevelNow() bool { return e.level == levelNow() }
 
 // hasTransactions reports whether the release has transactions, and with them the new group types, ACLs, soft-deleted
 // topics and the chronik command.

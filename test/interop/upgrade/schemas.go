@@ -1,6 +1,7 @@
 package upgrade
 
 import (
+	"cmp"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -51,7 +52,7 @@ func (d *upgradeData) beginsSchemas(c *harness.Check) {
 }
 
 // extendsSchemas registers a version. Every node must know it and the first, and the topic's leader must refuse the next id. The
-// ids are not the rounds: this build skips some, since the cluster has a mirror.
+// ids are not the rounds: releases after 0.4 skip some, since the cluster has a mirror.
 func (d *upgradeData) extendsSchemas(c *harness.Check) {
 	const schema = `{"type":"record","name":"Carried","fields":[{"name":"round%d","type":"int","default":0}]}`
 	file := c.WriteFile(filepath.Join(d.Dir, "carried.avsc"), fmt.Sprintf(schema, d.round))
@@ -59,18 +60,21 @@ func (d *upgradeData) extendsSchemas(c *harness.Check) {
 	row := regexp.MustCompile(`-value +\d+ +(\d+) `)
 	c.Matches(registered, row.String())
 	newest := c.Number(row.FindStringSubmatch(registered)[1])
+	d.firstSchema = cmp.Or(d.firstSchema, newest)
 	for _, n := range d.Nodes {
-		for round, id := range map[int]int{1: 1, d.round: newest} {
+		for round, id := range map[int]int{1: d.firstSchema, d.round: newest} {
 			c.Matches(c.Exec(harness.ChronikLine(d.operators(), n.Addr, "schema", "show", strconv.Itoa(id), "--text")),
 				fmt.Sprintf(`"round%d"`, round))
 		}
 	}
-	d.reusesInvalidDefault(c)
+	if d.from.takesInvalidDefaults {
+		d.reusesInvalidDefault(c)
+	}
 	d.leads(c, 1+d.round%cluster.Size, carriedChecked)
 	withID := func(id int) *kgo.Record {
 		return &kgo.Record{Topic: carriedChecked, Value: append(binary.BigEndian.AppendUint32([]byte{0}, uint32(id)), 0)}
 	}
-	d.write(c, d.plain, withID(1), withID(newest))
+	d.write(c, d.plain, withID(d.firstSchema), withID(newest))
 	refused := d.client(c) // a refusal may cost a producer its sequence
 	defer refused.Close()
 	if err := d.send(c, refused, withID(newest+1)); !errors.Is(err, kerr.InvalidRecord) {

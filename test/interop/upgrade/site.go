@@ -28,7 +28,10 @@ const (
 const inDoubt = `The object store is in doubt`
 
 // builds has the chronik-server of a release with tiered storage, and that of this build.
-type builds struct{ old, now string }
+type builds struct {
+	from     release
+	old, now string
+}
 
 // site is a cluster that lasts for one check, with a bucket in a directory. All its topics are tiered.
 type site struct {

@@ -2,7 +2,6 @@ package upgrade
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"os"
@@ -14,24 +13,30 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/install"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
-	"github.com/chronik/chronik/test/checks"
 	"github.com/chronik/chronik/test/interop/groups"
 	"github.com/chronik/chronik/test/interop/harness"
 	"github.com/chronik/chronik/test/steady"
 )
 
-// levelNow is the newest level of metadata.version, and nameNow what Kafka's tools call it.
-// nameFirst is that of the oldest. With levelTransactions came the new groups and ACLs too,
-// and with levelBuckets mirrors, schemas and the journal.
+// Levels of metadata.version, and what Kafka's tools call them. nameFirst is that of the oldest. With levelTransactions
+// came the new groups and ACLs too, and with levelBuckets mirrors, schemas and the journal.
 const (
-	levelNow, nameNow                   = "33", "4.4-IV2"
 	levelBuckets, nameBuckets           = "32", "4.4-IV1"
 	levelTransactions, nameTransactions = "31", "4.4-IV0"
 	nameFirst                           = "4.2-IV1"
 )
+
+// levelNow returns this build's newest level of metadata.version.
+func levelNow() string { return strconv.Itoa(int(meta.Newest.Level())) }
+
+// nameNow returns what Kafka's tools call levelNow.
+func nameNow() string {
+	return strings.Trim(strings.TrimPrefix(meta.Newest.String(), levelNow()), " ()")
+}
 
 // recordsMin is far below what is produced while nodes restart.
 const recordsMin = 1000
@@ -59,15 +64,16 @@ func Run(s *harness.Suite) {
 		return
 	}
 	for i, from := range releasesToTest(s.Tools) {
-		upgradeFrom(s, from, s.Tools.EarlierServers[i])
 		if from.hasBuckets() {
-			builds{old: s.Tools.EarlierServers[i], now: s.Options.Server}.checkBuckets(s)
+			builds{from: from, old: s.Tools.EarlierServers[i], now: s.Options.Server}.checkBuckets(s)
 		}
+		upgradeFrom(s, from, s.Tools.EarlierServers[i])
 	}
 }
 
 // upgradeFrom upgrades three nodes one by one under load, rolls them back, upgrades them again, and raises
-// metadata.version. No acknowledged record may be lost. There is no rollback to the first release.
+// metadata.version. No acknowledged record may be lost. There is no rollback to the first release. To one that has
+// this build's level it comes last, when the new nodes have used all features.
 func upgradeFrom(s *harness.Suite, from release, server string) {
 	old := s.Clone()
 	old.Options.Server = server
@@ -104,17 +110,23 @@ func upgradeFrom(s *harness.Suite, from release, server string) {
 			own.Check("a new node takes an old controller's snapshot", u.snapshotOfOld)
 			own.Check("a new node is the active controller of old ones", u.overOldNodes)
 			own.Check("an old node takes a new controller's snapshot", u.snapshotOfNew)
-			own.Check("all nodes are new, at the version before", u.allNew)
-			if !from.hasBuckets() {
-				own.Check("schemas are refused until the version is raised", u.refusesSchemas)
+			if !from.hasLevelNow() {
+				own.Check("all nodes are new, at the version before", u.allNew)
+				if !from.hasBuckets() {
+					own.Check("schemas are refused until the version is raised", u.refusesSchemas)
+				}
+				own.Check("roll back, node by node", u.rollsBack)
 			}
-			own.Check("roll back, node by node", u.rollsBack)
 			u.withOldGroup(u.completes)
 		} else {
 			u.completes()
 		}
-		own.Check("features downgrade is refused, safe and unsafe", u.refusesToLower)
-		own.Check("a node of the release before is refused", u.refusesOld)
+		if from.hasLevelNow() {
+			own.Check("roll back, node by node", u.rollsBack)
+		} else {
+			own.Check("features downgrade is refused, safe and unsafe", u.refusesToLower)
+			own.Check("a node of the release before is refused", u.refusesOld)
+		}
 		own.Check("every record that was acknowledged is there", u.readsBack)
 	})
 }
@@ -140,7 +152,11 @@ func (u *upgrade) completes() {
 			u.Check("the new kinds of groups are refused until then", u.refusesGroups)
 		}
 	}
-	u.Check("features upgrade: metadata.version", u.raises)
+	if u.from.hasLevelNow() {
+		u.Check("features upgrade has nothing to raise", u.raisesNothing)
+	} else {
+		u.Check("features upgrade: metadata.version", u.raises)
+	}
 	if u.data != nil {
 		u.Check("another deleted topic comes back after it", func(c *harness.Check) { u.data.undeletes(c, undeletedLate) })
 	}
@@ -200,46 +216,6 @@ func (u *upgrade) controller(c *harness.Check) int {
 	return id
 }
 
-// exercise creates a topic, produces, consumes, changes a setting and reassigns partitions. All of that must work with
-// mixed builds.
-func (u *upgrade) exercise(c *harness.Check) {
-	if u.data != nil {
-		u.data.nextRound(c)
-	}
-	u.step++
-	topic := c.Topic("step-" + strconv.Itoa(u.step))
-	c.CreateTopic(topic, "--partitions", "3", "--replication-factor", "2", "--config", "retention.ms=3600000")
-	u.AwaitFullISR(c, topic)
-	c.Produce(topic, checks.Text(checks.Numbers(1, 500)), "--command-property", "acks=all")
-	c.SameLines(c.Consume(topic, "500", "--group", topic), checks.Numbers(1, 500)...)
-	c.Kafka("configs", "--alter", "--entity-type", "topics", "--entity-name", topic, "--add-config", "retention.ms=7200000")
-
-	// Replace the first replica of each partition with the third node.
-	parts, err := u.View.Topic(c.Ctx, 1, topic)
-	c.NoError(err)
-	target := harness.Assignment{Version: 1}
-	for p, now := range parts {
-		target.Partitions = append(target.Partitions,
-			harness.PartitionAssignment{Topic: topic, Partition: p,
-				Replicas: []int{now.Replicas[1], 6 - now.Replicas[0] - now.Replicas[1]}})
-	}
-	data, err := json.Marshal(target)
-	c.NoError(err)
-	file := filepath.Join(u.Dir, topic+".json")
-	c.NoError(os.WriteFile(file, data, 0o600))
-	c.Kafka("reassign-partitions", "--execute", "--reassignment-json-file", file)
-	_, err = u.View.AwaitTopic(c.Ctx, topic, []int{1, 2, 3}, func(now []cluster.Partition) error {
-		for p, to := range target.Partitions {
-			if fmt.Sprint(now[p].Replicas) != fmt.Sprint(to.Replicas) {
-				return fmt.Errorf("partition %d is on %v, and was to be on %v", p, now[p].Replicas, to.Replicas)
-			}
-		}
-		return cluster.FullISR(now)
-	})
-	c.NoError(err)
-	c.NoError(u.load.AwaitProgress())
-}
-
 // underAnOldController upgrades a node that is not the active controller.
 func (u *upgrade) underAnOldController(c *harness.Check) {
 	active := u.controller(c)
@@ -247,7 +223,9 @@ func (u *upgrade) underAnOldController(c *harness.Check) {
 	u.restarts(c, node, true)
 	c.Equal("active controller", u.controller(c), active)
 	u.exercise(c)
-	u.refusesToRaise(c, node, u.from.raiseCode, u.from.raiseText)
+	if !u.from.hasLevelNow() {
+		u.refusesToRaise(c, node, u.from.raiseCode, u.from.raiseText)
+	}
 }
 
 // snapshotChanges of snapshotBytes each are more of the metadata log than either build keeps:
@@ -300,13 +278,13 @@ func (u *upgrade) takesSnapshot(c *harness.Check, id int) {
 // refusesToRaise checks the error for raising metadata.version: from one node, and from Kafka's tool, which may reach
 // an old node.
 func (u *upgrade) refusesToRaise(c *harness.Check, node int, code error, words string) {
-	got, message, err := u.View.UpdateFeature(c.Ctx, node, "metadata.version", int16(c.Number(levelNow)))
+	got, message, err := u.View.UpdateFeature(c.Ctx, node, "metadata.version", int16(c.Number(levelNow())))
 	c.NoError(err)
 	if !errors.Is(got, code) || !strings.Contains(message, words) {
 		c.Failf("raised by way of node %d: %v, %s", node, got, message)
 	}
-	out := c.KafkaFails("features", "upgrade", "--feature", "metadata.version="+levelNow)
-	c.Matches(out, `^Could not upgrade metadata\.version to `+levelNow+`\. .*(`+regexp.QuoteMeta(words)+
+	out := c.KafkaFails("features", "upgrade", "--feature", "metadata.version="+levelNow())
+	c.Matches(out, `^Could not upgrade metadata\.version to `+levelNow()+`\. .*(`+regexp.QuoteMeta(words)+
 		`|The node does not support UPDATE_FEATURES)`)
 }
 
@@ -322,7 +300,9 @@ func (u *upgrade) overOldNodes(c *harness.Check) {
 	active := u.controller(c)
 	c.Equal("it runs this build", u.runs[active], true)
 	u.exercise(c)
-	u.refusesToRaise(c, active, kerr.InvalidUpdateVersion, "start a build of release 0.5 or later there.")
+	if !u.from.hasLevelNow() {
+		u.refusesToRaise(c, active, kerr.InvalidUpdateVersion, "start a build of release "+meta.Newest.Since()+" or later there.")
+	}
 }
 
 // described returns the output of kafka-features describe from a new node.
@@ -344,7 +324,7 @@ func (u *upgrade) isAt(c *harness.Check, level string) {
 			`\s+FinalizedVersionLevel: ` + regexp.QuoteMeta(level) + `\s`
 	}
 	out := u.described(c)
-	c.Matches(out, line("metadata.version", nameFirst, nameNow, level))
+	c.Matches(out, line("metadata.version", nameFirst, nameNow(), level))
 	for feature, most := range map[string]string{"transaction.version": "2", "group.version": "1", "share.version": "2",
 		"streams.version": "1"} {
 		at := "0"
@@ -416,7 +396,7 @@ func (u *upgrade) rollsBack(c *harness.Check) {
 }
 
 func (u *upgrade) raises(c *harness.Check) {
-	to := []string{"upgrade", "--feature", "metadata.version=" + levelNow}
+	to := []string{"upgrade", "--feature", "metadata.version=" + levelNow()}
 	// The active controller must first hear from every node.
 	c.Eventually(func() error {
 		out := c.AnyCode(c.KafkaLine("features", append(to, "--dry-run")...))
@@ -429,27 +409,33 @@ func (u *upgrade) raises(c *harness.Check) {
 	// --release-version also raises features that chronik lacks, and an update is all or nothing.
 	for _, release := range []string{"4.3", "4.4"} {
 		c.Matches(c.KafkaFails("features", "upgrade", "--release-version", release),
-			`It is not served, and kafka-features upgrade --feature metadata\.version=`+levelNow+` raises all that is\.`)
+			`It is not served, and kafka-features upgrade --feature metadata\.version=`+levelNow()+` raises all that is\.`)
 	}
-	c.Matches(c.Kafka("features", to...), `^metadata\.version was upgraded to `+levelNow+`\.$`)
+	c.Matches(c.Kafka("features", to...), `^metadata\.version was upgraded to `+levelNow()+`\.$`)
 	c.Eventually(func() error {
-		if out := u.described(c); !strings.Contains(out, "FinalizedVersionLevel: "+nameNow) {
+		if out := u.described(c); !strings.Contains(out, "FinalizedVersionLevel: "+nameNow()) {
 			return errors.New(out)
 		}
 		return nil
 	})
-	u.isAt(c, nameNow)
+	u.isAt(c, nameNow())
 	c.Matches(c.Kafka("features", "upgrade", "--feature", "transaction.version=2"), `^transaction\.version was upgraded to 2\.$`)
 	u.exercise(c)
 	u.usesJournals(c, true)
 }
 
+// raisesNothing takes the last step of an upgrade where it is not needed. It must succeed.
+func (u *upgrade) raisesNothing(c *harness.Check) {
+	c.Matches(c.Kafka("features", "upgrade", "--feature", "metadata.version="+levelNow()), `^metadata\.version was upgraded to `+levelNow()+`\.$`)
+	u.data.chronik(c, u.now, "cluster", "upgrade")
+}
+
 func (u *upgrade) refusesToLower(c *harness.Check) {
 	down := []string{"downgrade", "--feature", "metadata.version=" + u.from.level}
 	for _, args := range [][]string{down, append(down, "--unsafe")} {
-		c.Matches(c.KafkaFails("features", args...), `Unsupported metadata\.version downgrade from `+levelNow+` to `+u.from.level)
+		c.Matches(c.KafkaFails("features", args...), `Unsupported metadata\.version downgrade from `+levelNow()+` to `+u.from.level)
 	}
-	u.isAt(c, nameNow)
+	u.isAt(c, nameNow())
 }
 
 // refusesOld starts the old release on an upgraded directory. It must exit and say why, and this build must start

@@ -5,8 +5,15 @@ import (
 	"github.com/chronik/chronik/test/interop/harness"
 )
 
-// electsOld expects what the old release does by itself: a compacted topic goes on from the elected replica's log.
-func (b builds) electsOld(c *harness.Check) { b.electsUncleanly(c, b.now, b.old, "0") }
+// electsOld expects what the old release does by itself. If it trusts its bucket, a compacted topic goes on from the elected
+// replica's log.
+func (b builds) electsOld(c *harness.Check) {
+	if b.from.trustsBucket {
+		b.electsUncleanly(c, b.now, b.old, "0")
+	} else {
+		b.electsUncleanly(c, b.now, b.old, "0", "1", "2")
+	}
+}
 
 func (b builds) electsNew(c *harness.Check) { b.electsUncleanly(c, b.old, b.now, "0", "1", "2") }
 
