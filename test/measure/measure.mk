@@ -55,7 +55,7 @@ compare: build ## measure Apache Kafka and chronik in turn, three nodes each, on
 	bin/chronik-bench compare --report .cache/benchmark.html --table .cache/benchmark.md $(ARGS)
 	$(if $(ARGS),,$(MAKE) compare-tiering compare-mirror)
 
-# As root, which may drop the page cache, and with 4.5 times GIB of disk. Installs MinIO.
+# With 4.5 times GIB of disk. Installs MinIO.
 compare-tiering: build ## the part of compare that measures tiered storage, on a directory and on MinIO: GIB=10 ARGS="-only read -columns kafka,directory"
 	@mkdir -p .cache
 	go run ./test measure stress -tiering -gib $(GIB) -table .cache/tiering.md $(ARGS)

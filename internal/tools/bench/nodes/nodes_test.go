@@ -24,11 +24,13 @@ import (
 
 // Three real nodes start, report their usage, recover from killed leaders, and leave no files behind.
 func TestChronik(t *testing.T) {
-	if os.Getenv("CHRONIK_LONG") != "1" || runtime.GOOS != "linux" {
-		t.Skip("builds chronik-server, and reads /proc: set CHRONIK_LONG=1 on Linux")
+	require.Slow(t)
+	require.NotShort(t)
+	if runtime.GOOS != "linux" {
+		t.Skip("reads /proc")
 	}
 	server := filepath.Join(t.TempDir(), "chronik-server")
-	build := exec.Command("go", "build", "-pgo=off", "-o", server, "github.com/chronik/chronik/cmd/chronik-server")
+	build := exec.Command("go", "build", "-o", server, "github.com/chronik/chronik/cmd/chronik-server")
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}

@@ -14,9 +14,7 @@ import (
 
 // After DropCaches, a node's files are no longer in the page cache.
 func TestDropCaches(t *testing.T) {
-	if os.Getenv("CHRONIK_LONG") != "1" {
-		t.Skip("syncs the whole file system, with what other tests have written: set CHRONIK_LONG=1")
-	}
+	require.Slow(t) // syncs the whole file system, with what other tests have written
 	n := &Measured{Cluster: &cluster.Cluster{Dir: t.TempDir()}}
 	var fs unix.Statfs_t
 	require.NoError(t, unix.Statfs(n.Dir, &fs))
