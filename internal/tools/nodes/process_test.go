@@ -35,6 +35,17 @@ func TestCtrlCIsForTheParent(t *testing.T) {
 	}
 }
 
+func TestTheVariablesThatSelectTestsAreNotInherited(t *testing.T) {
+	for _, name := range []string{"CHRONIK_SLOW", "CHRONIK_LONG", "CHRONIK_NODE_ID"} {
+		t.Setenv(name, "7")
+	}
+	p := start(t, script(t, `echo "$CHRONIK_SLOW,$CHRONIK_LONG,$CHRONIK_NODE_ID"`, false))
+	<-p.Ended()
+	if got := p.Last(1); got != ",,7" {
+		t.Errorf("the process has %q", got)
+	}
+}
+
 // script returns a program that runs a shell script. If logged, its output goes to a file.
 func script(t *testing.T, text string, logged bool) Program {
 	p := Program{Name: "node 7", Args: []string{"sh", "-c", text}}

@@ -6,6 +6,8 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"slices"
+	"strings"
 )
 
 // Program describes how to start a process. It can be started any number of times.
@@ -16,7 +18,7 @@ type Program struct {
 	Args []string
 	// Argv0 overrides the name under which the program sees itself, if not empty.
 	Argv0 string
-	// Env is added to our environment.
+	// Env is added to our environment, of which CHRONIK_SLOW and CHRONIK_LONG are left out.
 	Env []string
 	// Dir is the working directory. If empty, ours is used.
 	Dir string
@@ -36,7 +38,7 @@ func (p Program) Start() (*Process, error) {
 	if p.Argv0 != "" {
 		r.command.Args[0] = p.Argv0
 	}
-	r.command.Env, r.command.Dir, r.command.SysProcAttr = append(os.Environ(), p.Env...), p.Dir, attributes()
+	r.command.Env, r.command.Dir, r.command.SysProcAttr = append(inherited(), p.Env...), p.Dir, attributes()
 	if p.Log == "" {
 		lines := &lineWriter{line: r.output.lineHandler(p.Line)}
 		r.command.Stdout, r.command.Stderr, r.output.lines = lines, lines, lines
@@ -57,6 +59,13 @@ func (p Program) Start() (*Process, error) {
 		return nil, errors.Join(fmt.Errorf("start %s: %w", p.Name, err), r.output.finish())
 	}
 	return r, nil
+}
+
+// inherited returns our environment without the variables that select tests. A node would warn of them as unknown settings.
+func inherited() []string {
+	return slices.DeleteFunc(os.Environ(), func(variable string) bool {
+		return strings.HasPrefix(variable, "CHRONIK_SLOW=") || strings.HasPrefix(variable, "CHRONIK_LONG=")
+	})
 }
 
 // run starts the process and waits for its end, on a thread that nothing else uses: Linux kills
