@@ -20,7 +20,7 @@ import (
 // and a free port) with the expected warnings, or fails with an error that names the cause.
 func TestBrokersStartWithTheFilesThatPeopleBring(t *testing.T) {
 	for file, want := range map[string]outcome{
-		"kafka-0.10.properties": {node: 0, warnings: []string{"port (write listeners)"}},
+		"kafka-0.10.properties": {node: 0, noListeners: true, warnings: []string{"port (write listeners)"}},
 		"kafka-2.8.properties": {
 			node: 0, warnings: []string{"inter.broker.protocol.version", "message.max.bytes (2000000000) is above"},
 		},
@@ -95,10 +95,11 @@ func withLocalPorts(t *testing.T, text string) string {
 
 // outcome is the expected result of starting a broker.
 type outcome struct {
-	node     int
-	secrets  bool     // the file needs the files of writeSecrets
-	warnings []string // substrings of expected warnings; nil means no warnings
-	refusal  string   // substring of the expected error; empty if the broker starts
+	node        int
+	secrets     bool     // the file needs the files of writeSecrets
+	noListeners bool     // the file names none, and the default port may be taken
+	warnings    []string // substrings of expected warnings; nil means no warnings
+	refusal     string   // substring of the expected error; empty if the broker starts
 }
 
 func (o outcome) check(t *testing.T, file, text string) {
@@ -108,7 +109,16 @@ func (o outcome) check(t *testing.T, file, text string) {
 		writeSecrets(t, dir)
 	}
 	t.Chdir(dir)
+	for _, variable := range os.Environ() { // such as CHRONIK_SLOW, which a node takes for a setting
+		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "CHRONIK_") || strings.HasPrefix(name, "KAFKA_") {
+			t.Setenv(name, "") // restores it after the test
+			require.NoError(t, os.Unsetenv(name))
+		}
+	}
 	args := []string{"--log-format", "json", "--data-dir", "data", "--log-dirs", "data", "--override", "admin.addr=none"}
+	if o.noListeners {
+		args = append(args, "--kafka-port", "0")
+	}
 	if strings.HasSuffix(file, ".env") {
 		for line := range strings.Lines(text) {
 			if name, value, ok := strings.Cut(strings.TrimSpace(line), "="); ok && name[0] != '#' {
