@@ -11,9 +11,7 @@ func TestANodeIsDialedAtEachOfItsAddresses(t *testing.T) {
 	a := startHost(t, hostOptions{node: 1, where: where})
 	b := startHost(t, hostOptions{node: 2, where: where})
 	c := startHost(t, hostOptions{node: 3, where: where})
-	closed := listenLoopback(t)
-	closed.Close()
-	nobody, there := closed.Addr().String(), where.one(2)
+	nobody, there := reservedAddress(t), where.one(2)
 
 	where.set(2, nobody, where.one(3), there)
 	a.Send(2, 1, []byte("dropped"))

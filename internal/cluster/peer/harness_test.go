@@ -2,6 +2,7 @@ package peer
 
 import (
 	"context"
+	"fmt"
 	"log/slog"
 	"maps"
 	"net"
@@ -15,6 +16,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/tools/nodes"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -216,9 +218,17 @@ func (h *host) mustOpenStream(t testing.TB) *Stream {
 	return s
 }
 
+// reservedAddress returns an address at which nobody listens. No other test gets it, so it stays so while a node is down.
+func reservedAddress(t *testing.T) string {
+	t.Helper()
+	port, err := nodes.FreePort()
+	require.NoError(t, err)
+	return fmt.Sprint("127.0.0.1:", port)
+}
+
 func listenLoopback(t *testing.T) net.Listener {
 	t.Helper()
-	l, err := net.Listen("tcp", "127.0.0.1:0")
+	l, err := net.Listen("tcp", reservedAddress(t))
 	require.NoError(t, err)
 	return l
 }

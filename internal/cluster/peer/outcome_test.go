@@ -22,9 +22,7 @@ func TestWhatBecomesOfARequest(t *testing.T) {
 	if err := ask(t.Context(), 1); !errors.Is(err, ErrNotSent) {
 		t.Errorf("the address is not known: %v", err)
 	}
-	closed := listenLoopback(t)
-	closed.Close()
-	where.set(2, closed.Addr().String())
+	where.set(2, reservedAddress(t))
 	if err := ask(t.Context(), 1); !errors.Is(err, ErrNotSent) || !strings.Contains(err.Error(), "refused") {
 		t.Errorf("nobody listens: %v", err)
 	}
@@ -187,8 +185,8 @@ func TestTheQueueIsBounded(t *testing.T) {
 }
 
 func TestMessagesComeAgainAfterARestart(t *testing.T) {
-	where := new(addresses)
-	a, b := startHost(t, hostOptions{node: 1, where: where}), startHost(t, hostOptions{node: 2, where: where})
+	where, address := new(addresses), reservedAddress(t)
+	a, b := startHost(t, hostOptions{node: 1, where: where}), startHost(t, hostOptions{node: 2, where: where, listen: address})
 	a.Send(2, 1, []byte("first"))
 	b.Send(1, 1, []byte("back"))
 	<-b.got.messages
@@ -198,7 +196,6 @@ func TestMessagesComeAgainAfterARestart(t *testing.T) {
 	if err := a.Probe(t.Context(), 2); !errors.Is(err, ErrRefused) {
 		t.Errorf("nobody listens: %v", err)
 	}
-	address := where.one(2)
 	b = startHost(t, hostOptions{node: 2, where: where, listen: address})
 	if err := a.Probe(t.Context(), 2); err != nil {
 		t.Error(err)
@@ -218,9 +215,8 @@ func TestMessagesComeAgainAfterARestart(t *testing.T) {
 
 // Refused reports a node that refuses connections, until it answers again.
 func TestWhoseProcessIsGoneIsKnown(t *testing.T) {
-	where := new(addresses)
-	a, b := startHost(t, hostOptions{node: 1, where: where}), startHost(t, hostOptions{node: 2, where: where})
-	address := where.one(2)
+	where, address := new(addresses), reservedAddress(t)
+	a, b := startHost(t, hostOptions{node: 1, where: where}), startHost(t, hostOptions{node: 2, where: where, listen: address})
 	ask := func() error {
 		_, err := a.Request(t.Context(), 2, 1, nil)
 		return err

@@ -429,7 +429,8 @@ func TestAStrayWriteDuringTheCopyIsAnException(t *testing.T) {
 }
 
 func TestReopeningWhileKafkaIsDown(t *testing.T) {
-	s := promoted(t, true)
+	listener := "listeners=PLAINTEXT://127.0.0.1:" + brokertest.FreePort(t)
+	s := promoted(t, true, listener)
 	s.west.CreateTopic(s, "new", 1)
 	s.write(s.west.Client(), "new", "n")
 	s.write(s.west.Client(), "orders", "d")
@@ -446,7 +447,7 @@ func TestReopeningWhileKafkaIsDown(t *testing.T) {
 	}
 	s.write(s.west.Client(), "orders", "e")
 
-	s.east = brokertest.Start(t, s.east.Dir, "listeners=PLAINTEXT://"+s.east.Addr)
+	s.east = brokertest.Start(t, s.east.Dir, listener)
 	require.Until(t, "all is undone", func() bool {
 		reopened, err := s.reopen(reverse.Options{})
 		require.NoError(t, err)

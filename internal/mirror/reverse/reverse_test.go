@@ -29,10 +29,14 @@ type sites struct {
 	east, west *brokertest.Broker
 }
 
-func mirrored(t *testing.T) *sites {
+func mirrored(t *testing.T, eastSettings ...string) *sites {
 	t.Parallel()
 	settings := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
-	s := &sites{t, brokertest.Context(t), brokertest.Start(t, t.TempDir(), settings...), brokertest.Start(t, t.TempDir(), settings...)}
+	s := &sites{
+		T: t, ctx: brokertest.Context(t),
+		east: brokertest.Start(t, t.TempDir(), append(settings, eastSettings...)...),
+		west: brokertest.Start(t, t.TempDir(), append(settings, "log.cleaner.backoff.ms=10")...),
+	}
 	s.east.CreateTopic(s, "orders", 1)
 	s.write(s.east.Client(), "orders", "a", "b", "c")
 	s.commit(s.east, 1)
@@ -40,8 +44,8 @@ func mirrored(t *testing.T) *sites {
 	return s
 }
 
-func promoted(t *testing.T, fence bool) *sites {
-	s := mirrored(t)
+func promoted(t *testing.T, fence bool, eastSettings ...string) *sites {
+	s := mirrored(t, eastSettings...)
 	s.promote(s.west, fence)
 	return s
 }
