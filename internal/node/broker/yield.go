@@ -8,9 +8,13 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
-// yieldInterval is how long a node with a full disk waits before it gives up leadership again. The other disks may
-// be full too, and then changing leaders does not help.
-const yieldInterval = 10 * time.Minute
+const (
+	// yieldInterval is how long a node with a full disk waits before it gives up leadership again. The other disks may
+	// be full too, and then changing leaders does not help.
+	yieldInterval = 10 * time.Minute
+	// yieldCheckInterval is how often a node that had nothing to give up looks again. It may have become a leader since.
+	yieldCheckInterval = time.Second
+)
 
 // yieldWhileFull moves leadership to other nodes while a disk of this node is full, until ctx ends. A leader with
 // a full disk has to refuse its producers; a follower with a full disk blocks nobody.
@@ -22,14 +26,16 @@ func (b *clustered) yieldWhileFull(ctx context.Context) error {
 			return nil
 		}
 		for b.diskFull() != nil {
+			wait := yieldCheckInterval
 			if b.leadsOnFullDisk() {
+				wait = yieldInterval
 				b.logger.Warn("Moving leadership to other nodes: this node's disk is full", "error", b.diskFull())
 				if err := b.member.Yield(ctx); err != nil && ctx.Err() == nil {
 					b.logger.Warn("Cannot move leadership away from a full disk", "error", err)
 				}
 			}
 			select {
-			case <-time.After(yieldInterval):
+			case <-time.After(wait):
 			case <-b.full: // it had free space in between
 			case <-ctx.Done():
 				return nil
