@@ -29,29 +29,50 @@ var portCursor = rand.Uint32N(lastPort - firstPort)
 // The ports at the given distances above it are free and reserved too. That is for a program that derives several ports
 // from one: each reservation holds a file open, so a whole row would take hundreds.
 func FreePort(above ...int) (int, error) {
-	taken := func(port int) bool {
-		return port >= lastPort || !reserve(port) || !unused(port) || !unused(port+AdminPortOffset)
+	port, release, err := ReservePort(above...)
+	if err == nil {
+		time.AfterFunc(reservationTime, release)
 	}
-	for range lastPort - firstPort {
-		port := firstPort + int(atomic.AddUint32(&portCursor, 1)%(lastPort-firstPort))
-		if !taken(port) && !slices.ContainsFunc(above, func(distance int) bool { return taken(port + distance) }) {
-			return port, nil
-		}
-	}
-	return 0, fmt.Errorf("no port from %d to %d is free", firstPort, lastPort)
+	return port, err
 }
 
-// reservationTime is how long a port stays reserved: longer than a test keeps a node down.
+// reservationTime is how long a port of FreePort stays reserved: longer than a test keeps a node down.
 const reservationTime = 10 * time.Minute
 
-// reserve claims a port against other processes, such as the tests of another package, by binding the UDP port of the same
-// number. That leaves the TCP port free for the node, also while the node restarts.
-func reserve(port int) bool {
-	claim, err := net.ListenPacket("udp", fmt.Sprint("127.0.0.1:", port))
-	if err == nil {
-		time.AfterFunc(reservationTime, func() { _ = claim.Close() })
+// ReservePort is FreePort for a caller that needs hundreds of ports, and knows when each can be released.
+func ReservePort(above ...int) (port int, release func(), err error) {
+	for range lastPort - firstPort {
+		port := firstPort + int(atomic.AddUint32(&portCursor, 1)%(lastPort-firstPort))
+		var held claims
+		if held.add(port) && !slices.ContainsFunc(above, func(distance int) bool { return !held.add(port + distance) }) {
+			return port, held.release, nil
+		}
+		held.release()
 	}
-	return err == nil
+	return 0, nil, fmt.Errorf("no port from %d to %d is free", firstPort, lastPort)
+}
+
+// claims reserve ports against other processes, such as the tests of another package, by binding the UDP ports of the same
+// numbers. That leaves the TCP port free for the node, also while the node restarts.
+type claims []net.PacketConn
+
+// add claims a port, and reports whether it and its admin port are free.
+func (c *claims) add(port int) bool {
+	if port >= lastPort {
+		return false
+	}
+	claim, err := net.ListenPacket("udp", fmt.Sprint("127.0.0.1:", port))
+	if err != nil {
+		return false
+	}
+	*c = append(*c, claim)
+	return unused(port) && unused(port+AdminPortOffset)
+}
+
+func (c *claims) release() {
+	for _, claim := range *c {
+		_ = claim.Close()
+	}
 }
 
 // unused reports whether a TCP port can be listened on.

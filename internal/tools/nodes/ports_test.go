@@ -45,7 +45,7 @@ func TestAGivenPortIsReserved(t *testing.T) {
 func TestPortsAboveAreReservedToo(t *testing.T) {
 	port, err := FreePort(1, 200)
 	require.NoError(t, err)
-	if reserve(port+1) || reserve(port+200) || port+200 >= lastPort {
+	if other := new(claims); other.add(port+1) || other.add(port+200) || port+200 >= lastPort {
 		t.Errorf("the ports above %d are not reserved", port)
 	}
 }
