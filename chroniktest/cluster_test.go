@@ -39,7 +39,8 @@ func must(t *testing.T, err error) {
 }
 
 func (o *orders) client(seeds []string, options ...kgo.Opt) (*kgo.Client, context.Context) {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(20*time.Millisecond))...)
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(seeds...), kgo.MetadataMinAge(20*time.Millisecond),
+		kgo.RetryBackoffFn(func(failures int) time.Duration { return 5 * time.Millisecond << min(failures, 9) }))...)
 	must(o.t, err)
 	ctx, cancel := context.WithTimeout(o.t.Context(), time.Minute)
 	o.t.Cleanup(cancel)

@@ -28,7 +28,7 @@ func testSarama(t *testing.T, c *brokertest.Cluster) {
 	cfg.Producer.Return.Successes = true
 	cfg.Producer.RequiredAcks = sarama.WaitForAll
 	cfg.Producer.Partitioner = sarama.NewManualPartitioner
-	cfg.Consumer.MaxWaitTime = 50 * time.Millisecond // a close waits for it
+	cfg.Consumer.MaxWaitTime = saramaFetchWait
 	for i, node := range c.Nodes {
 		topic := fmt.Sprint("sarama-", i+1)
 		createThrough(t, node, topic, 3)

@@ -4,6 +4,7 @@ import (
 	"log/slog"
 	"slices"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -11,6 +12,13 @@ import (
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+const (
+	// saramaFetchWait is short because closing a consumer waits for its fetch.
+	saramaFetchWait = 20 * time.Millisecond
+	// joinBackoff replaces the five seconds that kafka-go waits if a group's coordinator is still loading.
+	joinBackoff = 20 * time.Millisecond
 )
 
 // expectValues checks with franz-go that the topic t has exactly these values.

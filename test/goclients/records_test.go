@@ -32,6 +32,7 @@ func TestSaramaProducesAndConsumesEveryCodec(t *testing.T) {
 // saramaRoundTrip produces 50 records with Sarama, and reads them back in order.
 func saramaRoundTrip(t *testing.T, addr, topic string, cfg *sarama.Config) {
 	cfg.Version, cfg.Producer.Return.Successes = sarama.V2_8_0_0, true
+	cfg.Consumer.MaxWaitTime = saramaFetchWait
 	producer, err := sarama.NewSyncProducer([]string{addr}, cfg)
 	require.NoError(t, err)
 	defer producer.Close()
@@ -71,7 +72,7 @@ func TestKafkaGoProducesAndConsumesWithAGroup(t *testing.T) {
 	for range 2 { // the second reader goes on where the first committed
 		reader := kafkago.NewReader(kafkago.ReaderConfig{
 			Brokers: []string{b.Addr}, Topic: "kafka-go", GroupID: "group", StartOffset: kafkago.FirstOffset,
-			MaxWait: 100 * time.Millisecond,
+			MaxWait: 100 * time.Millisecond, JoinGroupBackoff: joinBackoff,
 		})
 		for range 25 {
 			if _, err := reader.ReadMessage(ctx); err != nil {

@@ -59,7 +59,7 @@ func kafkaGoOverTLS(t *testing.T, addr string, config *tls.Config) {
 	require.NoError(t, writer.WriteMessages(ctx, messages...))
 	reader := kafkago.NewReader(kafkago.ReaderConfig{
 		Brokers: []string{addr}, Topic: "kafka-go", GroupID: "group", StartOffset: kafkago.FirstOffset, MaxWait: 100 * time.Millisecond,
-		Dialer: &kafkago.Dialer{TLS: config},
+		Dialer: &kafkago.Dialer{TLS: config}, JoinGroupBackoff: joinBackoff,
 	})
 	defer reader.Close()
 	for i := range 50 {

@@ -112,6 +112,7 @@ func TestStopWhileWaitingIsAsCleanAsWhatWasFound(t *testing.T) {
 
 // The metadata log holds the node's vote. A directory that has lost it is not a new one.
 func TestDirectoryWithoutItsMetadataLogWaitsForACopy(t *testing.T) {
+	t.Parallel()
 	fs := vfs.NewMem()
 	d, err := datadir.Open(datadir.Options{
 		FS: fs, Data: "data", Logs: []string{"data"}, Node: 1, Clustered: true, Logger: slog.New(slog.DiscardHandler),

@@ -54,18 +54,19 @@ func withoutFiles(fs vfs.FS) (faulty vfs.FS, failed func() int) {
 // Startup, creating a topic, producing, consuming in a group and a restart all succeed although files cannot be opened
 // at first.
 func TestANodeWithoutFilesWaitsForThem(t *testing.T) {
+	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	defer cancel()
 	mem := vfs.NewMem()
 	for range 2 {
 		fs, failed := withoutFiles(mem)
-		b := start(t, fs, "chronik is ready")
+		b := start(t, fs, "chronik is ready", "--override", "offsets.topic.num.partitions=1")
 		<-b.Ready()
 		client, err := kgo.NewClient(kgo.SeedBrokers(b.Endpoints()[0].String()[len("PLAINTEXT://"):]), kgo.AllowAutoTopicCreation(),
 			kgo.DefaultProduceTopic("orders"), kgo.ConsumerGroup("readers"), kgo.ConsumeTopics("orders"),
 			// The node closes idle connections for their files. franz-go takes that for a wrong
 			// configuration if it happens before the first answer.
-			kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(100*time.Millisecond), kgo.UnknownTopicRetries(-1))
+			kgo.AlwaysRetryEOF(), kgo.MetadataMinAge(20*time.Millisecond), kgo.UnknownTopicRetries(-1))
 		require.NoError(t, err)
 		require.NoError(t, client.ProduceSync(ctx, kgo.StringRecord("a")).FirstErr())
 		if fetches := client.PollFetches(ctx); fetches.Err() != nil || fetches.NumRecords() == 0 {

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // propertiesCluster is three nodes that are configured only by a server.properties that Kafka would accept too.
@@ -77,6 +79,7 @@ func (f *propertiesCluster) oneCluster() string {
 // Goal: unchanged Kafka files for three nodes form one cluster, and never a second. Method: the nodes start one by one
 // in random order, and one is killed meanwhile. Later node 1, which bootstraps clusters, loses its disk.
 func TestKafkasFilesBeginOneCluster(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	const waits = "a new cluster is founded once all of its voters are up"
 	f := newPropertiesCluster(t)
@@ -204,6 +207,7 @@ func TestDuplicateOfAHealthyVoterIsRefused(t *testing.T) {
 // A node that was started with --bootstrap beside an existing cluster can join it later, whether it was refused or
 // could not reach the cluster.
 func TestRefusedNodesJoinAfterwards(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	c := NewProcesses(t)
 	c.Start(1, 2, 3)

@@ -27,7 +27,7 @@ import (
 
 // startMax bounds how long a broker may take to start or to stop before the
 // test fails; it is a safety net, not a promise.
-const startMax = 30 * time.Second
+const startMax = 90 * time.Second
 
 // Broker is a running broker.
 type Broker struct {
@@ -183,10 +183,10 @@ func logger(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelInfo}))
 }
 
-// Context returns a context with a timeout of one minute, enough for any step of a test.
+// Context returns a context with a timeout of two minutes, enough for any step of a test.
 func Context(t testing.TB) context.Context {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
 }

@@ -41,6 +41,7 @@ func (c *Processes) expectNoErrors(t *testing.T) {
 // started again; in the end all are killed at once. Then everything is read back through
 // each node alone.
 func TestCrashOfLeadersKeepsEveryAcknowledgedRecordOnceAndInOrder(t *testing.T) {
+	t.Parallel()
 	rng := crashRandom(t, 1)
 	c := NewProcesses(t, "num.partitions=3", "log.segment.bytes=1048576")
 	c.Start(1, 2, 3)
@@ -88,6 +89,7 @@ func TestCrashOfLeadersKeepsEveryAcknowledgedRecordOnceAndInOrder(t *testing.T) 
 // A group's offsets are committed by the quorum of their partition: they outlive their
 // coordinator.
 func TestCommittedOffsetsOutliveTheirCoordinator(t *testing.T) {
+	t.Parallel()
 	c := NewProcesses(t, "offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0")
 	c.Start(1, 2, 3)
 	ctx := Context(t)
@@ -134,7 +136,7 @@ func TestCommittedOffsetsOutliveTheirCoordinator(t *testing.T) {
 
 // fetchOffsets fetches a group's offsets with a new client, which has no coordinator cached.
 func (c *Processes) fetchOffsets(ctx context.Context, group string) (kadm.OffsetResponses, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addr(1), c.Addr(2), c.Addr(3)))
+	client, err := kgo.NewClient(kgo.SeedBrokers(c.Addr(1), c.Addr(2), c.Addr(3)), kgo.RetryBackoffFn(backoff))
 	if err != nil {
 		return nil, err
 	}

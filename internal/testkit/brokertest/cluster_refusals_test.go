@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // withOption returns a copy of a command line with another value for an option.
@@ -36,6 +38,7 @@ func expectRefusedStart(t *testing.T, binary string, args []string, why ...strin
 // A node that does not belong to a cluster is told so, and stops; the cluster goes on,
 // and lets the right one in again.
 func TestForeignNodesAreRefused(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	c, others := NewProcesses(t), NewProcesses(t)
 	others.Start(1, 2, 3)
@@ -87,6 +90,7 @@ func TestForeignNodesAreRefused(t *testing.T) {
 // A node of another cluster, with the same id, may have taken a registered address. A starting node that knows the
 // address only from its metadata is refused there, and keeps waiting for its own cluster.
 func TestForeignNodeAtARegisteredAddressDoesNotStopAStart(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	c := NewProcesses(t)
 	c.Start(1, 2, 3)

@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"flag"
@@ -18,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 var (
@@ -29,11 +31,9 @@ const crashPartitions = 3
 
 // crashRandom returns a generator for -crash.seed, and logs the flags that repeat the run.
 func crashRandom(t *testing.T, stream uint64) *rand.Rand {
-	if *crashSeed == 0 {
-		*crashSeed = uint64(time.Now().UnixNano())
-	}
-	t.Logf("-crash.seed=%d -crash.rounds=%d", *crashSeed, *crashRounds)
-	return rand.New(rand.NewPCG(*crashSeed, stream))
+	seed := cmp.Or(*crashSeed, uint64(time.Now().UnixNano()))
+	t.Logf("-crash.seed=%d -crash.rounds=%d", seed, *crashRounds)
+	return rand.New(rand.NewPCG(seed, stream))
 }
 
 // Goal: what was acknowledged survives kill -9, in order and once. Method: one
@@ -41,6 +41,7 @@ func crashRandom(t *testing.T, stream uint64) *rand.Rand {
 // the process is killed at random moments and started again on its directory;
 // at the end everything is read back and compared with what was acknowledged.
 func TestCrashKeepsEveryAcknowledgedRecordOnceAndInOrder(t *testing.T) {
+	t.Parallel()
 	rng := crashRandom(t, 0)
 	server, port := Build(t), FreePort(t)
 	args := []string{"--kafka-port", port, "--data-dir", t.TempDir(), "--log-format", "text",
@@ -188,6 +189,7 @@ var bytesChecked = regexp.MustCompile(`Recovered after an unclean shutdown.* byt
 // kill, and read what the next start says; a checkpoint that never comes is the
 // control.
 func TestCrashAfterACheckpointChecksWhatCameAfter(t *testing.T) {
+	t.Parallel()
 	const written, little = 2 << 20, 1000
 	server := Build(t)
 	for _, checkpointed := range []bool{true, false} {
@@ -205,10 +207,8 @@ func TestCrashAfterACheckpointChecksWhatCameAfter(t *testing.T) {
 			value := make([]byte, 64<<10)
 			must(t, client.ProduceSync(ctx, kgo.SliceRecord(value)).FirstErr())
 		}
-		for checkpointed && recoveryPoint(t, dir) < written/(64<<10) {
-			if ctx.Err() != nil {
-				t.Fatalf("the recovery point is %d", recoveryPoint(t, dir))
-			}
+		if checkpointed {
+			require.Until(t, "the recovery point has passed all", func() bool { return recoveryPoint(t, dir) >= written/(64<<10) })
 		}
 		must(t, client.ProduceSync(ctx, kgo.SliceRecord(make([]byte, little))).FirstErr())
 		process.Kill()

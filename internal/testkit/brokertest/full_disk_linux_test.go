@@ -181,6 +181,7 @@ func TestALeaderWithAFullDiskIsReplaced(t *testing.T) { testOneOfThreeIsFull(t, 
 
 // testOneOfThreeIsFull fills the disk of one node. Node 1 is the leader at first.
 func testOneOfThreeIsFull(t *testing.T, node int) {
+	t.Parallel()
 	c := NewProcesses(t, "replica.lag.time.max.ms=1000", "offsets.topic.num.partitions=1")
 	disk := c.specs[node-1].DataDir
 	smallDisk(t, disk, "64m")

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -76,6 +77,7 @@ func (g *growingCluster) balance(o rebalance.Options) string {
 // Goal: one node that grew to three is safe after one "balance", which says first what it is
 // going to do; until then it is warned. Method: the first node dies, and everything is there.
 func TestAClusterThatGrewOutlivesItsFirstNode(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	g := grow(t)
 	for _, p := range g.Nodes {
@@ -136,6 +138,7 @@ func TestBalanceKeepsAChosenReplicationFactor(t *testing.T) {
 // Goal: both nodes of a cluster of two warn that neither may fail, and a producer is told why it is refused while one
 // is down.
 func TestAClusterOfTwoSaysWhatItCannotDo(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	g := newGrowingCluster(t)
 	cluster.Connect(g.specs[:2])

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
+	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/setup"
 )
 
@@ -146,6 +147,7 @@ func (c *initCluster) underLoad(acknowledged *atomic.Int64, do func()) {
 // Goal: the steps of docs/secure/tls.md change the authorities of three nodes, and no write fails or is
 // lost. Method: the commands are taken from the page, and the client is restarted after each.
 func TestAuthoritiesChangeUnderLoad(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	c := newInitCluster(t, "--nodes", "3")
 	page, err := os.ReadFile("../../../docs/secure/tls.md")

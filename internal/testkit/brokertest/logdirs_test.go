@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // logDirs moves the partitions of a crashLoad between a node's log directories.
@@ -85,6 +87,7 @@ func (l *logDirs) setRate(rate string) {
 // the midst of a copy loses nothing, nor the move. Method: a load on three partitions, which
 // move to and fro; a copy that is slow is killed, and goes on faster after the start.
 func TestPartitionsMoveBetweenLogDirectoriesUnderLoad(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	server, port, data := Build(t), FreePort(t), t.TempDir()
 	dirs := []string{filepath.Join(data, "disk1"), filepath.Join(data, "disk2")}

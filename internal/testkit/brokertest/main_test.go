@@ -3,14 +3,16 @@ package brokertest
 import (
 	"flag"
 	"os"
+	"runtime/debug"
 	"testing"
 )
 
-// These tests mostly wait for timeouts and elections, so four run at a time unless -parallel says
-// otherwise. Those without t.Parallel measure the process's memory or a rate, share a seed, or need adjacent ports.
+// These tests mostly wait for timeouts and elections, so eight run at a time unless -parallel says otherwise. That many fit
+// into 1024 open files. Those without t.Parallel measure the process's memory or a rate, or need adjacent ports.
 func TestMain(m *testing.M) {
-	if err := flag.Set("test.parallel", "4"); err != nil {
+	if err := flag.Set("test.parallel", "8"); err != nil {
 		panic(err)
 	}
+	debug.SetMemoryLimit(384 << 20) // the garbage of eight clusters would take twice that
 	os.Exit(Main(m))
 }

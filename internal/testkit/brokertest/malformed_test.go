@@ -41,6 +41,7 @@ func frameOf(parts ...[]byte) []byte {
 // Goal: a client that sends garbage loses its connection or gets an error, and no other client notices.
 // Method: each case has its own connection, and another client must be served after it.
 func TestMalformedFramesCostTheirConnectionOnly(t *testing.T) {
+	t.Parallel()
 	b := Start(t, t.TempDir())
 	hundredThousandTags := func() []byte {
 		tags := binary.AppendUvarint(nil, 100_000)
@@ -112,6 +113,7 @@ func TestClaimedArraysAreNotAllocated(t *testing.T) {
 }
 
 func TestNewerApiVersionsIsAnsweredInTheFormOfVersion0(t *testing.T) {
+	t.Parallel()
 	b := Start(t, t.TempDir())
 	c := b.Raw(t)
 	c.Send(frameOf(header(18, 99), []byte{0})) // flexible header: no tags
@@ -125,6 +127,7 @@ func TestNewerApiVersionsIsAnsweredInTheFormOfVersion0(t *testing.T) {
 }
 
 func TestEmptyArraysAreAnsweredWithEmptyOnes(t *testing.T) {
+	t.Parallel()
 	b := Start(t, t.TempDir())
 	produce := kmsg.NewPtrProduceRequest()
 	produce.Version, produce.Acks = 12, -1
@@ -144,6 +147,7 @@ func TestEmptyArraysAreAnsweredWithEmptyOnes(t *testing.T) {
 }
 
 func TestBadRecordsAreRefusedWithKafkasCodes(t *testing.T) {
+	t.Parallel()
 	b := Start(t, t.TempDir())
 	b.Raw(t).Ask(&kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}})
 
@@ -196,6 +200,7 @@ func TestDecompressionBombsAreRefusedInLittleMemory(t *testing.T) {
 }
 
 func TestClientThatHangsUpInTheMiddleIsForgotten(t *testing.T) {
+	t.Parallel()
 	b := Start(t, t.TempDir())
 	for _, part := range [][]byte{{0}, {0, 0, 0, 50}, apiVersionsFrame()[:12], apiVersionsFrame()} {
 		c := b.Raw(t)

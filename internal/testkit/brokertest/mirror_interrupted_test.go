@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -129,7 +128,7 @@ func activeControllerOf(t *testing.T, cl *kgo.Client) (leader int32) {
 
 // TestPauseOfALargePromotion only logs the time, which depends on the machine.
 func TestPauseOfALargePromotion(t *testing.T) {
-	if os.Getenv("CHRONIK_LONG") == "" {
+	if !require.Long() {
 		t.Skip("set CHRONIK_LONG=1")
 	}
 	c := StartCluster(t, logger(t), []int{1, 2, 3})

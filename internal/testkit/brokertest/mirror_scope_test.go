@@ -75,8 +75,14 @@ func TestAMirrorGrantsRightsOnlyOnWhatItMirrors(t *testing.T) {
 	log, err := os.ReadFile(filepath.Join(dir, "audit.log"))
 	require.NoError(t, err)
 	for operation, want := range map[string]int{"ACL created": 7, "ACL deleted": 5, "Quota altered": 2} {
-		if got := strings.Count(string(log), `"principal":"Mirror:m","operation":"`+operation+`"`); got != want {
-			t.Errorf("%s is audited %d times, want %d:\n%s", operation, got, want, log)
+		count := func(result string) int {
+			return strings.Count(string(log), `"result":"`+result+`","principal":"Mirror:m","operation":"`+operation+`"`)
+		}
+		// An update of the mirror cancels the changes that it has under way. Each of those is made once or not at all.
+		made, cancelled := count("success"), count("unknown")
+		all := strings.Count(string(log), `"principal":"Mirror:m","operation":"`+operation+`"`)
+		if made > want || made+cancelled < want || all != made+cancelled {
+			t.Errorf("%s is audited %d times, want %d:\n%s", operation, all, want, log)
 		}
 	}
 }

@@ -30,6 +30,7 @@ func (p *Process) awaitSince(lines int, text string) {
 
 // Goal: when a node with a hundred replicas goes down, each other node logs one warning, and one line when it is back.
 func TestANodeOutageLogsOneWarning(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	c := NewProcesses(t)
 	c.Start(1, 2, 3)

@@ -27,7 +27,9 @@ func Build(t testing.TB) string {
 
 var built = sync.OnceValues(func() (string, error) {
 	binary := filepath.Join(builtDir(), "chronik-server")
-	out, err := exec.Command("go", "build", "-pgo=off", "-o", binary, "github.com/chronik/chronik/cmd/chronik-server").CombinedOutput()
+	// Git may refuse a checkout of another user, and symbols would only make the link slower.
+	out, err := exec.Command("go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", binary,
+		"github.com/chronik/chronik/cmd/chronik-server").CombinedOutput()
 	if err != nil {
 		return "", fmt.Errorf("go build: %w\n%s", err, out)
 	}
@@ -45,11 +47,12 @@ func Main(m *testing.M) int {
 	return m.Run()
 }
 
-// FreePort is a port that nobody listens on at this moment (nodes.FreePort).
+// FreePort is a port that nobody listens on at this moment, and that no other test is given until this one ends.
 func FreePort(t testing.TB) string {
 	t.Helper()
-	port, err := nodes.FreePort()
+	port, release, err := nodes.ReservePort()
 	must(t, err)
+	t.Cleanup(release)
 	return strconv.Itoa(port)
 }
 
@@ -60,14 +63,19 @@ type Process struct {
 	process *nodes.Process
 }
 
-// Launch starts a process with a literal command line, and does not wait for it.
+// Launch starts a process with a literal command line, and does not wait for it. A test that fails shows its log.
 func Launch(t testing.TB, binary string, args ...string) *Process {
 	t.Helper()
 	spec := cluster.Spec{LogPath: filepath.Join(t.TempDir(), "node.log")}
 	node := cluster.ProgramNode(spec, append([]string{binary}, args...)...)
 	must(t, node.Start())
 	p := &Process{t: t, command: node.CommandLine(), process: node.Process()}
-	t.Cleanup(p.Kill)
+	t.Cleanup(func() {
+		p.Kill()
+		if t.Failed() {
+			t.Logf("%s has logged:\n%s", p.command, p.Log())
+		}
+	})
 	return p
 }
 

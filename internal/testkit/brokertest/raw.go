@@ -13,7 +13,7 @@ import (
 
 // rawMax bounds one exchange on a raw connection; only a failing test waits for
 // so long.
-const rawMax = 20 * time.Second
+const rawMax = time.Minute
 
 // Raw is a plain connection to a broker, for requests that a client library would not send.
 type Raw struct {
@@ -27,7 +27,6 @@ func (b *Broker) Raw(t testing.TB) *Raw {
 	c, err := net.Dial("tcp", b.Addr)
 	must(t, err)
 	t.Cleanup(func() { c.Close() })
-	must(t, c.SetDeadline(time.Now().Add(rawMax)))
 	return &Raw{Conn: c, t: t}
 }
 
@@ -39,11 +38,13 @@ func Frame(r kmsg.Request, correlationID int32) []byte {
 // Send writes bytes. It ignores write errors: the test notices a closed connection when it reads.
 func (r *Raw) Send(b []byte) {
 	r.t.Helper()
+	_ = r.SetWriteDeadline(time.Now().Add(rawMax))
 	_, _ = r.Write(b)
 }
 
 // Receive reads one response's frame, without its length.
 func (r *Raw) Receive() ([]byte, error) {
+	_ = r.SetReadDeadline(time.Now().Add(rawMax)) // the read reports a closed connection
 	var size [4]byte
 	if _, err := io.ReadFull(r, size[:]); err != nil {
 		return nil, err

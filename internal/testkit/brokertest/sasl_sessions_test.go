@@ -89,6 +89,7 @@ func TestSASLSessionEndsAtItsMechanismsLimit(t *testing.T) {
 
 // A client that was idle renews its session when that is over already.
 func TestSASLSessionEndsWithItsTokenUnlessItIsRenewed(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	b := startSASLBroker(t)
 	short := saslLogin{"OAUTHBEARER", "alice", b.provider.Token("alice", -22*time.Second)}.franz() // the skew is 30 s

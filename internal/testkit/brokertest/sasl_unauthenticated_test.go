@@ -24,6 +24,7 @@ var saslStages = []func(*Raw){
 }
 
 func TestSASLServesNoRequestBeforeTheLogin(t *testing.T) {
+	t.Parallel()
 	b := startSASLBroker(t)
 	served := b.Raw(t).Ask(kmsg.NewPtrApiVersionsRequest()).(*kmsg.ApiVersionsResponse).ApiKeys
 	if len(served) == 0 {
@@ -49,6 +50,7 @@ func TestSASLServesNoRequestBeforeTheLogin(t *testing.T) {
 
 // The right password comes without a handshake, or in one write with a wrong one before it.
 func TestSASLGivesAConnectionOneTryAfterAHandshake(t *testing.T) {
+	t.Parallel()
 	b := startSASLBroker(t)
 	handshake := Frame(&kmsg.SASLHandshakeRequest{Version: 1, Mechanism: "PLAIN"}, 1)
 	right := Frame(&kmsg.SASLAuthenticateRequest{SASLAuthBytes: []byte("\x00alice\x00" + saslSecret)}, 1)

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -239,10 +238,11 @@ func ledByOthers(partitions []meta.Partition, node model.NodeID) bool {
 // Goal: a node whose disk is slow or hangs gives up its leaders and says so, and gets them back after a recovery in which
 // nothing is written. A slow node keeps what only it can lead.
 func TestASickDiskGivesUpItsLeaders(t *testing.T) {
+	require.Slow(t)
 	t.Parallel()
 	f := func(name string, long, controller bool, fault diskFault) {
 		t.Run(name, func(t *testing.T) {
-			if long && os.Getenv("CHRONIK_LONG") == "" {
+			if long && !require.Long() {
 				t.Skip("set CHRONIK_LONG=1")
 			}
 			t.Parallel()
@@ -305,7 +305,7 @@ func testSickDisk(t *testing.T, controller bool, fault diskFault) {
 // Goal: nodes whose disks are all slow, and a single node, only report that.
 func TestEquallySlowDisksKeepTheirLeaders(t *testing.T) {
 	t.Parallel()
-	if os.Getenv("CHRONIK_LONG") == "" {
+	if !require.Long() {
 		t.Skip("set CHRONIK_LONG=1")
 	}
 	for _, size := range []int{1, clusterSize} {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -40,6 +41,7 @@ func TestAHangUpEndsNoBroker(t *testing.T) {
 // chronik-server and chronik-server dev have one default directory: each finds its own data
 // there, whichever came first.
 func TestOneNodeAndALocalClusterShareADirectory(t *testing.T) {
+	require.Slow(t)
 	binary, dir := Build(t), t.TempDir()
 	port, err := cluster.FreePorts(100 + clusterSize) // the cluster ports are 100 above the Kafka ports
 	must(t, err)

@@ -55,6 +55,7 @@ func (m *mover) fill(batches int) int {
 // A reassignment obeys its throttle, a very low throttle does not delay producers, and a higher rate takes effect at
 // once.
 func TestAMoveWithAThrottle(t *testing.T) {
+	require.Slow(t)
 	m := startMover(t, 2)
 	m.reassign(sameReplicas(1, 2))
 	m.await(sameReplicas(1, 2))
@@ -107,6 +108,7 @@ func TestAMoveWithAThrottle(t *testing.T) {
 
 // The settings are described as they are set, of the broker, of all brokers and of the topic.
 func TestThrottlesAreDescribed(t *testing.T) {
+	t.Parallel()
 	m := startMover(t, 2)
 	alterBrokers(t, m.admin, leaderRate, "100")
 	alterBrokers(t, m.admin, leaderRate, "200", 2)

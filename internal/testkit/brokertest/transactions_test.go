@@ -115,7 +115,7 @@ func TestOffsetsInTransactions(t *testing.T) {
 			session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(c.Nodes[0].Addr), generation, kgo.TransactionalID(name),
 				kgo.ConsumerGroup(name),
 				kgo.ConsumeTopics("in"), kgo.FetchIsolationLevel(kgo.ReadCommitted()),
-				kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxBytes(1000))
+				kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()), kgo.FetchMaxBytes(1000), kgo.RetryBackoffFn(backoff), kgo.MetadataMinAge(metadataAge))
 			must(t, err)
 			defer session.Close()
 			for done, turn := 0, 0; done < records; turn++ {

@@ -1,4 +1,4 @@
-package broker_test
+package brokertest
 
 import (
 	"context"
@@ -33,6 +33,7 @@ func sendCreate(t *testing.T, clients *inprocess.Host, topic string) net.Conn {
 
 // A client that has given up goes on elsewhere, and its old request would undo what it does there.
 func TestAnAbandonedChangeIsNotMadeWhenTheDiskRecovers(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		var hangs atomic.Bool
 		recovered := make(chan struct{})
