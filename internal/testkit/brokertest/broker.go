@@ -108,7 +108,7 @@ func launchWith(t testing.TB, dir string, o broker.Options, settings ...string) 
 	ctx, cancel := context.WithCancel(context.Background())
 	b := &Broker{Dir: dir, t: t, running: running, stop: cancel, done: make(chan error, 1)}
 	go func() { b.done <- running.Run(ctx) }()
-	t.Cleanup(func() {
+	atEnd(t, func() {
 		if b.done != nil {
 			b.Stop()
 		}
@@ -174,7 +174,7 @@ func Client(t testing.TB, addr string, opts ...kgo.Opt) *kgo.Client {
 	defaults := []kgo.Opt{kgo.SeedBrokers(addr), kgo.MetadataMinAge(metadataAge), kgo.RetryBackoffFn(backoff)}
 	c, err := kgo.NewClient(append(defaults, opts...)...)
 	must(t, err)
-	t.Cleanup(c.Close)
+	atEnd(t, c.Close)
 	return c
 }
 
@@ -189,6 +189,15 @@ func Context(t testing.TB) context.Context {
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
 	t.Cleanup(cancel)
 	return ctx
+}
+
+// atEnd is t.Cleanup that lets go of f afterwards. Package testing keeps a parallel test's cleanups until all tests have
+// ended, and with them every broker that has ever run.
+func atEnd(t testing.TB, f func()) {
+	t.Cleanup(func() {
+		f()
+		f = nil
+	})
 }
 
 // must ends the test if there is an error.

@@ -3,7 +3,6 @@ package brokertest
 import (
 	"flag"
 	"os"
-	"runtime/debug"
 	"testing"
 )
 
@@ -13,6 +12,5 @@ func TestMain(m *testing.M) {
 	if err := flag.Set("test.parallel", "8"); err != nil {
 		panic(err)
 	}
-	debug.SetMemoryLimit(384 << 20) // the garbage of eight clusters would take twice that
 	os.Exit(Main(m))
 }

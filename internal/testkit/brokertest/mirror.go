@@ -17,7 +17,7 @@ func Mirrors(t testing.TB, addrs ...string) mirrors.Client {
 	t.Helper()
 	cluster, err := client.New(client.Options{Servers: addrs})
 	must(t, err)
-	t.Cleanup(cluster.Close)
+	atEnd(t, cluster.Close)
 	return mirrors.Client{Cluster: cluster}
 }
 

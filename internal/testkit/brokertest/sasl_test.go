@@ -67,7 +67,7 @@ func startSASLBroker(t *testing.T, settings ...string) *saslBroker {
 	// A JWT begins with eyJ, and SCRAM's proof follows c=biws.
 	b := &saslBroker{provider: provider, secrets: []string{saslSecret, "eyJhbGci", "c=biws"}}
 	var log logtest.Buffer
-	t.Cleanup(func() {
+	atEnd(t, func() {
 		for _, secret := range b.secrets {
 			if strings.Contains(log.String(), secret) {
 				t.Errorf("the log has %q", secret)
