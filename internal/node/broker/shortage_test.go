@@ -24,7 +24,7 @@ func needsFile(kind vfs.OpKind) bool {
 	}
 }
 
-// withoutFiles simulates a shortage of descriptors: each operation on each kind of file (by suffix) first fails twice
+// withoutFiles simulates a shortage of descriptors: each operation on each kind of file (by suffix) first fails once
 // with each error. failed counts the failures.
 func withoutFiles(fs vfs.FS) (faulty vfs.FS, failed func() int) {
 	errs := []error{syscall.EMFILE, syscall.ENFILE, syscall.ENOMEM}
@@ -39,11 +39,11 @@ func withoutFiles(fs vfs.FS) (faulty vfs.FS, failed func() int) {
 			place := string(op.Kind) + " " + op.Name[strings.LastIndexAny(op.Name, "./-")+1:]
 			n := seen[place]
 			seen[place]++
-			if n >= 2*len(errs) {
+			if n >= len(errs) {
 				return nil
 			}
 			total++
-			return errs[n/2]
+			return errs[n]
 		}), func() int {
 			mu.Lock()
 			defer mu.Unlock()

@@ -168,6 +168,7 @@ func TestUnsupportedSettingsStopNewNodes(t *testing.T) {
 		"certificates of clients without TLS": {"broker.id=2\nssl.client.auth=required\n", "leave ssl.client.auth out"},
 	} {
 		t.Run(name, func(t *testing.T) {
+			t.Parallel()
 			dir := filepath.Join(t.TempDir(), "data")
 			args := func(file string) []string {
 				return []string{"--config", writeProperties(t, file), "--data-dir", dir, "--kafka-port", "0", "--admin-addr", "none",

@@ -94,7 +94,7 @@ func TestCommittedOffsetsOutliveTheirCoordinator(t *testing.T) {
 	c.Start(1, 2, 3)
 	ctx := Context(t)
 	admin := kadm.NewClient(c.Client())
-	CreateTopic(t, admin, "t", 3, clusterSize)
+	EnsureTopic(t, admin, "t", 3, clusterSize)
 	produceCopies(t, c.Client(kgo.DefaultProduceTopic("t")), 30, kgo.Record{Value: []byte("value")})
 	// A member that has read and committed, one group for each partition of the offsets.
 	groups := []string{"group-a", "group-b", "group-c", "group-d"}

@@ -2,6 +2,7 @@ package brokertest
 
 import (
 	"io"
+	"log/slog"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
@@ -165,11 +167,15 @@ func TestAClusterOfTwoSaysWhatItCannotDo(t *testing.T) {
 // The only voter has nobody to hand the quorum to. Waiting for that would hold up each stop for three seconds.
 func TestTheOnlyVoterWaitsForNoSuccessor(t *testing.T) {
 	t.Parallel()
-	g := newGrowingCluster(t)
-	cluster.Connect(g.specs[:1])
-	g.Start(1)
-	must(t, g.Nodes[0].Interrupt(Context(t)))
-	if log := g.Nodes[0].Log(); strings.Contains(log, "No other voter") || !strings.Contains(log, "Handed leadership over") {
-		t.Error(log)
+	var log logtest.Buffer
+	c := StartCluster(t, log.Logger(slog.LevelInfo), []int{1, 2, 3})
+	r := changingCluster{client: c.Client()}
+	must(t, r.remove(Context(t), 2))
+	must(t, r.remove(Context(t), 3))
+	c.Stop(2, 3)
+	log.Take()
+	c.Stop(1)
+	if log.Has("No other voter") || !log.Has("Handed leadership over") {
+		t.Error(log.String())
 	}
 }
