@@ -53,6 +53,7 @@ func TestDeletionSplitsNoTransaction(t *testing.T) {
 		p.expectCode(p.end(true), nil)
 		p.expectCommitted(node, goes, "next")
 		mustDelete(t, p.client, goes)
+		c.awaitTopic(t, goes, false) // or its leader could still serve the second topic of this name
 		expectUndelete(t, p.client, goes, id, "")
 		p.expectCommitted(node, goes)
 	})
