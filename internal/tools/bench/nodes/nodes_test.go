@@ -3,7 +3,6 @@ package nodes
 import (
 	"errors"
 	"io/fs"
-	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
