@@ -147,14 +147,13 @@ func (f *osFile) Preallocate(offset, length int64) error {
 // OSFile returns the operating system's file behind f, for sendfile; false where
 // there is none. A wrapper that leaves reads alone shows its file with a method Unwrap.
 func OSFile(f File) (*os.File, bool) {
-	if p, ok := f.(*retryingFile); ok {
-		f = p.File
-	}
-	if w, ok := f.(interface{ Unwrap() File }); ok {
-		f = w.Unwrap()
-	}
-	if o, ok := f.(*osFile); ok {
-		return o.f, true
+	switch f := f.(type) {
+	case *osFile:
+		return f.f, true
+	case *retryingFile:
+		return OSFile(f.File)
+	case interface{ Unwrap() File }:
+		return OSFile(f.Unwrap())
 	}
 	return nil, false
 }
