@@ -266,8 +266,9 @@ func (s *Supervisor) retryBy(at time.Time) { s.retryAt = earliest(s.retryAt, at)
 const answerTimeout = 30 * time.Millisecond
 
 // preferredAnswerTimeout is how long a preferred leader election waits for the preferred replica's answer. Without
-// that answer the previous leader would probably win again.
-const preferredAnswerTimeout = 100 * time.Millisecond
+// that answer the previous leader would probably win again, and the request fail. A busy node needs a few hundred
+// milliseconds. The partition has no leader meanwhile, so the wait ends long before a node that hangs is fenced.
+const preferredAnswerTimeout = time.Second
 
 // choose returns the member to elect, or nil if that cannot be decided yet.
 //
