@@ -61,7 +61,6 @@ func TestCommandLinesAreChecked(t *testing.T) {
 		{"profile -rate -1", "-rate"},
 		{"profile -set flush.ms", "it is name=value"},
 		{"profile -shape consume -follow", "-follow needs a shape that produces"},
-		{"profile -pgo file -rate 5", "-pgo profiles all shapes as they are"},
 
 		{"guard", "-base: give a commit"},
 		{"guard -base a -runs 3", "-runs 3: fewer than 4"},

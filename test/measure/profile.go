@@ -11,7 +11,6 @@ Examples:
   go run ./test measure profile -shape callers                      128 synchronous senders, for 10 s
   go run ./test measure profile -shape large -seconds 30 -out large what 1 KiB records cost, kept in ./large
   go run ./test measure profile -shape partitions -rate 0 -counts   throughput, latency and costs, without profiles
-  go run ./test measure profile -pgo default.pgo                    for the compiler, all shapes, 10 s each
   go run ./test measure profile -recovery                           how long a node takes to serve after kill -9, four loads
   go tool pprof -http=: large/node*.cpu.pprof               looked at in a browser afterwards
 `
@@ -24,7 +23,6 @@ func profileFlags(set *flag.FlagSet) measurement {
 	set.IntVar(&o.Seconds, "seconds", 10, "how long costs are counted, and profiles taken afterwards; waits and system calls take a "+
 		"third of it each")
 	set.StringVar(&o.Dir, "out", "", "the `directory` where profiles are kept (default: .cache/profile/SHAPE)")
-	set.StringVar(&o.PGO, "pgo", "", "the `file` for a profile of all shapes, from which Go's compiler builds a faster program")
 	set.BoolVar(&o.CountsOnly, "counts", false, "count costs only: take no profiles, and count no system calls")
 	set.BoolVar(&o.Recovery, "recovery", false, "take no profiles, but kill a node after the load, and time its start; "+
 		"without -shape for four loads")

@@ -19,7 +19,6 @@ type Options struct {
 	Changes    Changes
 	Seconds    int
 	Dir        string
-	PGO        string // if set, write a profile for the compiler to this file instead of a report
 	CountsOnly bool   // end the run after its first phase
 	Recovery   bool
 	// Flags tells which flags were given, because -recovery has other defaults.
@@ -39,8 +38,6 @@ func (o *Options) Run(ctx context.Context, env *harness.Env) error {
 	switch {
 	case o.Recovery:
 		return measureRecoveries(ctx, *o, env.Out)
-	case o.PGO != "":
-		return profileForCompiler(ctx, *o, env.Out)
 	default:
 		return run(ctx, *o, env.Out)
 	}
@@ -54,10 +51,6 @@ func (o *Options) Check() error {
 	}
 	if err := o.Changes.apply(&o.shape); err != nil {
 		return err
-	}
-	varied := len(o.Changes) > 0 || o.CountsOnly
-	if o.PGO != "" && varied {
-		return errors.New("-pgo profiles all shapes as they are: leave out -rate, -partitions, -set, -follow and -counts")
 	}
 	if o.Recovery {
 		if err := o.chooseRecoveries(); err != nil {
@@ -82,8 +75,8 @@ func (o *Options) chooseRecoveries() error {
 		o.Seconds = recoverySeconds
 	}
 	switch {
-	case o.PGO != "" || o.CountsOnly || given["out"]:
-		return errors.New("-recovery takes no profiles and no counts: leave out -pgo, -counts and -out")
+	case o.CountsOnly || given["out"]:
+		return errors.New("-recovery takes no profiles and no counts: leave out -counts and -out")
 	case given["shape"]:
 		o.recoveries = []shape{o.shape}
 	case len(o.Changes) > 0:
