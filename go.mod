@@ -5,7 +5,10 @@ go 1.26.0
 // Java accepts certificates with negative serial numbers, and some CAs have one.
 godebug x509negativeserial=1
 
-ignore ./web/node_modules
+ignore (
+	./data // of a broker that was started in a clone
+	./web/node_modules
+)
 
 require (
 	github.com/HdrHistogram/hdrhistogram-go v1.4.0
