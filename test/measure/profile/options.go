@@ -19,7 +19,7 @@ type Options struct {
 	Changes    Changes
 	Seconds    int
 	Dir        string
-	CountsOnly bool   // end the run after its first phase
+	CountsOnly bool // end the run after its first phase
 	Recovery   bool
 	// Flags tells which flags were given, because -recovery has other defaults.
 	Flags *flag.FlagSet
