@@ -2,6 +2,7 @@ package brokertest
 
 import (
 	"context"
+	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -41,8 +42,13 @@ func builtDir() string {
 	return filepath.Join(os.TempDir(), fmt.Sprint("brokertest-", os.Getpid()))
 }
 
-// Main runs the tests of a package that uses Build.
+// testsAtOnce is how many tests with nodes run in parallel. Go's default is one for each core. But such tests mostly wait, and
+// many more would not fit into 1024 open files.
+const testsAtOnce = "7"
+
+// Main runs the tests of a package that uses Build, or whose tests start nodes in parallel.
 func Main(m *testing.M) int {
+	_ = flag.Set("test.parallel", testsAtOnce) // the command line is parsed later, and overrides it
 	defer os.RemoveAll(builtDir()) //nolint:errcheck // a temporary directory
 	return m.Run()
 }
