@@ -23,7 +23,8 @@ func runGo(t *testing.T, workspace string, args ...string) string {
 	}
 	command := exec.CommandContext(t.Context(), "go", args...)
 	command.Dir = checkout
-	command.Env = append(command.Environ(), "GOWORK="+workspace)
+	// Git refuses to describe a checkout that belongs to another user.
+	command.Env = append(command.Environ(), "GOWORK="+workspace, "GOFLAGS="+os.Getenv("GOFLAGS")+" -buildvcs=false")
 	command.Stderr = t.Output()
 	out, err := command.Output()
 	require.NoError(t, err)
