@@ -256,9 +256,14 @@ func TestWhatAMirrorManagesIsLeftToIt(t *testing.T) {
 	source, b := brokertest.Start(t, t.TempDir(), withACLs...), brokertest.Start(t, t.TempDir(), withACLs...)
 	require.NoError(t, newTarget(t, source.Addr, unlimited).makeAndApply(t.Context(), parse(t,
 		"topics: {copied: {}}\nacls: {alice: [{allow: read, topic: copied}]}\nschemas: {copied-value: {text: '\"int\"'}}")))
-	b.Mirror("dr", source, model.MirrorSpec{})
+	mirrors := b.Mirror("dr", source, model.MirrorSpec{})
 	target := newTarget(t, b.Addr, unlimited)
 	require.Until(t, "the topic and its ACL are copied", func() bool { return b.Image().Topics.ByName("copied") != nil && b.Image().ACLs.Len() > 0 })
+	require.Until(t, "the registry follows the source's", func() bool {
+		status, err := mirrors.Status(t.Context(), "dr")
+		require.NoError(t, err)
+		return status.Schemas != nil
+	})
 	for _, file := range []string{"topics: {copied: {absent: true}}", "acls: {alice: []}", `schemas: {other: {text: '"long"'}}`} {
 		if _, err := target.Make(t.Context(), parse(t, file)); err == nil || !strings.Contains(err.Error(), ": the mirror dr manages") {
 			t.Errorf("%s: %v", file, err)
