@@ -150,8 +150,8 @@ func TestARunEndsOnceEnoughWasAcknowledged(t *testing.T) {
 		plan := Plan{Duration: time.Minute, Bytes: 250}
 		r := &run{Options: Options{Plan: plan}, timekeeper: newTimekeeper(&plan)}
 		recorder := r.side(sideProduce).Recorder()
-		for second := range time.Duration(10) {
-			recorder.Done(second*time.Second, second*time.Second, 100)
+		for at := time.Duration(0); at < 10*time.Second; at += time.Second {
+			recorder.Done(at, at, 100)
 		}
 		r.reportSeconds(t.Context())
 		if got := r.window.Length(); got.Truncate(time.Second) != 3*time.Second {
