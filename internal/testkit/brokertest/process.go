@@ -49,7 +49,7 @@ const testsAtOnce = "7"
 // Main runs the tests of a package that uses Build, or whose tests start nodes in parallel.
 func Main(m *testing.M) int {
 	_ = flag.Set("test.parallel", testsAtOnce) // the command line is parsed later, and overrides it
-	defer os.RemoveAll(builtDir()) //nolint:errcheck // a temporary directory
+	defer os.RemoveAll(builtDir())             //nolint:errcheck // a temporary directory
 	return m.Run()
 }
 
