@@ -53,7 +53,14 @@ func TestATruncatedLogIsOpenedAfterACrash(t *testing.T) {
 	b.must(b.disk.Checkpoint())
 	want := b.all()[:5]
 	b.must(b.log.TruncateTo(5))
-	after := newFixture(t, m.Crash(), smallSegments())
+	crashed := m.Crash()
+	// Recovery would trust whatever is appended below a point that stayed, although it was never synced.
+	points, err := ReadOffsetCheckpoint(crashed, testDir, RecoveryPointCheckpoint)
+	b.must(err)
+	if point, ok := points[b.log.tp]; !ok || point > 5 {
+		t.Errorf("the recovery points are %v, and the log ends at 5", points)
+	}
+	after := newFixture(t, crashed, smallSegments())
 	same(t, after.all(), want)
 }
 

@@ -25,7 +25,7 @@ func logs() []Mistake {
 		var err error
 		if took`},
 		),
-		tested("point-kept-at-cut", "keeps the recovery point beyond the end of a truncated log, which then cannot be opened",
+		tested("point-kept-at-cut", "keeps the recovery point beyond the end of a truncated log, so later records are not checked",
 			storageDir, "TestATruncatedLogIsOpenedAfterACrash",
 			Edit{storageDir + "/truncate.go", `lower := to < l.recoveryPoint`, `lower := false`},
 		),
