@@ -79,7 +79,7 @@ test: ## run the tests
 	go test ./... ./test/...
 
 race: ## run the tests with the race detector: PACKAGES=folder
-	CGO_ENABLED=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
+	CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
 
 format: ## format the sources
 	gofmt -w chroniktest cmd internal packaging test
