@@ -23,6 +23,7 @@ import (
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // startMax bounds how long a broker may take to start or to stop before the
@@ -166,7 +167,9 @@ const metadataAge = 50 * time.Millisecond
 
 // backoff is how long clients wait after a number of failures. It starts far below franz-go's 250 ms, since a coordinator or
 // a leader is usually there within milliseconds. It grows, so that a request's 20 retries still last for half a minute.
-func backoff(failures int) time.Duration { return 5 * time.Millisecond << min(failures, 9) }
+func backoff(failures int) time.Duration {
+	return retry.Backoff{Min: 5 * time.Millisecond, Max: 2560 * time.Millisecond}.Delay(failures)
+}
 
 // Client is a franz-go client, closed with the test.
 func Client(t testing.TB, addr string, opts ...kgo.Opt) *kgo.Client {
