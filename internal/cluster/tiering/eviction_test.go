@@ -157,6 +157,33 @@ func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
 	}
 }
 
+// The store passes the check of its folder, and then does not deliver the records that the replica has to find there.
+func TestAReplicaCatchesUpWhileItsRecordsCannotBeReadBack(t *testing.T) {
+	for name, fault := range map[string]memstore.Fault{"failing": memstore.Fail, "hanging": memstore.Hang} {
+		virtual.Run(t, name, func(t *testing.T) {
+			f, c := startThree(t)
+			c.Stop(3)
+			f.produce(1)
+			f.alter("local.retention.ms=1")
+			f.awaitEvicted()
+			f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+				if call.Op == objstore.OpGet && strings.HasSuffix(call.Key, ".data") {
+					return fault
+				}
+				return memstore.None
+			})
+			c.Start(3)
+			f.await("a full ISR", func() bool { return len(f.topic().Partitions[0].ISR) == 3 })
+			setAside := func() bool { return len(virtual.Glob(c.Nodes[2].Disk, virtual.Dir+"/*-unconfirmed/*.log")) > 0 }
+			if !setAside() {
+				t.Fatal("node 3 has deleted its records")
+			}
+			f.store.SetHook(nil)
+			f.await("the confirmation", func() bool { return !setAside() })
+		})
+	}
+}
+
 func TestAReturningReplicaSavesWhatTheStoreHasLost(t *testing.T) {
 	for _, store := range []string{"writable", "refusing"} {
 		virtual.Run(t, store, func(t *testing.T) {

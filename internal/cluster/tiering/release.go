@@ -69,18 +69,26 @@ func (c *Copier) confirmForRelease(ctx context.Context, held partition.Evictions
 }
 
 // releasable returns nil if a partition's segments below its local start may go. folderErr is the result of the folder's
-// check. A follower that has to start over waits neither for other nodes, nor for a store that is down: it
-// sets its records aside for asideLoop.
+// check. A follower that has to start over stays out of the ISR until then, so it waits neither for other nodes nor for
+// the store: what the store does not confirm within responseAgeMax, it sets aside for asideLoop.
 func (c *Copier) releasable(ctx context.Context, p *partition.Partition, folderErr error, down bool) error {
-	switch state := p.State(); {
-	case folderErr == nil:
-	case !p.StartOverAwaitsRelease(), c.options.Folder.found().own() != nil, down && state.Leader == model.NoNode:
+	startsOver, hasLeader := p.StartOverAwaitsRelease(), p.State().Leader != model.NoNode
+	wrongStore := func() bool { return c.options.Folder.found().own() != nil }
+	if folderErr != nil && (!startsOver || wrongStore() || down && !hasLeader) {
 		return folderErr
-	case down:
-		defer signal(c.newAside)
-		return p.SetUnconfirmedAside()
 	}
-	return c.saveUnconfirmed(ctx, p)
+	if !startsOver || !hasLeader {
+		return c.saveUnconfirmed(ctx, p)
+	}
+	if !down {
+		limited, cancel := context.WithTimeout(ctx, responseAgeMax)
+		defer cancel()
+		if err := c.saveUnconfirmed(limited, p); err == nil || ctx.Err() != nil || wrongStore() {
+			return err
+		}
+	}
+	defer signal(c.newAside)
+	return p.SetUnconfirmedAside()
 }
 
 // saveUnconfirmed looks for a partition's unconfirmed records in the store. It writes lost objects again if this disk has
