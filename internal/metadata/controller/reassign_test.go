@@ -246,6 +246,25 @@ func TestThePreferredReplicaIsElectedIfItHasEnough(t *testing.T) {
 	}
 }
 
+func TestAPreferredElectionWaitsForABusyReplicaButNotForOneThatHangs(t *testing.T) {
+	for _, hangs := range []bool{false, true} {
+		st := newScenario(t, 3, "a 1 2 0")
+		must[ReassignmentsAltered](st.cluster, AlterReassignments{Partitions: []Reassign{{Topic: "a", Replicas: nodes(0, 1, 2)}}})
+		st.newController()
+		st.submit(PreferLeaders{Partitions: []PartitionName{{"a", 0}}})
+		st.expect("ask 0: a/1 · ask 1: a/1 · ask 2: a/1")
+		st.answers(1, "a 0 10")
+		st.answers(2, "a 0 10")
+		st.expectWithin(900*time.Millisecond, "", 0, 1, 2)
+		if hangs {
+			st.expectWithin(100*time.Millisecond, "elect a=1 · ask 0: a/1", 0, 1, 2)
+		} else {
+			st.answers(0, "a 0 10")
+			st.expect("elect a=0")
+		}
+	}
+}
+
 func TestPreferredElectionsThatAreRefused(t *testing.T) {
 	c := newCluster(t, 3)
 	c.topic("leads", nodes(0, 1, 2))
