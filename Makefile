@@ -76,7 +76,7 @@ packages: ## build the packages twice, compare them, and run the chart on Kubern
 	packaging/check/run $(if $(LONG),-long)
 
 test: ## run the tests
-	go test ./... ./test/...
+	go test -p 4 ./... ./test/...
 
 race: ## run the tests with the race detector: PACKAGES=folder
 	CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
