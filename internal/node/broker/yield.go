@@ -6,12 +6,15 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 const (
-	// yieldInterval is how long a node with a full disk waits before it gives up leadership again. The other disks may
-	// be full too, and then changing leaders does not help.
-	yieldInterval = 10 * time.Minute
+	// yieldPauseMin and yieldPauseMax bound how long a node with a full disk waits before it gives up leadership again.
+	// The pause doubles while leadership keeps coming back: the other disks may be full too, and then changing leaders does not help.
+	yieldPauseMin, yieldPauseMax = time.Second, 10 * time.Minute
+	// yieldPauseReset is how long a node must have had nothing to give up after a pause, for the next one to be the shortest.
+	yieldPauseReset = time.Minute
 	// yieldCheckInterval is how often a node that had nothing to give up looks again. It may have become a leader since.
 	yieldCheckInterval = time.Second
 )
@@ -19,6 +22,7 @@ const (
 // yieldWhileFull moves leadership to other nodes while a disk of this node is full, until ctx ends. A leader with
 // a full disk has to refuse its producers; a follower with a full disk blocks nobody.
 func (b *clustered) yieldWhileFull(ctx context.Context) error {
+	pauses, yields, pausedUntil := retry.Backoff{Min: yieldPauseMin, Max: yieldPauseMax}, 0, time.Time{}
 	for {
 		select {
 		case <-b.full:
@@ -28,7 +32,11 @@ func (b *clustered) yieldWhileFull(ctx context.Context) error {
 		for b.diskFull() != nil {
 			wait := yieldCheckInterval
 			if b.leadsOnFullDisk() {
-				wait = yieldInterval
+				if time.Since(pausedUntil) > yieldPauseReset {
+					yields = 0
+				}
+				wait = pauses.Delay(yields)
+				yields, pausedUntil = yields+1, time.Now().Add(wait)
 				b.logger.Warn("Moving leadership to other nodes: this node's disk is full", "error", b.diskFull())
 				if err := b.member.Yield(ctx); err != nil && ctx.Err() == nil {
 					b.logger.Warn("Cannot move leadership away from a full disk", "error", err)
