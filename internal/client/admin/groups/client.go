@@ -55,12 +55,21 @@ func (c Client) anyNode() kmsg.Requestor {
 	return c.Cluster
 }
 
-// retry repeats an attempt, for up to Timeout, while a coordinator moves or loads.
+// retry repeats an attempt, for up to Timeout, while a coordinator moves or loads. If Timeout interrupts an attempt, the
+// error also has the previous one's, which names the cause.
 func (c Client) retry(ctx context.Context, attempt func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()
 	backoff := retry.Backoff{Min: 5 * time.Millisecond, Max: time.Second}
-	return backoff.Do(ctx, c.isRetriable, func() error { return attempt(ctx) })
+	var previous error
+	return backoff.Do(ctx, c.isRetriable, func() error {
+		err := attempt(ctx)
+		if previous != nil && ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded) {
+			return fmt.Errorf("%w (%w)", previous, err)
+		}
+		previous = err
+		return err
+	})
 }
 
 // isRetriable reports whether the next attempt may succeed.
