@@ -23,7 +23,7 @@ func (o *consumeFlags) consumeInGroup(ctx context.Context, env *cli.Env, topics 
 	if err != nil {
 		return err
 	}
-	defer member.CloseAllowingRebalance()
+	defer leave(env, o.group, member.CloseAllowingRebalance)
 	for err == nil && ctx.Err() == nil {
 		var printed []*kgo.Record
 		printed, err = printFetches(ctx, member.PollFetches(ctx), p, o.group)
@@ -42,6 +42,12 @@ func (o *consumeFlags) consumeInGroup(ctx context.Context, env *cli.Env, topics 
 		member.AllowRebalance()
 	}
 	return nil
+}
+
+// leave closes a member. That takes up to --timeout if the group's coordinator cannot be reached.
+func leave(env *cli.Env, group string, closeMember func()) {
+	defer env.Progress("Leaving group "+group, 0).Done()
+	closeMember()
 }
 
 // printFetches writes what a group's member has polled, up to the first error, and returns the records that it has written.

@@ -70,7 +70,7 @@ func (o *shareFlags) consumeShared(ctx context.Context, env *cli.Env, topics []s
 	if err != nil {
 		return err
 	}
-	defer m.Close() // releases the records that were not printed
+	defer leave(env, m.group, m.Close) // releases the records that were not printed
 	for err == nil && ctx.Err() == nil {
 		var printed []*kgo.Record
 		printed, err = printFetches(ctx, m.PollFetches(ctx), p, m.group)
