@@ -48,10 +48,23 @@ type faust struct {
 	id               string // its consumer group too
 	input, changelog string
 	total            int // the records in input
+	started          int // how often the worker was started
+}
+
+// startWorker also waits until the worker is ready. Faust fetches before it seeks to its committed offsets, and then counts
+// the last record that it has fetched a second time, so no new record may be there until then.
+func (f *faust) startWorker(c *harness.Check) {
+	c.NoError(f.worker.Start())
+	f.started++
+	c.Await(func() error {
+		c.NoError(f.worker.UnexpectedExit())
+		runs := strings.Split(c.ReadLog(f.worker), "[^Worker]: Starting...")
+		return harness.ErrorUnless(len(runs) > f.started && strings.Contains(runs[f.started], "Worker ready"), "the worker is not ready")
+	})
 }
 
 func (f *faust) starts(c *harness.Check) {
-	c.NoError(f.worker.Start())
+	f.startWorker(c)
 	for _, topic := range []string{f.input, f.changelog} {
 		c.Await(func() error {
 			c.NoError(f.worker.UnexpectedExit())
@@ -116,6 +129,6 @@ func (f *faust) hasNoLag(c *harness.Check) {
 
 func (f *faust) recovers(c *harness.Check) {
 	c.NoError(f.worker.Kill())
-	c.NoError(f.worker.Start())
+	f.startWorker(c)
 	f.counts(c)
 }
