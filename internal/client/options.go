@@ -51,7 +51,9 @@ func (o Options) Kafka() []kgo.Opt {
 	}
 	if o.Timeout > 0 {
 		overhead := min(max(o.Timeout, time.Second), 15*time.Minute) // the range that kgo accepts
-		opts = append(opts, kgo.RetryTimeout(o.Timeout), kgo.RequestTimeoutOverhead(overhead), kgo.RetryBackoffFn(backoff))
+		// The last retry begins early enough to be answered. If a caller's deadline ends it, kgo does not say why it has retried.
+		retries := o.Timeout - min(o.Timeout/5, time.Second)
+		opts = append(opts, kgo.RetryTimeout(retries), kgo.RequestTimeoutOverhead(overhead), kgo.RetryBackoffFn(backoff))
 		if o.Timeout < defaultTimeout {
 			opts = append(opts, kgo.DialTimeout(o.Timeout))
 		}

@@ -65,7 +65,7 @@ func (c Client) retry(ctx context.Context, attempt func(context.Context) error) 
 	return backoff.Do(ctx, c.isRetriable, func() error {
 		err := attempt(ctx)
 		if previous != nil && ctx.Err() != nil && errors.Is(err, context.DeadlineExceeded) {
-			return fmt.Errorf("%w (%w)", previous, err)
+			return fmt.Errorf("%w (%w)", previous, ctx.Err())
 		}
 		previous = err
 		return err
