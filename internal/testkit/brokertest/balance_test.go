@@ -229,7 +229,6 @@ func TestTheCommandIsInterruptedDuringARequest(t *testing.T) {
 // Goal: with balancer.enable the cluster evens itself out, under load, nothing that is
 // acknowledged is lost, and what was copied is counted as sent within the balancer's limit.
 func TestAClusterBalancesItself(t *testing.T) {
-	require.Slow(t)
 	t.Parallel()
 	const valueBytes = 100_000
 	ready := adminAddresses{strictLogger(t).Handler(), make(chan string, clusterSize)}
