@@ -219,7 +219,8 @@ func writeEndMarks(t *clientproc.Process, topics ...string) error {
 func (x *exactlyOnce) readBy(p *participant, read workload.Contents, topic string) error {
 	i := slices.Index(x.participants, p)
 	neighbour := x.participants[(i+1)%len(x.participants)]
-	text, err := neighbour.second.Ask("read %s %d", topic, workload.Partitions)
+	kills, _ := x.intensity() // the records grow with them, and so does the time for a copy that the reader follows
+	text, err := neighbour.second.AskWithin(time.Duration(kills)*clientproc.AnswerTimeout, "read %s %d", topic, workload.Partitions)
 	if err != nil {
 		return err
 	}

@@ -84,10 +84,15 @@ var (
 
 // Ask sends a command, and returns the text that follows "ok" in the answer.
 func (t *Process) Ask(format string, args ...any) (string, error) {
+	return t.AskWithin(AnswerTimeout, format, args...)
+}
+
+// AskWithin is Ask for a command that may take longer than AnswerTimeout.
+func (t *Process) AskWithin(limit time.Duration, format string, args ...any) (string, error) {
 	if err := t.Send(format, args...); err != nil {
 		return "", err
 	}
-	return t.AwaitAnswer(fmt.Sprintf(format, args...))
+	return t.awaitAnswer(fmt.Sprintf(format, args...), limit)
 }
 
 // Send writes a command, and does not wait for the answer.
@@ -97,8 +102,10 @@ func (t *Process) Send(format string, args ...any) error {
 }
 
 // AwaitAnswer waits for the next answer, and returns the text that follows "ok". to names the command in errors.
-func (t *Process) AwaitAnswer(to string) (string, error) {
-	timeout := time.NewTimer(AnswerTimeout)
+func (t *Process) AwaitAnswer(to string) (string, error) { return t.awaitAnswer(to, AnswerTimeout) }
+
+func (t *Process) awaitAnswer(to string, limit time.Duration) (string, error) {
+	timeout := time.NewTimer(limit)
 	defer timeout.Stop()
 	select {
 	case text, runs := <-t.Answers:
@@ -116,7 +123,7 @@ func (t *Process) AwaitAnswer(to string) (string, error) {
 	case <-t.canceled:
 		return "", context.Canceled
 	case <-timeout.C:
-		return "", fmt.Errorf("%s: no answer to %q within %s; it has logged last:\n%s", t.Client, to, AnswerTimeout, t.LogTail())
+		return "", fmt.Errorf("%s: no answer to %q within %s; it has logged last:\n%s", t.Client, to, limit, t.LogTail())
 	}
 }
 
