@@ -149,6 +149,9 @@ func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
 		next.Start, next.Remote = to.start, to.remote
 		p.state.Store(&next)
 	}
+	p.mu.Lock()
+	p.mu.replica.AllowStart(to.view.Decisions.Start) // role does not keep the followers' positions out
+	p.mu.Unlock()
 	log := p.log()
 	plan := replica.PlanStart(p.set.node, &to.view, log, to.start, to.remote)
 	switch {

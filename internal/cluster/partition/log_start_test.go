@@ -98,6 +98,27 @@ func TestALeaderThatHasLostDeletedRecordsGoesOnAtTheStart(t *testing.T) {
 	}
 }
 
+// The position arrives when the log has its new start, and the rest of the metadata is not applied yet.
+func TestAFollowersPositionDuringADeletionShowsNoLoss(t *testing.T) {
+	for _, decided := range []bool{true, false} {
+		n, _, _ := withController(t, meta.Newest)
+		p := n.create(self, 2)
+		n.append(p, AcksNone, "a", "b", "c")
+		to := placementOf(n.image, n.image.Topics.ByID(topicID), 0, p.values.Load())
+		to.start = 2
+		if decided {
+			to.view.Decisions.Start = 2
+		}
+		if _, err := p.followStart(&to); err != nil {
+			t.Fatal(err)
+		}
+		p.Receive(2, replica.Message{Kind: replica.Position, Stream: replica.Stream{BrokerEpoch: 1, Number: 1}, End: 3}, nil)
+		if _, lost := n.set.losses.of(p.name); lost == decided {
+			t.Errorf("the deletion is decided: %t; the leader reports a loss: %t", decided, lost)
+		}
+	}
+}
+
 func TestOnlyALeaderWithCurrentSettingsAppliesRetention(t *testing.T) {
 	for _, version := range []meta.Version{meta.Version3, meta.Newest} {
 		t.Run(version.String(), func(t *testing.T) {

@@ -94,6 +94,12 @@ func (r *Replica) reconsider(now time.Time) {
 	}
 }
 
+// AllowStart gives the replica the next view's Decisions.Start, before the caller moves the log's start there. A message that
+// arrives between that move and Apply would otherwise show a log that begins later than any decision allows.
+func (r *Replica) AllowStart(start model.Offset) {
+	r.view.Decisions.Start = max(r.view.Decisions.Start, start)
+}
+
 // allowedStart lowers the leader's log start to what the metadata allows.
 func (r *Replica) allowedStart(leaders model.Offset) model.Offset {
 	if d := &r.view.Decisions; d.HasStart {
