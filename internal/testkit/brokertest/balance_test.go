@@ -60,15 +60,15 @@ func (c *Cluster) balance(ctx context.Context, o rebalance.Options) (string, err
 	return out.String(), err
 }
 
-// awaitAgreement waits until all nodes describe the topic alike. The balance command plans with the metadata of any one of
-// them.
+// awaitAgreement waits until all nodes have the same metadata. The balance command plans with that of any one of them, which
+// has to know the partitions and the node that has just joined.
 func (c *Cluster) awaitAgreement(t *testing.T) {
 	t.Helper()
 	require.Eventually(t, func() error {
-		first := c.describe(t, c.Nodes[0], unevenTopic)
+		first := c.Nodes[0].Image().Index
 		for _, node := range c.Nodes[1:] {
-			if other := c.describe(t, node, unevenTopic); !slices.Equal(first, other) {
-				return fmt.Errorf("one node has %v, another %v", first, other)
+			if other := node.Image().Index; other != first {
+				return fmt.Errorf("one node has applied the metadata up to %d, another up to %d", first, other)
 			}
 		}
 		return nil
@@ -151,6 +151,9 @@ func TestTheCommandIsInterrupted(t *testing.T) {
 		ended <- err
 	}()
 	require.Eventually(t, func() error {
+		if len(ended) > 0 {
+			t.Fatal("the command has ended by itself:", <-ended)
+		}
 		if replicas, _ := c.spread(t); replicas[2] == 0 {
 			return fmt.Errorf("node 3 has nothing yet")
 		}
