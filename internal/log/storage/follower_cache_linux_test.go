@@ -44,12 +44,14 @@ func TestFollowersRecordsLeaveThePageCache(t *testing.T) {
 					b.must(err)
 				}
 			}
-			file, _ := vfs.OSFile(b.log.active().file.File)
-			if got := vfs.InMemory(file, 0, 4<<10) && vfs.InMemory(file, 16<<20, 4<<10); got != c.keeps {
-				t.Errorf("in memory: %t, want %t", got, c.keeps)
+			// The kernel may reclaim a synced page at any time, so only the absence of pages is checked in its cache.
+			evicted := b.log.eviction.evicted
+			if (evicted == 0) != c.keeps || b.log.Size()-evicted < followerCacheBytesMin {
+				t.Errorf("%d of %d bytes are evicted", evicted, b.log.Size())
 			}
-			if !vfs.InMemory(file, b.log.Size()-followerCacheBytesMin, followerCacheBytesMin) {
-				t.Error("its end is not in memory")
+			file, _ := vfs.OSFile(b.log.active().file.File)
+			if !c.keeps && vfs.InMemory(file, 0, 4<<10) && vfs.InMemory(file, 16<<20, 4<<10) {
+				t.Error("the evicted records are in memory")
 			}
 		})
 	}
