@@ -3,6 +3,7 @@ package load
 import (
 	"context"
 	"slices"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -58,21 +59,26 @@ func TestAFailedCommitIsEndedBeforeTheNextTransaction(t *testing.T) {
 	f(1, func(context.Context) error { return kerr.TransactionAbortable }, "begin", "commit", "abort", "begin")
 }
 
-// lateRefusals refuses records as kgo does once their context has ended: later, and without Flush waiting for it.
+// lateRefusals refuses records as kgo does once their context has ended: later, one at a time, and without Flush waiting for it.
 type lateRefusals struct {
 	*fakeCluster
 	interrupt context.CancelFunc
+	answering *sync.Mutex
 }
 
 func (c lateRefusals) Produce(ctx context.Context, r *kgo.Record, done func(*kgo.Record, error)) {
 	c.interrupt()
-	time.AfterFunc(2*answerTime, func() { done(r, ctx.Err()) })
+	time.AfterFunc(2*answerTime, func() {
+		c.answering.Lock()
+		defer c.answering.Unlock()
+		done(r, ctx.Err())
+	})
 }
 
 func TestRecordsOfAnInterruptedTransactionAreNotAcknowledged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		ctx, interrupt := context.WithCancel(t.Context())
-		cluster := lateRefusals{newFakeCluster(t), interrupt}
+		cluster := lateRefusals{newFakeCluster(t), interrupt, new(sync.Mutex)}
 		s := runSenders(t, Plan{Duration: time.Second}, 1, cluster, func(w sender) runner {
 			return within{ctx, newTransactions(w, cluster, 10, time.Second)}
 		})
