@@ -113,14 +113,20 @@ func TestANodeWithACopyOfTheBucketKeepsItsRecords(t *testing.T) {
 	})
 }
 
+// evictWhileNode3IsDown starts a cluster, stops node 3, and evicts all records. Node 3 will have to start over.
+func evictWhileNode3IsDown(t *testing.T) (*fixture, *virtual.Cluster) {
+	f, c := startThree(t)
+	c.Stop(3)
+	f.produce(1)
+	f.alter("local.retention.ms=1")
+	f.awaitEvicted()
+	return f, c
+}
+
 func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
 	for _, store := range []string{"intact", "damaged", "damaged and refusing"} {
 		virtual.Run(t, store, func(t *testing.T) {
-			f, c := startThree(t)
-			c.Stop(3)
-			f.produce(1)
-			f.alter("local.retention.ms=1")
-			f.awaitEvicted()
+			f, c := evictWhileNode3IsDown(t)
 			if store != "intact" {
 				f.removeObjects(f.objectAt(3).Key)
 			}
@@ -161,11 +167,7 @@ func TestAReplicaCatchesUpWhileTheStoreIsDown(t *testing.T) {
 func TestAReplicaCatchesUpWhileItsRecordsCannotBeReadBack(t *testing.T) {
 	for name, fault := range map[string]memstore.Fault{"failing": memstore.Fail, "hanging": memstore.Hang} {
 		virtual.Run(t, name, func(t *testing.T) {
-			f, c := startThree(t)
-			c.Stop(3)
-			f.produce(1)
-			f.alter("local.retention.ms=1")
-			f.awaitEvicted()
+			f, c := evictWhileNode3IsDown(t)
 			f.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
 				if call.Op == objstore.OpGet && strings.HasSuffix(call.Key, ".data") {
 					return fault
@@ -187,11 +189,7 @@ func TestAReplicaCatchesUpWhileItsRecordsCannotBeReadBack(t *testing.T) {
 func TestAReturningReplicaSavesWhatTheStoreHasLost(t *testing.T) {
 	for _, store := range []string{"writable", "refusing"} {
 		virtual.Run(t, store, func(t *testing.T) {
-			f, c := startThree(t)
-			c.Stop(3)
-			f.produce(1)
-			f.alter("local.retention.ms=1")
-			f.awaitEvicted()
+			f, c := evictWhileNode3IsDown(t)
 			for o, err := range f.bucket().Objects(f.ctx(), f.remote()) {
 				require.NoError(t, err)
 				if o.End < 6 {
