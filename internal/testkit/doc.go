@@ -11,6 +11,7 @@
 //   - archtest checks the rules of the source tree, such as the order of these folders.
 //   - require ends a test on an error, and polls for a condition.
 //   - logtest captures log output.
+//   - lazygc makes tests that allocate much collect garbage less often.
 //
 // The package itself has no code.
 package testkit
