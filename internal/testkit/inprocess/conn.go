@@ -18,6 +18,7 @@ type conn struct {
 	timer   *time.Timer   // the reader's
 
 	// Guarded by network.mu.
+	blocked  *bool // points into network.blocked
 	inbox    []segment
 	closed   bool
 	deadline time.Time // of reads
@@ -68,7 +69,7 @@ func (c *conn) take(p []byte) (n int, until time.Time, err error) {
 		return 0, until, net.ErrClosed
 	case !c.deadline.IsZero() && !now.Before(c.deadline):
 		return 0, until, os.ErrDeadlineExceeded
-	case !c.host.network.passesLocked(c.peer.host.machine, c.host.machine):
+	case *c.blocked || !c.host.network.passesLocked(c.peer.host.machine, c.host.machine):
 		return 0, c.deadline, nil
 	}
 	for n < len(p) && len(c.inbox) > 0 && !c.inbox[0].due.After(now) {

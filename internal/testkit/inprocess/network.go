@@ -25,9 +25,10 @@ type Network struct {
 	listeners map[netip.AddrPort]*listener
 	conns     map[*conn]struct{}
 	cut       [Machines][Machines]bool // from, to
+	blocked   [Machines][Machines]bool // dialer, listener
 	off       [Machines]bool           // machines without power
 	delay     [Machines]time.Duration  // added to the latency of all routes of a machine
-	rerouted  chan struct{}            // closed and replaced when cut or off change
+	rerouted  chan struct{}            // closed and replaced when cut, blocked or off change
 
 	// See OpenTogether.
 	awaited int           // cluster ports that are not open yet
@@ -64,6 +65,17 @@ func (n *Network) SetCut(from, to int, cut bool) {
 	defer n.mu.Unlock()
 	if n.cut[from][to] != cut {
 		n.cut[from][to] = cut
+		n.rerouteLocked()
+	}
+}
+
+// SetBlocked blocks or unblocks the connections that one machine opens to another, as a firewall does. Those that the other opens
+// go on working in both directions.
+func (n *Network) SetBlocked(dialer, listener int, blocked bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.blocked[dialer][listener] != blocked {
+		n.blocked[dialer][listener] = blocked
 		n.rerouteLocked()
 	}
 }
@@ -107,6 +119,11 @@ func (n *Network) rerouteLocked() {
 // which saves waiting for their timeouts.
 func (n *Network) passesLocked(from, to int) bool {
 	return from == ClientMachine || to == ClientMachine || !n.cut[from][to] && !n.off[from] && !n.off[to]
+}
+
+// connectsLocked reports whether one machine can open a connection to another.
+func (n *Network) connectsLocked(dialer, listener int) bool {
+	return n.passesLocked(dialer, listener) && n.passesLocked(listener, dialer) && !n.blocked[dialer][listener]
 }
 
 // Host is one process's access to the network.
@@ -191,7 +208,7 @@ func (h *Host) Dial(ctx context.Context, address string) (net.Conn, error) {
 	n := h.network
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	for !h.dead && !(n.passesLocked(h.machine, machineOf(to)) && n.passesLocked(machineOf(to), h.machine)) {
+	for !h.dead && !n.connectsLocked(h.machine, machineOf(to)) {
 		rerouted := n.rerouted
 		n.mu.Unlock()
 		select {
@@ -210,6 +227,7 @@ func (h *Host) Dial(ctx context.Context, address string) (net.Conn, error) {
 	near := &conn{host: h, address: addressOf(h.machine, dialerPort), wake: make(chan struct{}, 1)}
 	far := &conn{host: l.host, address: to, wake: make(chan struct{}, 1), peer: near}
 	near.peer = far
+	near.blocked, far.blocked = &n.blocked[h.machine][l.host.machine], &n.blocked[h.machine][l.host.machine]
 	n.conns[near], n.conns[far] = struct{}{}, struct{}{}
 	l.backlog <- far
 	return near, nil

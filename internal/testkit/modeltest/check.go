@@ -17,7 +17,11 @@ import (
 func (w *world) check(arguments) bool {
 	var views []*view
 	producers := map[*partition]map[model.ProducerID]producerState{}
-	w.leadInTurn(placements(w.stabilize()), func(led []*partition) {
+	topics := w.stabilize()
+	if w.harmless {
+		w.checkHarmless()
+	}
+	w.leadInTurn(placements(topics), func(led []*partition) {
 		for _, p := range led {
 			if producers[p] == nil {
 				producers[p] = map[model.ProducerID]producerState{}

@@ -6,8 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -173,16 +171,11 @@ func (w *world) restartWorstFirst(n *node) {
 // awaitVotes waits until every node is a voter, as one with an empty disk has to become again by itself.
 func (w *world) awaitVotes() {
 	w.must("get all votes back", func() error {
-		resp, err := ask[*kmsg.DescribeQuorumResponse](w, w.anyNode(), 1, &kmsg.DescribeQuorumRequest{
-			Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}},
-		})
-		if err != nil {
-			return err
+		voters, err := w.voters()
+		if err == nil && len(voters) != len(w.nodes) {
+			return fmt.Errorf("the voters are %v", voters)
 		}
-		if quorum := resp.Topics[0].Partitions[0]; len(quorum.CurrentVoters) != len(w.nodes) {
-			return fmt.Errorf("the quorum is %+v", quorum)
-		}
-		return nil
+		return err
 	})
 }
 

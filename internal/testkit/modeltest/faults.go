@@ -108,16 +108,40 @@ func (w *world) setIsolated(n *node, isolated bool) {
 	}
 }
 
+// Directions of a node's traffic, as bits.
+const (
+	outward = 1 << iota
+	inward
+)
+
 // cut cuts the routes between two nodes: out of the first, into it, or both.
 func (w *world) cut(a arguments) bool {
 	n, other := w.markFaulty(a), w.node(a["other"])
-	if a["ways"]&1 != 0 {
-		w.network.SetCut(n.id, other.id, true)
-	}
-	if a["ways"]&2 != 0 {
-		w.network.SetCut(other.id, n.id, true)
-	}
+	w.cutRoutes(n, a["ways"], other)
 	return n != other
+}
+
+func (w *world) cutRoutes(n *node, ways int, others ...*node) {
+	for _, other := range others {
+		if ways&outward != 0 {
+			w.network.SetCut(n.id, other.id, true)
+		}
+		if ways&inward != 0 {
+			w.network.SetCut(other.id, n.id, true)
+		}
+	}
+}
+
+// setBlocked blocks or unblocks the connections that a node opens to the others, or that they open to it.
+func (w *world) setBlocked(n *node, ways int, blocked bool) {
+	for _, other := range w.nodes {
+		if ways&outward != 0 && other != n {
+			w.network.SetBlocked(n.id, other.id, blocked)
+		}
+		if ways&inward != 0 && other != n {
+			w.network.SetBlocked(other.id, n.id, blocked)
+		}
+	}
 }
 
 // slow delays all traffic between a node and the others, so that it lags.
@@ -130,7 +154,9 @@ func (w *world) slow(a arguments) bool {
 func (w *world) repair(n *node) {
 	w.faulty = slices.DeleteFunc(w.faulty, func(f *node) bool { return f == n })
 	w.setIsolated(n, false)
+	w.setBlocked(n, inward|outward, false)
 	w.network.SetDelay(n.id, 0)
+	n.process.unreadable.Store(nil)
 	n.process.planned.Store(nil)
 	n.process.failing.Store(nil)
 	n.process.setSlowness(nil)

@@ -21,7 +21,7 @@ var (
 	seeds    = flag.Uint64("model.seeds", defaultSeeds(), "how many seeds TestSeeds runs")
 	from     = flag.Uint64("model.from", 1, "the first seed")
 	minutes  = flag.Float64("model.minutes", 0, "begin no seed after so many minutes; 0: no limit")
-	survey   = flag.Bool("model.survey", false, "go on after failures, and count them by kind instead of shrinking the first")
+	surveys  = flag.Bool("model.survey", false, "go on after failures, and count them by kind instead of shrinking the first")
 	shrinks  = flag.Bool("model.shrink", true, "shrink the first failure")
 	only     = flag.String("model.kind", "", "ignore failures of other kinds than these, as kind,kind")
 	tiered   = flag.Bool("model.tiered", false, "skip the seeds without an object store")
@@ -69,7 +69,7 @@ func TestSeeds(t *testing.T) {
 	}
 	failed := slices.Sorted(maps.Keys(found.failed))
 	switch {
-	case len(failed) > 0 && *survey:
+	case len(failed) > 0 && *surveys:
 		byKind := map[Kind][]uint64{}
 		for _, seed := range failed {
 			for _, f := range found.failed[seed] {
@@ -122,7 +122,7 @@ func runSeeds(t *testing.T, count uint64) *tally {
 				}
 				for _, f := range found.add(seed, w.run(Generate(seed))) {
 					t.Logf("seed %d: %.2000s", seed, f)
-					enough.Store(!*survey)
+					enough.Store(!*surveys)
 				}
 				if n%1000 == 0 {
 					t.Logf("%d seeds after %s", n, time.Since(began).Round(time.Second))

@@ -8,6 +8,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -45,6 +46,8 @@ type node struct {
 	outdated bool        // see runOutdated
 }
 
+func (n *node) String() string { return strconv.Itoa(n.id) }
+
 // process is one run of a broker, with the faults that are planned for it.
 type process struct {
 	*inprocess.Process
@@ -53,6 +56,9 @@ type process struct {
 	// failing is the I/O error that is planned, and failed the one that has happened; nil: none.
 	failing, failed atomic.Pointer[plannedFailure]
 	slowness        atomic.Pointer[slowness] // nil: none
+	unreadable      atomic.Pointer[string]   // the file whose reads fail, or wholeDisk; nil: none
+	readFailed      atomic.Bool              // a read has failed, so it may log errors
+	mayStop         atomic.Bool              // a read has failed on a disk that is unreadable as a whole
 	watch           *diskWatch
 	store           *store // that it is configured with; nil: none
 	outdated        bool   // as its node
@@ -169,7 +175,7 @@ func (w *world) launchOn(n *node, disk *vfs.Mem) {
 			if failure := p.failed.Load(); failure != nil {
 				p.crash(failure.power, failure.seed)
 			}
-			if err != nil && !p.Killed() {
+			if err != nil && !p.Killed() && !p.mayStop.Load() {
 				w.report(kindNode, "node %d has stopped: %v", n.id, err)
 			}
 		})
@@ -181,8 +187,8 @@ func (p *process) beforeDiskOperation(op vfs.Op) error {
 		return nil
 	}
 	p.watch.see(op)
-	if !op.Kind.Changes() {
-		return nil
+	if err := p.failRead(op); err != nil || !op.Kind.Changes() {
+		return err
 	}
 	p.awaitDisk(op)
 	if plan := p.planned.Load(); plan != nil {
@@ -254,7 +260,8 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 		begins("Moving a partition to another log directory failed")
 	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged") ||
 		l.world.harmsDisks && begins("Refused to drop committed records")
-	if r.Level >= slog.LevelError && !l.expectedOfStore(text) && !damaged && !provoked && !l.process.Killed() && l.process.failed.Load() == nil {
+	failed := l.process.failed.Load() != nil || l.process.readFailed.Load()
+	if r.Level >= slog.LevelError && !l.expectedOfStore(text) && !damaged && !provoked && !l.process.Killed() && !failed {
 		l.world.report(kindNode, "node %d has logged an error: %s", l.node.id, text)
 	}
 	return nil

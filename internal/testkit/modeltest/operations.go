@@ -124,7 +124,7 @@ func operations() []*operation {
 
 // allOperations returns the operations that a scenario may have.
 func allOperations() []*operation {
-	return slices.Concat(operations(), addedOperations(), []*operation{policyOperation()},
+	return slices.Concat(operations(), addedOperations(), []*operation{policyOperation(), serveOperation(), outlastOperation()}, plannedOperations(),
 		diskOperations(), storeOperations(), schemaOperations(), mirrorOperations(),
 		stagedOperations())
 }
@@ -143,7 +143,7 @@ func diskOperations() []*operation {
 		row("replace-disk", 35, 2, (*world).replaceDisk, append([]parameter{oneOf("old", 0, 1, 2)}, outage...)...),
 		row("fill-disk", 35, 2, (*world).fillDisk, node, oneOf("to", exhausted, onlyReserve)),
 		row("slow-disk", 45, 2, (*world).slowDisk, node, oneOf("ms", 200, 5, 30, 1500, hung)),
-		row("outlast-disk", 20, 1, (*world).outlastDisk, shared("partition", 0, 0, 1, 2)),
+		outlastRow("outlast-disk", 20, hungDisk),
 	}
 }
 
@@ -159,6 +159,31 @@ func addedOperations() []*operation {
 		row("tune", 0, 0, (*world).tune,
 			oneOf("setting", 0, 1, 2, 3, 4, metricsSubscription), oneOf("value", 0, 1, 1, 2), oneOf("node", 0, 0, 1, 2, 3)),
 		row("crash-rack", 0, 0, (*world).crashRack, oneOf("node", 1, 1, 2, 3), oneOf("power", 0, 1, 1)),
+	}
+}
+
+func serveOperation() *operation { return row("serve", 0, 0, (*world).serve) }
+
+func outlastOperation() *operation {
+	return outlastRow("outlast", 0, killed, powerLost, stopped, isolated, cutOutward, cutInward, blockedOutward, blockedInward)
+}
+
+func outlastRow(name string, share int, faults ...int) *operation {
+	return row(name, share, 1, (*world).outlast, shared("partition", 0, 0, 1, 2), oneOf("fault", faults...),
+		oneOf("victim", theLeader, theLeader, theLeader, aFollower, theController), oneOf("vote", 1, 1, 0), oneOf("lasts-ms", 1000, 1000, 6000))
+}
+
+// plannedOperations returns the operations that only harmless scenarios have.
+func plannedOperations() []*operation {
+	var (
+		partition = shared("partition", 0, 0, 1, 2)
+		node      = oneOf("node", 1, 2, 3, 4, 5)
+		delay     = oneOf("delay-ms", 0, 30, 300, 300)
+	)
+	return []*operation{
+		row("roll", 100, 6, (*world).roll, partition, node, delay),
+		row("elect-under-load", 70, 3, (*world).electUnderLoad, partition, oneOf("replica", 1, 2), delay),
+		row("move-under-load", 70, 3, (*world).moveUnderLoad, partition, oneOf("replicas", 3, 2, 2, 1), node, delay),
 	}
 }
 

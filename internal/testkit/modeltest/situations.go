@@ -40,11 +40,15 @@ const (
 	snapshotWritten    Situation = "metadata snapshot written"
 	snapshotCopied     Situation = "metadata snapshot copied"
 
-	syncDelayed        Situation = "sync delayed"
-	hungLeaderReplaced Situation = "hung disk's leader replaced"
-	writeFindsNoSpace  Situation = "write found no space"
-	diskReplaced       Situation = "disk replaced"
-	diskOutdated       Situation = "disk outdated"
+	faultyLeaderReplaced    Situation = "faulty leader replaced"
+	servedDuringFault       Situation = "served during a fault"
+	leaderAloneAcknowledged Situation = "acks=1 in planned work"
+
+	syncDelayed       Situation = "sync delayed"
+	readFails         Situation = "read failed"
+	writeFindsNoSpace Situation = "write found no space"
+	diskReplaced      Situation = "disk replaced"
+	diskOutdated      Situation = "disk outdated"
 
 	readFromStore        Situation = "records read from the store"
 	storeCallFails       Situation = "call to the store failed"
@@ -83,8 +87,8 @@ func Situations() []Situation {
 		restorePastDamage, storeRepaired, lossLogged, bucketMoved, bucketReplaced, folderShared, outdatedClusterRuns, replicaLost,
 		mirrorHalts, mirrorTruncates, mirrorReadsFromStore, promotedAtOnce, failoverCutsTransaction,
 		mirrorMissesTombstone, sourceLosesRecords, commandInterrupted, fenceLeftBehind, failoverKeepsAll,
-		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, hungLeaderReplaced, writeFindsNoSpace,
-		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied,
+		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, writeFindsNoSpace,
+		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied, faultyLeaderReplaced, servedDuringFault, leaderAloneAcknowledged,
 	}
 	for how := range damageNames() {
 		all = append(all, fileDamaged(how))

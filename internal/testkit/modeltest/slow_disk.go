@@ -52,31 +52,6 @@ func (p *process) awaitDisk(op vfs.Op) {
 	}
 }
 
-// handoverMax is how long a hung disk may keep producers waiting: five seconds, and the requests that time out meanwhile.
-const handoverMax = 5*time.Second + retryTimeout
-
-// outlastDisk hangs the disk of a partition's leader. If the partition has two more replicas, producers have to go on.
-func (w *world) outlastDisk(a arguments) bool {
-	p := w.partition(a)
-	if p == nil {
-		return false
-	}
-	all := placements(w.stabilize())
-	at := all[slices.IndexFunc(all, func(at placement) bool { return at.topic == p.topic.name && at.Partition == p.number })]
-	if len(at.Replicas) < 3 {
-		return false
-	}
-	n := w.node(int(at.Leader))
-	w.slowDisk(arguments{"node": n.id, "ms": hung})
-	if !w.within(handoverMax, func() bool { return w.write(arguments{"partition": a["partition"], "acks": -1}) }) {
-		w.fail(kindStuck, "%s takes no records for %s while the disk of node %d hangs", p, handoverMax, n.id)
-	}
-	if p.lastLeader != n {
-		w.count(hungLeaderReplaced)
-	}
-	return true
-}
-
 // crashBetweenGenerations crashes a node whose journal has begun a generation, and has not yet retired the one before. That
 // takes no time unless syncs of segments do.
 func (w *world) crashBetweenGenerations(a arguments) bool {

@@ -22,6 +22,8 @@ type Kind string
 const (
 	kindNode         Kind = "node"          // a node logs an error, stops by itself, or fails to start or stop
 	kindStuck        Kind = "stuck"         // replicas do not get in sync, or a healthy cluster does not answer
+	kindUnavailable  Kind = "unavailable"   // a partition is not served in time, although most of its replicas are well
+	kindAlarm        Kind = "alarm"         // health has a finding whose cause has ended, or that never had one
 	kindDiverged     Kind = "diverged"      // replicas differ in a record or in their end, or serve what was not written
 	kindLost         Kind = "lost"          // a committed record is missing
 	kindEpoch        Kind = "epoch"         // a leader epoch ends at the wrong offset
@@ -124,6 +126,7 @@ type world struct {
 
 	stalls       *stalls     // nil: the scenario has no slow disk
 	harmsDisks   bool        // the scenario may damage or replace a disk
+	harmless     bool        // the scenario has only the work of clients and operators
 	losesRecords atomic.Bool // the test has destroyed the only copy of some records
 
 	topics        [topicsMax]*topic // by the number in their names; nil: none
@@ -160,6 +163,7 @@ func Run(t *testing.T, s Scenario, trace io.Writer) Result {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, cluster: s.cluster.args, began: time.Now(), trace: trace, result: &result}
 		w.stalls, w.harmsDisks = stalled, s.has("damage", "replace-disk", "lose-replica") || s.losesSourceDisk()
+		w.harmless = s.harmless()
 		if stalled != nil {
 			defer stalled.enter()()
 		}

@@ -26,6 +26,9 @@ type batch struct {
 	schema    int32            // the id in its values; 0: none
 	flawed    bool             // its last value does not pass validation
 
+	// leaderOffset is the offset that a leader has answered to acks=1, in a harmless scenario; nil: none.
+	leaderOffset *int64
+
 	attempts     int  // that may have reached a log
 	acknowledged bool // with acks=all
 	refused      bool // it must never be in the log
@@ -93,6 +96,9 @@ func (w *world) produce(l leader, b *batch, acks int16) error {
 	w.checkVerdict(l, b, err)
 	if !isAny(err, errNotSent, kerr.NotEnoughReplicas, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch) && !w.noRoomForProducer(err) {
 		b.attempts++
+	}
+	if err == nil && acks == 1 && w.harmless {
+		b.leaderOffset = &base
 	}
 	if err == nil && acks == -1 {
 		b.acknowledged = true

@@ -1,0 +1,143 @@
+package modeltest
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// The guarantee of availability. A node is well if the scenario has not marked it as faulty. A replica is well if its node is, and
+// it is in the ISR and not lost. A partition has to take a write with acks=all, and to serve its records, if:
+//
+//   - most voters of the metadata quorum are well;
+//   - most of its replicas are well, and at least min.insync.replicas;
+//   - those are in two racks, if the nodes have racks;
+//   - the same holds for the registry's topic, if the partition's values are validated.
+
+// serve checks the guarantee amid whatever faults there are. Nodes may have just crashed or started, so the bound is generous.
+func (w *world) serve(arguments) bool {
+	if w.damaged || w.lateMoves || slices.ContainsFunc(w.nodes, (*node).plansCrash) {
+		return false // the metadata does not tell who is well, or that is about to change
+	}
+	w.restartCrashed()
+	time.Sleep(time.Until(w.roomyFrom))
+	voters, err := w.voters()
+	if err != nil {
+		return false
+	}
+	due := w.duePartitions(voters)
+	// With an object store, older records may be out of reach.
+	w.awaitService(due, healthyTimeout, w.store == nil)
+	return len(due) > 0 && len(w.faulty) > 0
+}
+
+func (n *node) plansCrash() bool {
+	plan := n.process.planned.Load()
+	return plan != nil && plan.left.Load() > 0
+}
+
+// duePartitions returns the partitions that the guarantee covers at present.
+func (w *world) duePartitions(voters []*node) []*partition {
+	if 2*len(w.well(voters)) <= len(voters) {
+		return nil
+	}
+	image := w.image()
+	if schemas := image.Topics.ByName(meta.SchemasTopic); w.validated() && (schemas == nil || !w.mostlyWell(&schemas.Partitions[0], 0)) {
+		return nil
+	}
+	return slices.DeleteFunc(w.partitions(), func(p *partition) bool {
+		t := image.Topics.ByID(p.topic.id)
+		return t == nil || int(p.number) >= len(t.Partitions) || !w.mostlyWell(&t.Partitions[p.number], p.topic.minISR())
+	})
+}
+
+// well returns those of some nodes that are well.
+func (w *world) well(nodes []*node) []*node {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return slices.Contains(w.faulty, n) })
+}
+
+// mostlyWell reports whether enough of a partition's replicas are well.
+func (w *world) mostlyWell(p *meta.Partition, minISR int) bool {
+	var trusted []*node
+	for _, id := range p.Replicas {
+		if p.Trusts(id) {
+			trusted = append(trusted, w.node(int(id)))
+		}
+	}
+	well := w.well(trusted)
+	if 2*len(well) <= len(p.Replicas) || len(well) < minISR {
+		return false
+	}
+	return w.cluster["racks"] == 0 || len(p.Replicas) < 3 ||
+		slices.ContainsFunc(well, func(n *node) bool { return n.config.Rack != well[0].config.Rack })
+}
+
+// minISR returns the greatest min.insync.replicas that may be in force, or 0 for the default, which is a majority.
+func (t *topic) minISR() (most int) {
+	for _, s := range t.settings {
+		if !s.lastInForce().Before(time.Now()) {
+			most = max(most, s.args["min-isr"])
+		}
+	}
+	return most
+}
+
+// awaitService requires each partition to take a record and to serve it, or with whole all its records. An attempt that begins after
+// the bound has to succeed, so the time that a client waits for a faulty node does not count.
+func (w *world) awaitService(due []*partition, bound time.Duration, whole bool) {
+	began := time.Now()
+	for _, p := range due {
+		for {
+			late := time.Since(began) >= bound
+			err := w.writeAndRead(p, whole)
+			if err == nil {
+				break
+			}
+			if late {
+				w.fail(kindUnavailable, "%s is not served within %s, although only the nodes %v are faulty: %v", p, bound, w.faulty, err)
+			}
+			time.Sleep(min(bound/10, time.Second))
+		}
+		if len(w.faulty) > 0 {
+			w.count(servedDuringFault)
+		}
+	}
+}
+
+func (w *world) writeAndRead(p *partition, whole bool) error {
+	return w.atLeader(p, func(l leader) error {
+		b := w.newBatch(p, arguments{"key": 9}, nil, nil)
+		err := w.produce(l, b, -1)
+		b.refused = b.attempts == 0
+		if err != nil {
+			return fmt.Errorf("write at node %d: %w", l.id, err)
+		}
+		if offset := b.entries[0].offset; whole {
+			_, err = w.takeView(l, p)
+		} else {
+			err = w.fetchRange(&view{leader: l, partition: p}, offset, offset+1, readUncommitted)
+		}
+		if err != nil {
+			return fmt.Errorf("read at node %d: %w", l.id, err)
+		}
+		return nil
+	})
+}
+
+// voters returns the voters of the metadata quorum.
+func (w *world) voters() (voters []*node, _ error) {
+	resp, err := ask[*kmsg.DescribeQuorumResponse](w, w.anyNode(), 1, &kmsg.DescribeQuorumRequest{
+		Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}},
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, v := range resp.Topics[0].Partitions[0].CurrentVoters {
+		voters = append(voters, w.node(int(v.ReplicaID)))
+	}
+	return voters, nil
+}
