@@ -26,6 +26,7 @@ type Writer struct {
 	dir    string
 	header header
 	file   vfs.File // nil until the generation's first commit
+	path   string   // of file
 	end    int64    // of the frames in the file
 	filled int64    // the file's size
 	noted  int64    // the size in the last note
@@ -107,6 +108,10 @@ func (w *Writer) Commit(entries []byte) error {
 		return fmt.Errorf("sync journal: %w", err)
 	}
 	w.filled = max(w.filled, at+int64(size))
+	// The next start would not find the frame. Any other error says nothing against the sync.
+	if found, err := w.file.SizeAt(w.path); errors.Is(err, iofs.ErrNotExist) || err == nil && found < w.filled {
+		return fmt.Errorf("%s was removed, replaced or truncated while the node was running", w.path)
+	}
 	w.buf = w.buf[:copy(w.buf, w.buf[used/vfs.BlockBytes*vfs.BlockBytes:])]
 	if first {
 		return w.Pin()
@@ -136,7 +141,8 @@ func (w *Writer) open() (err error) {
 	if err := vfs.MkdirAllSynced(w.fs, w.dir); err != nil {
 		return err
 	}
-	if w.file, err = w.fs.OpenReadWrite(filePath(w.dir, w.header.generation)); err != nil {
+	w.path = filePath(w.dir, w.header.generation)
+	if w.file, err = w.fs.OpenReadWrite(w.path); err != nil {
 		return err
 	}
 	w.file.Uncached()

@@ -138,6 +138,9 @@ func (l *Log) addRun(r batchRun, now model.Timestamp) error {
 	if err := l.needActiveFile(); err != nil {
 		return err
 	}
+	if err := l.checkPlaceIfDue(now); err != nil {
+		return err
+	}
 	s, err := l.segmentForAppend(r, now)
 	if err != nil {
 		return err

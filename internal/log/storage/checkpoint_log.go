@@ -34,6 +34,9 @@ type checkpointState struct {
 // when Disk writes it to its file. Indexes, epochs and snapshots that are durable before do no harm: recovery cuts them back to the old
 // point.
 func (l *Log) checkpoint() error {
+	if !l.isInPlace() {
+		return nil // its appends fail, and the other logs go on
+	}
 	if err := l.syncSealed(); err != nil {
 		return err
 	}

@@ -46,6 +46,9 @@ func (l *Log) lockForClosing() (unlock func()) {
 
 // closeFiles seals and syncs the active segment, and makes a final checkpoint.
 func (l *Log) closeFiles() error {
+	if err := l.checkPlace(); err != nil {
+		return errors.Join(err, l.syncAll(), l.leaveJournal())
+	}
 	s := l.active()
 	if s.file == nil {
 		if err := l.reopenActiveFile(); err != nil {

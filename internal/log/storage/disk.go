@@ -103,6 +103,7 @@ type Disk struct {
 	reserving sync.Mutex // held by ReserveDir
 
 	journal     diskJournal
+	placeChecks placeChecks
 	commits     commitHistograms
 	progress    commitProgress
 	cold        coldReads

@@ -82,7 +82,9 @@ func TestAnOldSegmentOfTheSameSizeIsDamage(t *testing.T) {
 					t.Errorf("the background check: %v", err)
 				}
 				crashed := b.fs.(*vfs.Mem).Crash()
-				b.must(b.log.Close())
+				if err := b.log.Close(); !isCorrupt(err) { // which it is if the active segment was replaced
+					b.must(err)
+				}
 				for clean, fs := range map[bool]vfs.FS{true: b.fs, false: crashed} {
 					if _, err := openFixture(t, fs, *b.log.config(), clean); !isCorrupt(err) {
 						t.Errorf("the start, clean=%t: %v", clean, err)

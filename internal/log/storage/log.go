@@ -41,6 +41,7 @@ type Log struct {
 		// raising is the number of callers that have raised the start offset and wait until that is durable.
 		raising     int
 		ahead       aheadState
+		place       placeState
 		reservedTo  int64       // with preallocate, the active segment has disk space up to here
 		recentBytes recentCount // of appends
 	}

@@ -67,10 +67,14 @@ func (r *recovery) checkedPoint() model.Offset {
 
 // isTrusted reports whether segment i was sealed below the recovery point, so that it and its indexes were synced in
 // their final state. A segment that ends exactly at the point may have been sealed later, and a crash may have lost
-// its last index entries and the truncation of the zeros after its last batch.
+// its last index entries and the truncation of the zeros after its last batch, unless the manifest has it as sealed.
 func (r *recovery) isTrusted(i int) bool {
 	segments := r.log.segments
-	return i+1 < len(segments) && segments[i+1].base < r.checkedPoint()
+	if i+1 >= len(segments) {
+		return false
+	}
+	end := segments[i+1].base
+	return end < r.checkedPoint() || end == r.checkedPoint() && r.expected.manifest.hasSealed(segments[i].base)
 }
 
 // loadIndexes examines a segment's index files. Missing or faulty ones are rebuilt, which reads the whole segment.

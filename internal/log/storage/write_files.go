@@ -191,14 +191,10 @@ func (l *Log) needActiveFile() error {
 func (l *Log) reopenActiveFile() error {
 	s := l.active()
 	// Opening would create a file that somebody has removed, and the next write would leave a hole in it.
-	info, err := l.fs.Stat(s.logPath)
-	if isNotExist(err) || err == nil && info.Size < s.size.Load() {
-		return &CorruptError{Path: s.logPath, Position: info.Size, Offset: s.base, Reason: "the file was removed or truncated"}
+	if err := l.checkPlace(); err != nil {
+		return err
 	}
-	var f vfs.File
-	if err == nil {
-		f, err = l.fs.OpenReadWrite(s.logPath)
-	}
+	f, err := l.fs.OpenReadWrite(s.logPath)
 	if vfs.ShortageOf(err) != vfs.NoShortage {
 		return fmt.Errorf("open segment: %w", err)
 	}

@@ -24,7 +24,7 @@ func TestConformance(t *testing.T) {
 	checks := map[string]func(*testing.T, FS, string){
 		"content": checkContent, "modes": checkModes, "names": checkNames, "rename": checkRename,
 		"directories": checkDirectories, "lock": checkLock, "usage": checkUsage, "open file outlives its name": checkUnlinked,
-		"cached": checkCached, "open files": checkOpenFiles,
+		"cached": checkCached, "open files": checkOpenFiles, "size by name": checkSizeAt,
 	}
 	for system, open := range systems {
 		for name, check := range checks {
@@ -338,4 +338,29 @@ func checkCached(t *testing.T, fs FS, root string) {
 	if n := f.ReadCached(nil, 0); n != 0 {
 		t.Errorf("%d bytes into nothing", n)
 	}
+}
+
+func checkSizeAt(t *testing.T, fsys FS, root string) {
+	dir, away := filepath.Join(root, "dir"), filepath.Join(root, "away")
+	name := filepath.Join(dir, "file")
+	require.NoError(t, fsys.MkdirAll(dir))
+	f := mustCreate(t, fsys, name)
+	writeAt(t, f, "four", 0)
+	expect := func(when string, found bool) {
+		t.Helper()
+		for range 2 { // the second call may rely on the first
+			if size, err := f.SizeAt(name); found && (size != 4 || err != nil) || !found && !errors.Is(err, fs.ErrNotExist) {
+				t.Errorf("%s: size %d, error %v", when, size, err)
+			}
+		}
+	}
+	expect("at first", true)
+	require.NoError(t, fsys.Rename(dir, away))
+	expect("with the directory renamed", false)
+	require.NoError(t, WriteFile(fsys, dir, nil))
+	expect("with a file in the directory's place", false)
+	require.NoError(t, errors.Join(fsys.Remove(dir), fsys.Rename(away, dir)))
+	expect("with the directory back", true)
+	require.NoError(t, WriteFileAtomically(fsys, name, []byte("four")))
+	expect("replaced by a copy", false)
 }

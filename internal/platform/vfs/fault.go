@@ -222,6 +222,8 @@ func (f *faultyFile) Size() (int64, error) {
 	return f.f.Size()
 }
 
+func (f *faultyFile) SizeAt(name string) (int64, error) { return f.f.SizeAt(name) }
+
 func (f *faultyFile) Truncate(size int64) error {
 	if err := f.before(Op{Kind: OpTruncate, Name: f.name, Size: size}); err != nil {
 		return err

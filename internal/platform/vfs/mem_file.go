@@ -175,6 +175,19 @@ func (f *memFile) Size() (int64, error) {
 	return int64(len(f.n.data)), nil
 }
 
+// SizeAt implements File.
+func (f *memFile) SizeAt(name string) (int64, error) {
+	f.m.mu.RLock()
+	defer f.m.mu.RUnlock()
+	if err := f.check("stat"); err != nil {
+		return 0, err
+	}
+	if named, _ := f.m.walkLocked(split(name)); named != f.n { // nil after an error
+		return 0, pathError("stat", name, fs.ErrNotExist)
+	}
+	return int64(len(f.n.data)), nil
+}
+
 // Truncate implements File.
 func (f *memFile) Truncate(size int64) error {
 	f.m.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"syscall"
 )
 
 // Permissions: a broker's data are its user's alone.
@@ -110,6 +111,7 @@ func (osFS) Usage(dir string) (Usage, error) {
 type osFile struct {
 	f  *os.File
 	fd uintptr // of f: ReadCached, which is called for every read, has no time for more
+	id fileID  // set by SizeAt
 }
 
 func (f *osFile) ReadAt(p []byte, off int64) (int, error)  { return f.f.ReadAt(p, off) }
@@ -128,6 +130,27 @@ func (f *osFile) Size() (int64, error) {
 		return 0, err
 	}
 	return i.Size(), nil
+}
+
+func (f *osFile) SizeAt(name string) (int64, error) {
+	id, size, quick := statQuickly(name)
+	if quick && id == f.id {
+		return size, nil
+	}
+	own, err := f.f.Stat()
+	if err != nil {
+		return 0, err
+	}
+	named, err := os.Stat(name)
+	switch {
+	case errors.Is(err, syscall.ENOTDIR), err == nil && !os.SameFile(own, named):
+		return 0, &fs.PathError{Op: "stat", Path: name, Err: fs.ErrNotExist}
+	case err != nil:
+		return 0, err
+	case quick:
+		f.id = id
+	}
+	return own.Size(), nil
 }
 
 func (f *osFile) SyncData() error {

@@ -12,6 +12,11 @@ import (
 // F_FULLFSYNC, the only call there that empties the disk's own cache.
 func syncData(f *os.File) error { return f.Sync() }
 
+type fileID struct{}
+
+// statQuickly leaves everything to os.Stat.
+func statQuickly(string) (id fileID, size int64, ok bool) { return id, 0, false }
+
 // openVolume is unsupported: only Linux's syncfs waits for the disk and reports errors.
 func openVolume(string) (Volume, error) { return nil, errors.ErrUnsupported }
 

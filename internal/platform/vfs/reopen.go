@@ -262,6 +262,11 @@ func (f *reopeningFile) Size() (size int64, err error) {
 	return size, err
 }
 
+func (f *reopeningFile) SizeAt(name string) (size int64, err error) {
+	err = f.use(func(file File) (err error) { size, err = file.SizeAt(name); return err })
+	return size, err
+}
+
 func (f *reopeningFile) Truncate(size int64) error {
 	return f.use(func(file File) error { return file.Truncate(size) })
 }

@@ -70,6 +70,8 @@ type File interface {
 	io.Closer
 	// Size is the length in bytes.
 	Size() (int64, error)
+	// SizeAt is Size if name leads to this file. If that was removed, renamed or replaced, the error is fs.ErrNotExist.
+	SizeAt(name string) (int64, error)
 	// Truncate sets the length; what is added reads as zeros.
 	Truncate(size int64) error
 	// SyncData makes the content durable, and the length if it has grown (fdatasync). After an

@@ -1,0 +1,85 @@
+package storage
+
+import (
+	"errors"
+	"sync/atomic"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// An open file takes writes and syncs after somebody has removed, renamed or replaced it, or a directory above it. The next start
+// would not find those records. So an append first checks that the active segment's name still leads to its open file.
+//
+// A check takes about a microsecond. Each append has one, unless the disk gets more than placeChecksPerMillisecond. Beyond that rate a
+// log is checked only if it has not been for placeCheckMillisecondsMax, which bounds the cost by the number of busy logs.
+const (
+	placeChecksPerMillisecond = 8
+	placeCheckMillisecondsMax = 250
+)
+
+// placeChecks counts the checks of a disk's logs. A race costs a few checks more.
+type placeChecks struct {
+	at    atomic.Int64 // the millisecond that count is about
+	count atomic.Int32
+}
+
+// take reports whether there is room for another check at this time.
+func (c *placeChecks) take(now model.Timestamp) bool {
+	if at := c.at.Load(); at < int64(now) || at > int64(now)+placeCheckMillisecondsMax { // or the clock was set back
+		c.at.Store(int64(now))
+		c.count.Store(0)
+	}
+	return c.count.Load() < placeChecksPerMillisecond && c.count.Add(1) > 0
+}
+
+// placeState is what a log knows of its active segment's name. Log.write guards it.
+type placeState struct {
+	checked model.Timestamp
+	lost    bool // the last check has failed
+}
+
+// checkPlaceIfDue is checkPlace for an append. The caller holds write, and not syncing.
+func (l *Log) checkPlaceIfDue(now model.Timestamp) error {
+	p := &l.write.place
+	if since := now - p.checked; !l.disk.placeChecks.take(now) && !p.lost && max(since, -since) < placeCheckMillisecondsMax {
+		return nil
+	}
+	err := l.checkPlace()
+	news := err != nil && !p.lost
+	p.checked, p.lost = now, err != nil
+	if !news {
+		return err
+	}
+	// The ledger tells the next start how far the log has reached, in case it finds an old copy in its place.
+	return errors.Join(err, l.syncUnlessClosed(), l.disk.writeLedger())
+}
+
+// checkPlace returns a *CorruptError if the next start would not find all of the active segment. Other errors of the disk are left to
+// the next write. The caller holds write.
+func (l *Log) checkPlace() error {
+	s := l.active()
+	size, err := l.activeSizeByName()
+	switch {
+	case isNotExist(err):
+		return &CorruptError{Path: s.logPath, Offset: s.base, Reason: "the file or its directory was removed, renamed or replaced"}
+	case err == nil && size < s.size.Load():
+		return &CorruptError{Path: s.logPath, Position: size, Offset: s.base, Reason: "the file was truncated or overwritten"}
+	}
+	return nil
+}
+
+func (l *Log) activeSizeByName() (int64, error) {
+	s := l.active()
+	if s.file != nil {
+		return s.file.SizeAt(s.logPath)
+	}
+	info, err := l.fs.Stat(s.logPath)
+	return info.Size, err
+}
+
+// isInPlace reports whether the log's directory may be written to. Otherwise it is missing, or is not this log's any more.
+func (l *Log) isInPlace() bool {
+	l.write.Lock()
+	defer l.write.Unlock()
+	return l.closed || l.checkPlace() == nil
+}
