@@ -31,9 +31,12 @@ func (n *Node) Repair() *quorum.Repair {
 
 // distrustReplicas has the node's replicas counted as lost: the disk that has lost metadata may have lost records too.
 // That does not follow once this run has registered, since it has found the metadata in order before.
-func (n *Node) distrustReplicas() error {
-	if n.registered.Load() {
+func (n *Node) distrustReplicas(oldCopy bool) error {
+	switch {
+	case n.registered.Load():
 		return nil
+	case oldCopy:
+		return n.o.Dir.MarkOldCopy()
 	}
 	return n.o.Dir.MarkIncomplete()
 }
@@ -80,7 +83,7 @@ func (n *Node) checkCaughtUp() error {
 	}
 	n.logger.Warn("This node has started on an old copy of its data directory; its replicas count again when they have caught up",
 		"metadata_index", n.loggedAtStart, "had", had)
-	return n.o.Dir.MarkIncomplete()
+	return n.o.Dir.MarkOldCopy()
 }
 
 // learnAddress notes where a node of this cluster listens. A node without metadata may have no other way to find the

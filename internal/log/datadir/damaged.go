@@ -20,6 +20,8 @@ const (
 	damagedBytesMax = 16 << 20
 	// allReplicas stands for MarkIncomplete. Release 0.4 finds no such directory, and renews the id.
 	allReplicas = "*"
+	// incompleteFile is empty, and repeats allReplicas under a name that a copy without dot files keeps.
+	incompleteFile = "incomplete-checkpoint"
 )
 
 // MarkDamaged marks a partition's replica as damaged, so that the next start sets it aside. It is for a controller that cannot mark
@@ -30,16 +32,29 @@ func (d *Directory) MarkDamaged(partition string) error {
 
 // MarkIncomplete durably records that every replica of the node may lack its newest records. They count as lost until they
 // have caught up. It is called for the data directory, before the node registers or before it is unfenced.
-func (d *Directory) MarkIncomplete() error { return d.MarkDamaged(allReplicas) }
+func (d *Directory) MarkIncomplete() error {
+	if err := d.MarkDamaged(allReplicas); err != nil {
+		return err
+	}
+	d.damagedMu.Lock()
+	defer d.damagedMu.Unlock()
+	return vfs.WriteFileAtomically(d.fs, filepath.Join(d.Path, incompleteFile), nil)
+}
 
 // Incomplete reports whether MarkIncomplete was called. A list that cannot be understood counts as that.
 func (d *Directory) Incomplete() (bool, error) {
+	if _, repeated, err := d.readSmall(incompleteFile); repeated || err != nil {
+		return repeated, err
+	}
 	names, err := d.readDamaged()
 	return slices.Contains(names, allReplicas), err
 }
 
 // ClearIncomplete undoes MarkIncomplete, once the cluster knows.
 func (d *Directory) ClearIncomplete() error {
+	if err := removeDurably(d.fs, filepath.Join(d.Path, incompleteFile)); err != nil {
+		return err
+	}
 	return d.changeDamaged(func(names []string) []string {
 		return slices.DeleteFunc(names, func(name string) bool { return name == allReplicas })
 	})
@@ -77,8 +92,8 @@ func (d *Directory) changeDamaged(change func([]string) []string) error {
 	path := filepath.Join(d.Path, damagedFile)
 	if names = slices.Compact(change(names)); len(names) > 0 {
 		err = vfs.WriteFileAtomically(d.fs, path, []byte(strings.Join(names, "\n")+"\n"))
-	} else if err = ignoreNotExist(d.fs.Remove(path)); err == nil {
-		err = d.fs.SyncDir(d.Path)
+	} else {
+		err = removeDurably(d.fs, path)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", path, err)

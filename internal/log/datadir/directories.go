@@ -74,6 +74,14 @@ func Open(o Options) (d *Directories, err error) {
 	if err := d.checkListed(); err != nil {
 		return d, err
 	}
+	if d.Data.Losses, err = ReadPossibleLosses(o.FS, o.Data); err != nil {
+		return d, err
+	}
+	if d.lost > 0 && !o.Clustered { // in a cluster such partitions wait for an unclean election
+		if err := d.Data.Losses.Add("A log directory was declared lost", LossScope{Missing: true}); err != nil {
+			return d, err
+		}
+	}
 	return d, d.begin(o.Clustered, o.ClusterID)
 }
 
@@ -304,10 +312,20 @@ func (d *Directories) begin(clustered bool, clusterID string) error {
 		d.logger.Warn("Log directories are lost, as "+MetaFile+" says; their replicas are copied from other nodes, "+
 			"and partitions without another replica have lost their records, unless an object store has them", "directories", d.lost)
 	}
-	if clean {
-		return nil
+	return d.readRebooted(clean)
+}
+
+// readRebooted sets Rebooted. If it is set although all directories are marked as clean, the marks are left over from another run.
+func (d *Directories) readRebooted(clean bool) error {
+	last, err := d.Data.readLastRun(clean)
+	d.Data.Rebooted = last.rebooted(d.Data.boot)
+	d.Data.PowerLost = d.Data.Rebooted && !clean
+	if clean && d.Data.Rebooted {
+		for _, each := range d.All() {
+			each.Clean = false
+		}
 	}
-	return d.Data.readBoot()
+	return err
 }
 
 // writeLogIdentity writes a log directory's identity, unless it is up to date.
@@ -364,6 +382,11 @@ func (d *Directories) Joined(cluster string) error {
 // MarkClean writes the clean-shutdown markers, once everything else is durable. recovered says that the node has
 // opened all its logs. Otherwise, only directories that were clean at startup are marked.
 func (d *Directories) MarkClean(recovered bool) error {
+	if recovered || d.Clean() {
+		if err := d.Data.noteCleanStop(); err != nil {
+			return err
+		}
+	}
 	for _, each := range d.All() {
 		if !recovered && !each.Clean {
 			continue

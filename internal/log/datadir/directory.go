@@ -6,9 +6,7 @@ import (
 	"io"
 	"io/fs"
 	"maps"
-	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -36,6 +34,10 @@ type Directory struct {
 	// Rebooted is set for the data directory if the last shutdown was not clean and the machine has rebooted since,
 	// so that unsynced writes may be lost.
 	Rebooted bool
+	// PowerLost is Rebooted if all files agree that the last shutdown was not clean. After a rollback they may not.
+	PowerLost bool
+	// Losses is set for the data directory.
+	Losses *PossibleLosses
 
 	fs   vfs.FS
 	lock io.Closer
@@ -57,6 +59,9 @@ type Directory struct {
 func lockDirectory(fsys vfs.FS, path, what, setting string) (*Directory, error) {
 	if err := vfs.MkdirAllSynced(fsys, path); err != nil {
 		return nil, fmt.Errorf("%s directory %s (%s) cannot be made: %w", what, path, setting, err)
+	}
+	if err := CheckDotFiles(fsys, path); err != nil {
+		return nil, err
 	}
 	lock, err := fsys.Lock(filepath.Join(path, LockFile))
 	if errors.Is(err, vfs.ErrLocked) {
@@ -84,6 +89,14 @@ func (d *Directory) removeCleanMarker() error {
 		return fmt.Errorf("remove %s: %w", marker, err)
 	}
 	return d.fs.SyncDir(d.Path)
+}
+
+// removeDurably removes a file, which may be missing.
+func removeDurably(fsys vfs.FS, path string) error {
+	if err := ignoreNotExist(fsys.Remove(path)); err != nil {
+		return err
+	}
+	return fsys.SyncDir(filepath.Dir(path))
 }
 
 func ignoreNotExist(err error) error {
@@ -184,37 +197,6 @@ func (d *Directory) Empty() (bool, error) {
 		return true, nil
 	}
 	return false, err
-}
-
-// readBoot sets Rebooted by comparing the boot id with that of the last run that registered.
-func (d *Directory) readBoot() error {
-	text, err := vfs.ReadFile(d.fs, filepath.Join(d.Path, BootFile), metaBytesMax)
-	if err != nil {
-		return ignoreNotExist(err) // no run has registered
-	}
-	d.Rebooted = d.boot == "" || string(text) != d.boot
-	return nil
-}
-
-// NoteBoot records the machine's boot id. Call it once this run has registered.
-func (d *Directory) NoteBoot() error {
-	path := filepath.Join(d.Path, BootFile)
-	if text, err := vfs.ReadFile(d.fs, path, metaBytesMax); err == nil && string(text) == d.boot {
-		return nil
-	}
-	if err := vfs.WriteFileAtomically(d.fs, path, []byte(d.boot)); err != nil {
-		return fmt.Errorf("write %s: %w", path, err)
-	}
-	return nil
-}
-
-// bootID returns Linux's boot id, or "" on other systems.
-func bootID() string {
-	text, err := os.ReadFile("/proc/sys/kernel/random/boot_id")
-	if err != nil {
-		return ""
-	}
-	return strings.TrimSpace(string(text))
 }
 
 // markClean writes the clean-shutdown marker.

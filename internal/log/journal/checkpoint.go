@@ -56,6 +56,12 @@ func readCheckpoint(fs vfs.FS, logDir string) (c checkpoint, exists bool, err er
 	return c, true, nil
 }
 
+// IsNeeded reports whether CheckpointFile says that a log directory's journal has a generation to replay.
+func IsNeeded(fs vfs.FS, logDir string) (bool, error) {
+	c, _, err := readCheckpoint(fs, logDir)
+	return c.needs != [2]need{}, err
+}
+
 // readStart reads as much of a file's first bytes as there is.
 func readStart(fs vfs.FS, path string, b []byte) (exists bool, err error) {
 	f, err := fs.Open(path)

@@ -85,6 +85,11 @@ func Read(fs vfs.FS, logDir string) (*Contents, error) {
 // Empty reports whether there is no generation to replay.
 func (c *Contents) Empty() bool { return len(c.files) == 0 }
 
+// IsOfRelease04 reports whether that release has written the journal.
+func (c *Contents) IsOfRelease04() bool {
+	return !c.Empty() && c.files[0].generation < clockGenerationMin
+}
+
 // CheckComplete returns ErrDamaged if the journal lacks something that CheckpointFile asks for. Release 0.4 does not keep that file,
 // so the caller has to know that it has not run since.
 func (c *Contents) CheckComplete() error {

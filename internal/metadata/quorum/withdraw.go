@@ -23,8 +23,8 @@ type Repair struct {
 	// and fails only when ctx ends.
 	Fetch func(ctx context.Context) ([]byte, error)
 	// Distrust durably records that the node's other files may be outdated too. It is called before the evidence for
-	// that is replaced.
-	Distrust func() error
+	// that is replaced. oldCopy is set if the metadata is known to be outdated, and not merely damaged.
+	Distrust func(oldCopy bool) error
 }
 
 // Withdrawn returns why this node takes no part in the quorum until it has a copy of the metadata, or nil.
@@ -73,7 +73,7 @@ func (q *Quorum) loop(ctx context.Context, g *errgroup.Group) error {
 // that the cluster has.
 func (q *Quorum) withdraw(why error) error {
 	if errors.Is(why, ErrForgotten) {
-		if err := q.o.Repair.Distrust(); err != nil {
+		if err := q.o.Repair.Distrust(true); err != nil {
 			return err
 		}
 		if err := vfs.WriteFileAtomically(q.o.FS, filepath.Join(q.store.dir, outdatedFile), nil); err != nil {
@@ -143,7 +143,7 @@ func (q *Quorum) replace(file []byte) error {
 	if _, err := meta.DecodeSnapshot(snap.data); err != nil {
 		return err
 	}
-	if err := q.o.Repair.Distrust(); err != nil {
+	if err := q.o.Repair.Distrust(false); err != nil {
 		return err
 	}
 	aside, err := swapLog(&q.o, snap, damagedSuffix)

@@ -17,7 +17,7 @@ import (
 func (v *voters) startRepairing(id model.NodeID) *atomic.Bool {
 	v.t.Helper()
 	distrusted := new(atomic.Bool)
-	repair := &Repair{Member: true, Fetch: v.fetchCopy, Distrust: func() error { distrusted.Store(true); return nil }}
+	repair := &Repair{Member: true, Fetch: v.fetchCopy, Distrust: func(bool) error { distrusted.Store(true); return nil }}
 	v.w.set(id, mustStart(v.t, nodeOptions{id: id, fs: v.fs[id], transport: port{v.w, id}, limits: &v.limits, repair: repair}))
 	return distrusted
 }

@@ -254,7 +254,8 @@ func isBrokerEntry(e vfs.Info) bool {
 	name := strings.TrimSuffix(e.Name, ".tmp")
 	switch name {
 	case datadir.CleanFile, "bootstrap.checkpoint", "remote-log-index-cache", ".ballast", ".boot-id", ".damaged", journal.Dir,
-		inventory.Dir, quorum.SpareDir, diskwatch.ProbeFile, ".scrub", ".repair", ".restore", "left-out", "mirror.truncated":
+		inventory.Dir, quorum.SpareDir, diskwatch.ProbeFile, ".scrub", ".repair", ".restore", "left-out", "mirror.truncated",
+		datadir.PossibleLossFile:
 		return true
 	}
 	if !e.IsDir && !e.Symlink {

@@ -5,14 +5,19 @@ import (
 	"fmt"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/node/adopt/firststart"
+	"github.com/chronik/chronik/internal/node/adopt/inventory"
 )
 
 // openAdoption sets b.adoption if the data directory was adopted from Kafka. It then also completes the configuration
 // with the voters from Kafka's metadata, where necessary.
 func (b *Broker) openAdoption() (err error) {
-	if b.adoption, err = firststart.Open(b.fs, b.config.DataDir, b.logger); err != nil || b.adoption == nil {
+	if b.adoption, err = firststart.Open(b.fs, b.config.DataDir, b.logger); err != nil {
 		return err
+	}
+	if b.adoption == nil {
+		return b.refuseAdoptionWithoutInventory()
 	}
 	completed, err := b.adoption.Config(b.config)
 	if err != nil {
@@ -26,6 +31,16 @@ func (b *Broker) openAdoption() (err error) {
 	}
 	b.config = completed
 	return nil
+}
+
+// refuseAdoptionWithoutInventory keeps a node from beginning a new cluster beside adopted partitions.
+func (b *Broker) refuseAdoptionWithoutInventory() error {
+	owner, _ := datadir.ReadOwner(b.fs, b.config.DataDir) // datadir.Open reports the error
+	if owner.Stage != datadir.Adopted || owner.Cluster != "" || owner.LogOnly {
+		return nil
+	}
+	return fmt.Errorf("data directory %s was adopted from Kafka, and lacks %s, which has Kafka's metadata: "+
+		"if it is a copy, copy it again with the files whose names begin with a dot, as by `cp -a OLD/. NEW/`", b.config.DataDir, inventory.Dir)
 }
 
 // registerAdopted is the start-up sequence of an adopted node. It carries out the node's part of the adoption plan,

@@ -86,6 +86,9 @@ func Run(ctx context.Context, o Options) (_ *Report, err error) {
 	if err := r.checkPlace(); err != nil {
 		return nil, err
 	}
+	if err := datadir.CheckDotFiles(o.FS, r.logDir); err != nil {
+		return nil, err
+	}
 	lock, err := o.FS.Lock(filepath.Join(r.logDir, datadir.LockFile))
 	if errors.Is(err, vfs.ErrLocked) {
 		return nil, fmt.Errorf("%s is in use by a node or by another repair: stop that first", r.logDir)
