@@ -39,8 +39,8 @@ type Options struct {
 	BytesPerSecond int64
 	Quorum         *quorum.Quorum
 	Network        membership.Network
-	// Yielding returns the nodes whose disks are slow. They count as down, so nothing is balanced meanwhile. It may be nil.
-	Yielding func() []model.NodeID
+	// Verdicts says which nodes are not fit to lead. They count as down, so nothing is balanced meanwhile. It may be nil.
+	Verdicts func() controller.Verdicts
 	// Report returns this node's own load.
 	Report func() *balance.Report
 	// Throttle applies the throttle to this node's own replication.
@@ -96,10 +96,10 @@ func (b *balancer) step(ctx context.Context) time.Duration {
 	}
 	if b.newer != nil {
 		now, c := time.Now(), controller.BalanceCluster(b.o.Quorum.Image())
-		if b.o.Yielding != nil {
-			yielding := b.o.Yielding()
+		if b.o.Verdicts != nil {
+			verdicts := b.o.Verdicts()
 			for i := range c.Brokers {
-				c.Brokers[i].Alive = c.Brokers[i].Alive && !slices.Contains(yielding, c.Brokers[i].ID)
+				c.Brokers[i].Alive = c.Brokers[i].Alive && !verdicts.Unfit(c.Brokers[i].ID)
 			}
 		}
 		c.Measure(b.older, b.newer)

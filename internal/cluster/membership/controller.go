@@ -147,8 +147,8 @@ func (f *ActiveController) Heartbeat(ctx context.Context, beat controller.Heartb
 	}
 	now := time.Now()
 	answer := f.mu.supervisor.Heartbeat(arrived, now, beat)
-	if answer.Yield && beat.Node == f.o.Node {
-		f.yieldQuorumLocked()
+	if beat.Node == f.o.Node && f.mu.supervisor.Verdicts()[beat.Node].Grade != controller.Fit {
+		f.o.Quorum.TransferLeadershipAvoiding(f.mu.supervisor.NoSuccessors())
 	}
 	f.performEffectsLocked(now)
 	return answer, nil

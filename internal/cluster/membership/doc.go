@@ -16,7 +16,7 @@
 //
 // # Goroutines and locks
 //
-// Member.Run owns the goroutines for heartbeats, election answers and ISR proposals. ActiveController runs on its
+// Member.Run owns the goroutines for heartbeats, checks of peers, election answers and ISR proposals. ActiveController runs on its
 // callers' goroutines and on its timer; its lock is held while the Supervisor decides, and never during a wait. Each
 // lock here is a leaf, except for the queues of the quorum and the network, which never block.
 package membership

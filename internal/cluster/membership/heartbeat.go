@@ -85,9 +85,7 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 		Supports: meta.Supported, Yielding: m.mu.yielding,
 	}
 	m.mu.Unlock()
-	if m.o.Disks != nil {
-		beat.Disk = new(m.o.Disks.Report())
-	}
+	m.addFitness(&beat)
 	sent := time.Now()
 	to := m.addressee(beat.Disk)
 	answer, err := m.sendHeartbeat(ctx, to, beat)
@@ -96,6 +94,7 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 		m.o.Logger.Debug("heartbeat was not answered", "error", err)
 		return m.o.Heartbeat / 4, nil
 	}
+	m.noteIgnoredFitness(beat.Fitness, answer)
 	if wait = m.o.Heartbeat - time.Since(sent); wait <= m.o.Heartbeat/2 {
 		wait = 0
 	}
@@ -123,7 +122,7 @@ func (m *Member) applyHeartbeatResponse(sent time.Time, answer controller.Heartb
 	older := sent.Before(m.mu.answered) // the response to a later heartbeat arrived first
 	if !older {
 		m.mu.answered = sent
-		m.applyDiskVerdictLocked(answer)
+		m.applyVerdictLocked(answer)
 	}
 	switch {
 	case answer.Removed:

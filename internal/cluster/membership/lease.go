@@ -53,7 +53,7 @@ func (m *Member) Alone() bool {
 
 // OutOfTouch reports whether the controller has been silent for so long that other leaders may
 // have been elected for every partition that this node leads. A node that was told that it is
-// fenced is in touch, unless its disk hangs, which keeps it from applying the metadata.
+// fenced is in touch, unless it is stuck, and so applies no metadata.
 func (m *Member) OutOfTouch() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

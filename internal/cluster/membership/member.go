@@ -45,6 +45,9 @@ type Options struct {
 	Partitions Partitions
 	// Disks are reported in heartbeats. It may be nil.
 	Disks Disks
+	// Fitness returns the node's report for heartbeats, except for what Disks and Streams tell. It and Streams may both be nil.
+	Fitness func() controller.Fitness
+	Streams Streams
 	// Waiting is called repeatedly while a start waits for other nodes. It may be nil.
 	Waiting func()
 	// Lapsed is called when the lease has expired and the grace period is over.
@@ -58,13 +61,16 @@ type Member struct {
 	o         Options
 	answers   electionAnswers
 	proposals isrProposals
-	beatNow   chan struct{}      // capacity 1: send a heartbeat now
-	beatAfter chan time.Duration // capacity 1: the delay before the next heartbeat
-	unfenced  chan struct{}      // closed when the controller has let the broker serve
-	mayStop   chan struct{}      // closed when the controller allows the shutdown
-	revoked   chan struct{}      // capacity 1: the lease has ended early, because the disk hangs
-	checking  atomic.Bool        // checkRegistration is in progress
-	events    eventLogger        // used only by the goroutine that applies metadata
+	beatNow   chan struct{}            // capacity 1: send a heartbeat now
+	beatAfter chan time.Duration       // capacity 1: the delay before the next heartbeat
+	unfenced  chan struct{}            // closed when the controller has let the broker serve
+	mayStop   chan struct{}            // closed when the controller allows the shutdown
+	revoked   chan struct{}            // capacity 1: the lease has ended early, because the node is stuck
+	judged    chan struct{}            // capacity 1: the verdict has changed
+	ignored   chan *controller.Fitness // unbuffered: see noteIgnoredFitness
+	peers     peerCheck
+	checking  atomic.Bool // checkRegistration is in progress
+	events    eventLogger // used only by the goroutine that applies metadata
 
 	mu struct {
 		sync.Mutex
@@ -77,10 +83,11 @@ type Member struct {
 		answered  time.Time // send time of the newest answered heartbeat, or else the time of registration
 		unfenced  bool
 		mayStop   bool
-		yielding  bool         // HeartbeatAnswer.Yield
-		mustApply uint64       // HeartbeatAnswer.MustApply
-		guess     model.NodeID // the addressee of heartbeats while the disk hangs
-		hung      bool         // the broker was fenced because its disk hung, and still is fenced
+		yielding  bool               // HeartbeatAnswer.Yield
+		verdict   controller.Verdict // HeartbeatAnswer.Verdict
+		mustApply uint64             // HeartbeatAnswer.MustApply
+		guess     model.NodeID       // the addressee of heartbeats while the disk hangs
+		hung      bool               // the broker was fenced because it was stuck, and still is fenced
 	}
 }
 
@@ -89,8 +96,10 @@ func New(o Options) *Member {
 	m := &Member{
 		o: o, beatNow: make(chan struct{}, 1), beatAfter: make(chan time.Duration, 1),
 		unfenced: make(chan struct{}), mayStop: make(chan struct{}), revoked: make(chan struct{}, 1),
+		judged: make(chan struct{}, 1), ignored: make(chan *controller.Fitness),
 		events: newEventLogger(o.Node, o.Logger, o.Partitions),
 	}
+	m.peers.o, m.peers.changed, m.peers.wake = &m.o, m.heartbeatNow, make(chan struct{}, 1)
 	m.answers.wake, m.answers.mu.asker = make(chan struct{}, 1), model.NoNode
 	m.proposals.wake, m.proposals.mu.changes = make(chan struct{}, 1), make(map[partitionKey]controller.ISRChange)
 	// The controller fences a broker that was silent for a session. The lease is shorter,
@@ -185,6 +194,10 @@ func (m *Member) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return m.heartbeatLoop(ctx) })
 	g.Go(func() error { m.watchLease(ctx); return nil })
+	if m.o.Fitness != nil {
+		g.Go(func() error { m.peers.run(ctx); return nil })
+		g.Go(func() error { m.yieldUnderOlderController(ctx); return nil })
+	}
 	g.Go(func() error {
 		m.events.redundancy.run(ctx, m.o.Quorum.Image, func() int { return len(m.o.Quorum.Members().Voters) })
 		return nil
@@ -212,15 +225,11 @@ func (m *Member) Applied(image *meta.Image) {
 // Unfenced is closed when the controller has let this broker serve.
 func (m *Member) Unfenced() <-chan struct{} { return m.unfenced }
 
-// Yield moves leadership to other brokers wherever that is possible: this broker is fenced
-// for a moment. Its next heartbeat unfences it. It is then a follower, and still the leader of
-// partitions that no other broker could lead.
-func (m *Member) Yield(ctx context.Context) error {
+// epoch returns this incarnation's broker epoch.
+func (m *Member) epoch() model.BrokerEpoch {
 	m.mu.Lock()
-	epoch := m.mu.epoch
-	m.mu.Unlock()
-	_, err := m.o.Router.Submit(ctx, controller.FenceBroker{Node: m.o.Node, Epoch: epoch})
-	return err
+	defer m.mu.Unlock()
+	return m.mu.epoch
 }
 
 // Leave performs the controlled shutdown: it moves leadership to other brokers where possible, and then has this

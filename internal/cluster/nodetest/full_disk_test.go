@@ -30,26 +30,34 @@ func startWithFullDisks(t *testing.T, log *logtest.Buffer, full ...int) *virtual
 	return c
 }
 
-func TestEachLeaderThatIsPlacedOnAFullDiskIsReplaced(t *testing.T) {
+func TestNoLeaderIsPlacedOnAFullDisk(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		client := startWithFullDisks(t, new(logtest.Buffer), 1).Client(producing()...)
+		c := startWithFullDisks(t, new(logtest.Buffer), 1)
+		client := c.Client(producing()...)
+		time.Sleep(time.Second) // the quorum may have a new leader
 		for i := range 3 {
 			topic := fmt.Sprint("t", i)
 			brokertest.CreateTopic(t, kadm.NewClient(client), topic, 3, 3)
 			produce(t, client, topic, 3, "x")
-			time.Sleep(time.Second) // until node 1 is no longer fenced, and gets a leader of the next topic
+			for _, p := range c.Nodes[1].Image().Topics.ByName(topic).Partitions {
+				if p.Leader == 1 || p.LeaderEpoch != 0 {
+					t.Errorf("%s has %+v", topic, p)
+				}
+			}
 		}
 	})
 }
 
-func TestLeadersDoNotKeepMovingBetweenFullDisks(t *testing.T) {
+func TestLeadersDoNotMoveBetweenFullDisks(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		var log logtest.Buffer
-		brokertest.CreateTopic(t, kadm.NewClient(startWithFullDisks(t, &log, 1, 2, 3).Client()), "t", 3, 3)
-		time.Sleep(2 * time.Minute)
-		// A pause that doubles from a second allows each node seven moves in that time.
-		if moves := log.Count("Moving leadership to other nodes"); moves == 0 || moves > 3*7 {
-			t.Errorf("the nodes have given up their leaders %d times", moves)
+		c := startWithFullDisks(t, &log, 1, 2, 3)
+		brokertest.CreateTopic(t, kadm.NewClient(c.Client()), "t", 3, 3)
+		time.Sleep(20 * time.Second)
+		for _, p := range c.Nodes[0].Image().Topics.ByName("t").Partitions {
+			if p.LeaderEpoch != 0 {
+				t.Errorf("the leader has changed: %+v", p)
+			}
 		}
 	})
 }

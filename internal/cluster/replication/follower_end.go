@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -30,6 +31,8 @@ type followerEnd struct {
 	out     *outbox
 	sender  sender
 	logger  *slog.Logger
+	// unconnected is set while a stream is needed, and could not be opened yet.
+	unconnected atomic.Bool
 }
 
 func newFollowerEnd(s *Streams, leader model.NodeID) *followerEnd {
@@ -42,7 +45,9 @@ func newFollowerEnd(s *Streams, leader model.NodeID) *followerEnd {
 func (in *followerEnd) run(ctx context.Context) {
 	wait := redialMin
 	for ctx.Err() == nil {
-		if !in.needed() {
+		needed := in.needed()
+		in.unconnected.Store(needed)
+		if !needed {
 			select {
 			case <-in.out.signal: // a position
 			case <-ctx.Done():
@@ -52,6 +57,7 @@ func (in *followerEnd) run(ctx context.Context) {
 		}
 		stream, err := in.streams.options.Dial(ctx, in.leader)
 		if err == nil {
+			in.unconnected.Store(false)
 			began := time.Now()
 			err = in.follow(ctx, stream)
 			if time.Since(began) > redialMax {

@@ -40,6 +40,8 @@ type leaderEnd struct {
 	mu struct {
 		sync.Mutex
 		window
+		// awaitedSince is when SilentFollower has first seen batches in flight since the follower's last frame, or zero.
+		awaitedSince time.Time
 		// busy is set if the last push found unacknowledged bytes in flight.
 		busy bool
 		// delayed has the partitions that only have a high watermark to send, and wait for a frame or highWatermarkTimer.
@@ -115,6 +117,7 @@ func (f *leaderEnd) read() error {
 		}
 		f.mu.Lock()
 		unblocked := f.mu.waiting()
+		f.mu.awaitedSince = time.Time{}
 		f.mu.Unlock()
 		if unblocked {
 			f.out.notify()

@@ -47,6 +47,6 @@ type Env struct {
 	// Heard returns the metadata versions that a broker's incarnation has reported in heartbeats, or zero if it has
 	// sent none. It may be nil.
 	Heard func(model.NodeID, model.BrokerEpoch) meta.Range
-	// Yielding lists the brokers whose disks keep them from leading a partition that another broker can lead.
-	Yielding []model.NodeID
+	// Verdicts says which replicas are not fit to lead (Supervisor.Verdicts).
+	Verdicts Verdicts
 }

@@ -27,16 +27,17 @@ type reporter interface {
 
 // cluster is an image that commands are decided on and applied to.
 type cluster struct {
-	t     reporter
-	image *meta.Image
-	ids   uint64
-	now   time.Time
-	grace time.Duration
+	verdicts Verdicts
+	t        reporter
+	image    *meta.Image
+	ids      uint64
+	now      time.Time
+	grace    time.Duration
 }
 
 func (c *cluster) env() Env {
 	grace := func(*meta.Image) time.Duration { return c.grace }
-	return Env{Now: c.now, Grace: grace, Index: c.image.Index + 1, Partitions: 2, ReplicationFactor: 1, NewID: func() (id model.UUID) {
+	return Env{Verdicts: c.verdicts, Now: c.now, Grace: grace, Index: c.image.Index + 1, Partitions: 2, ReplicationFactor: 1, NewID: func() (id model.UUID) {
 		c.ids++
 		binary.BigEndian.PutUint64(id[:], c.ids)
 		return id

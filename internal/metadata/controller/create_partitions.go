@@ -57,7 +57,7 @@ func (c CreatePartitions) Decide(image *meta.Image, env Env) ([]meta.Record, any
 	if c.ValidateOnly {
 		records = nil
 	}
-	return avoidYielding(records, env.Yielding), result, nil
+	return env.Verdicts.withBestLeaders(records), result, nil
 }
 
 // CheckGrowable returns an error if partitions cannot be added to a topic.

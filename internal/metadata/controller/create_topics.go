@@ -76,7 +76,7 @@ func (c CreateTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		result.Topics[i] = created
 		records = append(records, of...)
 	}
-	return avoidYielding(records, env.Yielding), result, nil
+	return env.Verdicts.withBestLeaders(records), result, nil
 }
 
 // repeated returns the keys that occur more than once in a list.

@@ -73,7 +73,8 @@ type member struct {
 	asked    time.Time
 	answered bool
 	answer   AnswerItem
-	leaving  bool // its broker is shutting down, or a reassignment is about to remove it
+	leaving  bool // its broker is shutting down, a reassignment is about to remove it, or fitter replicas can decide
+	grade    Grade
 }
 
 func (e *election) state() *meta.Partition { return &e.topic.Partitions[e.partition] }
@@ -247,7 +248,8 @@ func (s *Supervisor) ask(now time.Time, e *election, candidates []model.NodeID) 
 		if !asked {
 			continue
 		}
-		m.epoch, m.leaving = w.epoch, w.leaving || p.Replaced() && slices.Contains(p.Removing, m.node)
+		grade, passedOver := s.gradeIn(e, m.node)
+		m.epoch, m.grade, m.leaving = w.epoch, grade, passedOver || w.leaving || p.Replaced() && slices.Contains(p.Removing, m.node)
 		if m.answered {
 			continue
 		}
@@ -363,11 +365,11 @@ func MinInsync(image *meta.Image, t *meta.Topic) (int, error) {
 	return values.MinInsyncReplicas, err
 }
 
-// best returns the member with the most up-to-date log. Among equals it prefers one that is not leaving, and then the first.
+// best returns the member with the most up-to-date log. Among equals it prefers the fittest, one that is not leaving, and the first.
 func best(answered []*member) *member {
 	winner := answered[0]
 	for _, m := range answered[1:] {
-		order := compareLogs(&m.answer, &winner.answer)
+		order := cmp.Or(compareLogs(&m.answer, &winner.answer), cmp.Compare(winner.grade, m.grade))
 		if order > 0 || order == 0 && winner.leaving && !m.leaving {
 			winner = m
 		}

@@ -22,9 +22,9 @@ type brokerSession struct {
 	// fencedIn is the index of an image in which the broker is fenced. It is unfenced only once it has applied that: in an earlier
 	// image it still leads partitions that have other leaders by now, and a lease would let it serve them.
 	fencedIn uint64
-	// leaving is set if elections avoid the broker: it shuts down, or yields.
-	leaving  bool
-	disk     diskSession
+	leaving  bool // it shuts down
+	fitness  fitnessSession
+	yield    yieldSession
 	heard    time.Time
 	supports meta.Range // from the last heartbeat; zero before the first
 	// When each kind of command or probe was issued, if it has not taken effect yet; otherwise zero.
@@ -48,6 +48,8 @@ type Heartbeat struct {
 	Disk *health.Report `json:",omitempty"`
 	// Yielding repeats the Yield of the last answer, which may have come from another controller.
 	Yielding bool `json:",omitzero"`
+	// Fitness is the broker's report; nil from older brokers.
+	Fitness *Fitness `json:",omitempty"`
 }
 
 // HeartbeatAnswer is the response to a Heartbeat.
@@ -62,12 +64,16 @@ type HeartbeatAnswer struct {
 	MayStop bool
 	// Yield is set while the broker's disk keeps it from leading partitions that others can lead.
 	Yield bool `json:",omitzero"`
-	// Hung is set if the broker is fenced because its disk hangs. It may never learn of its successors.
+	// Hung is set if the broker is fenced because its disk hangs or it applies no metadata. It may never learn of its successors.
 	Hung bool `json:",omitzero"`
 	// MustApply is an index that the broker has to apply before it answers reads: it may no longer lead what its image says.
 	MustApply uint64 `json:",omitzero"`
 	// Compare asks the broker to probe its idle disks, because some broker's disk is in trouble.
 	Compare bool `json:",omitzero"`
+	// CheckPeers asks the broker to find out which others it reaches, because some broker has missed messages.
+	CheckPeers bool `json:",omitzero"`
+	// Verdict answers Heartbeat.Fitness; nil from older controllers, which ignore that.
+	Verdict *Verdict `json:",omitempty"`
 }
 
 // HeartbeatArrived renews a broker's session before the quorum has confirmed the controller. If the confirmation is slow, the
@@ -92,10 +98,17 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	case Registered:
 	}
 	b, w := s.image.Brokers.ByID(h.Node), s.brokers[h.Node]
-	s.judgeDisk(now, &h, b, w)
-	answer := HeartbeatAnswer{Known: true, Fenced: b.Fenced, Yield: w.disk.yielding, Compare: s.comparing()}
-	answer.Hung = s.mustBeFenced(now, &h, w)
+	if h.Yielding && w.fitness.disk == nil { // an earlier controller may have deposed it
+		w.yield.deposedIn, w.yield.owed, w.yield.returnUntil = s.image.Index, true, now.Add(s.timing.Prefer)
+	}
+	verdict := s.judge(now, &h, w)
+	answer := HeartbeatAnswer{Known: true, Fenced: b.Fenced, Yield: w.fitness.slowDisk, Hung: s.mustBeFenced(now, h.Node, w)}
+	answer.Compare, answer.CheckPeers = s.wantedChecks()
+	if h.Fitness != nil {
+		answer.Verdict = &verdict
+	}
 	if answer.Hung && !b.Fenced {
+		w.yield.noteYield(now)
 		s.fence(now, h.Node, w)
 	}
 	if !w.fencing.IsZero() {
@@ -114,8 +127,11 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 		answer.MayStop = s.leave(now, b, w)
 		return answer
 	}
-	s.moveLeaders(now, &h, w)
-	answer.MustApply = s.mustApply(now, &h, &w.disk)
+	if !w.fenced {
+		s.yieldLeaders(now, h.Node, w)
+		s.returnLeaders(now, h.Node, &w.yield)
+	}
+	answer.MustApply = s.mustApply(now, &h, &w.yield)
 	if b.Fenced && !answer.Hung && h.Applied >= w.fencedIn && s.due(now, w.unfencing) {
 		w.unfencing = now
 		s.commands = append(s.commands, UnfenceBroker{Node: b.ID, Epoch: b.Epoch})
@@ -198,11 +214,13 @@ func (s *Supervisor) brokerChanged(now time.Time, node model.NodeID) {
 	switch {
 	case b == nil:
 		delete(s.brokers, node)
+		s.setVerdict(node, Verdict{})
 		delete(s.questions, node)
 		return
 	case w == nil || w.epoch != b.Epoch:
 		w = &brokerSession{epoch: b.Epoch, heard: now}
 		s.brokers[node] = w
+		s.setVerdict(node, Verdict{})
 		delete(s.questions, node) // they were for the previous incarnation
 	case w.fenced != b.Fenced:
 		w.fencing, w.unfencing, w.heard = time.Time{}, time.Time{}, now
@@ -214,5 +232,5 @@ func (s *Supervisor) brokerChanged(now time.Time, node model.NodeID) {
 	if b.Fenced && !w.fenced {
 		w.fencedIn = s.image.Index
 	}
-	w.fenced, w.leaving = b.Fenced, b.Leaving || w.disk.yielding
+	w.fenced, w.leaving = b.Fenced, b.Leaving
 }

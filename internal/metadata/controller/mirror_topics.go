@@ -72,7 +72,7 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		}
 		records = append(records, of...)
 	}
-	return records, result, nil
+	return env.Verdicts.withBestLeaders(records), result, nil
 }
 
 // createMirrored returns the records that create a topic in the following phase, with the source's topic id if there is

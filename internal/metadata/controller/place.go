@@ -31,13 +31,16 @@ import (
 // Cordoned brokers get no replicas. The exception is an internal topic that could not be created otherwise: groups and
 // transactions must work during maintenance, and with their full replication factor.
 //
+// Brokers that cannot append (Verdicts) are chosen after those that can, so that no only replica is placed there.
+//
 // Brokers on which the topic's creator has no room (replicaLimit) come last, but racks go first: no room in a rack is a refusal,
 // not a partition that survives fewer failures.
 //
-// Placement depends only on the image, and so ignores disk usage. It scans all partitions once, and all brokers once
+// Placement otherwise ignores disk usage. It scans all partitions once, and all brokers once
 // per new replica; there are only tens of brokers.
 type placer struct {
 	image      *meta.Image
+	verdicts   Verdicts
 	limit      *replicaLimit
 	wholePool  bool // as in replicaLimit.take
 	ring, down []*meta.Broker
@@ -54,7 +57,9 @@ type placer struct {
 }
 
 func newPlacer(image *meta.Image, env Env) *placer {
-	return newPlacerAvoiding(image, newReplicaLimit(image, env), image.Cordoned)
+	p := newPlacerAvoiding(image, newReplicaLimit(image, env), image.Cordoned)
+	p.verdicts = env.Verdicts
+	return p
 }
 
 func newPlacerAvoiding(image *meta.Image, limit *replicaLimit, cordoned func(model.NodeID) bool) *placer {
@@ -211,7 +216,7 @@ func (p *placer) replicas(factor int) []model.NodeID {
 }
 
 // precedence ranks a broker. It is compared lexicographically, and the lowest wins.
-type precedence [6]int32
+type precedence [7]int32
 
 // best returns the ring position with the lowest precedence. Ties go to the first from the topic's start position.
 func (p *placer) best(of func(at int) (precedence, bool)) int {
@@ -239,7 +244,14 @@ func (x *precedence) before(y *precedence) bool {
 }
 
 func (p *placer) leads(at int) (precedence, bool) {
-	return precedence{over(p.topicHeld[at], p.heldMax[at]), over(p.topicLed[at], p.ledShare), p.led[at], p.topicLed[at], p.held[at]}, true
+	return precedence{
+		over(p.topicHeld[at], p.heldMax[at]), p.unwritable(at), over(p.topicLed[at], p.ledShare), p.led[at], p.topicLed[at], p.held[at],
+	}, true
+}
+
+// unwritable returns 1 if a broker cannot append, and otherwise 0.
+func (p *placer) unwritable(at int) int32 {
+	return over(int32(p.verdicts[p.ring[at].ID].Grade), int32(Unwritable))
 }
 
 // heldSlack is by how many replicas a broker may exceed the minimum and still count as equal. Without slack, followers
@@ -248,7 +260,7 @@ const heldSlack = 2
 
 func (p *placer) follows(leader, at int, least int32) precedence {
 	return precedence{
-		p.inRack[p.racks[at]], over(p.topicHeld[at], p.heldMax[at]), over(p.topicHeld[at], p.heldShare),
+		p.inRack[p.racks[at]], over(p.topicHeld[at], p.heldMax[at]), p.unwritable(at), over(p.topicHeld[at], p.heldShare),
 		max(least+heldSlack, p.held[at]), p.follow[leader][at], p.held[at],
 	}
 }

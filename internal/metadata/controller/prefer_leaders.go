@@ -50,7 +50,7 @@ func (PreferLeaders) Name() string { return "PreferLeaders" }
 func (c PreferLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	names := c.Partitions
 	if c.All {
-		names = notLedByPreferred(image, env.Yielding)
+		names = notLedByPreferred(image, env.Verdicts)
 	}
 	result := LeadersPreferred{Partitions: make([]LeaderPreferred, len(names))}
 	decided := make(map[partitionKey]bool, len(names))
@@ -59,7 +59,7 @@ func (c PreferLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, e
 		result.Partitions[i].PartitionName = name
 		key, p, err := name.find(image)
 		if err == nil {
-			err = checkPreferredElection(image, p, env.Yielding)
+			err = checkPreferredElection(image, key, p, env.Verdicts)
 		}
 		result.Partitions[i].Err = err
 		if err == nil && !decided[key] {
@@ -73,11 +73,11 @@ func (c PreferLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, e
 }
 
 // notLedByPreferred returns the partitions whose preferred replica could lead but does not.
-func notLedByPreferred(image *meta.Image, yielding []model.NodeID) []PartitionName {
+func notLedByPreferred(image *meta.Image, verdicts Verdicts) []PartitionName {
 	var names []PartitionName
 	for _, t := range image.Topics.Sorted() {
 		for i := range t.Partitions {
-			if checkPreferredElection(image, &t.Partitions[i], yielding) == nil {
+			if checkPreferredElection(image, partitionKey{t.ID, model.Partition(i)}, &t.Partitions[i], verdicts) == nil {
 				names = append(names, PartitionName{t.Name, model.Partition(i)})
 			}
 		}
@@ -86,8 +86,8 @@ func notLedByPreferred(image *meta.Image, yielding []model.NodeID) []PartitionNa
 }
 
 // checkPreferredElection returns why a partition does not need or cannot have a preferred leader election, or nil.
-func checkPreferredElection(image *meta.Image, p *meta.Partition, yielding []model.NodeID) *wire.Error {
-	first := p.Replicas[0]
+func checkPreferredElection(image *meta.Image, key partitionKey, p *meta.Partition, verdicts Verdicts) *wire.Error {
+	first, ref := p.Replicas[0], PartitionRef{key.topic, key.partition}
 	switch {
 	case p.Leader == first:
 		return wire.Errorf(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
@@ -95,8 +95,9 @@ func checkPreferredElection(image *meta.Image, p *meta.Partition, yielding []mod
 		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "An election is under way.")
 	case !slices.Contains(p.ISR, first) || !mayLead(image, p, first) || image.Brokers.ByID(first).Leaving:
 		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "The preferred leader %d is not in sync, or not available.", first)
-	case slices.Contains(yielding, first):
-		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "The preferred leader %d has a slow disk; it leads again once that has recovered.", first)
+	case verdicts.hasBetter(image, ref, p, first):
+		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "The preferred leader %d %s; it leads again once it has recovered.",
+			first, verdicts.grade(ref, p, first))
 	}
 	return nil
 }

@@ -19,7 +19,7 @@ func (s *Supervisor) schedulePreferred(now time.Time, key partitionKey, p *meta.
 	case s.timing.Prefer == 0:
 	case p.Leader == p.Replicas[0]:
 		delete(s.preferred, key)
-	case checkPreferredElection(s.image, p, nil) == nil:
+	case checkPreferredElection(s.image, key, p, nil) == nil:
 		s.preferBy(now.Add(s.timing.Prefer))
 	}
 }
@@ -31,7 +31,7 @@ func (s *Supervisor) preferBy(at time.Time) { s.preferAt = earliest(s.preferAt, 
 func (s *Supervisor) electPreferred(now time.Time) {
 	s.preferAt = time.Time{}
 	var names []PartitionName
-	for _, name := range notLedByPreferred(s.image, s.Yielding()) {
+	for _, name := range notLedByPreferred(s.image, s.verdicts) {
 		key := partitionKey{s.image.Topics.ByName(name.Topic).ID, name.Partition}
 		if asked, again := s.preferred[key]; again && now.Before(asked.Add(s.timing.Prefer)) {
 			s.preferBy(asked.Add(s.timing.Prefer))

@@ -26,6 +26,7 @@ type Supervisor struct {
 	local  Local
 
 	brokers   map[model.NodeID]*brokerSession
+	verdicts  Verdicts
 	elections map[partitionKey]*election
 	// moves holds the reassignments that are ready for a step, with the time it was last submitted. handovers holds
 	// when the handover of a reassignment's leader was last submitted.

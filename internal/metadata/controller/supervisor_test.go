@@ -48,6 +48,7 @@ func (st *scenario) newController() {
 func (st *scenario) submit(command Command) {
 	st.t.Helper()
 	before := st.image
+	st.verdicts = st.s.Verdicts()
 	if _, err := st.do(command); err != nil {
 		st.t.Fatalf("%s: %v", command.Name(), err)
 	}

@@ -39,8 +39,8 @@ func (s *Server) readyz(w http.ResponseWriter, request *http.Request) {
 	if full := o.full(); full != nil {
 		r.Warnings = append(r.Warnings, full.Error())
 	}
-	if o.SlowDisks != nil {
-		r.addSlowDisks(o.SlowDisks())
+	if o.Fitness != nil {
+		r.addFitness(o.Fitness())
 	}
 	code := http.StatusOK
 	if !r.Ready {
@@ -78,7 +78,7 @@ func readinessOf(image *meta.Image, node model.NodeID, incarnation model.Incarna
 	return r
 }
 
-func (r *readiness) addSlowDisks(reasons []string, ready bool) {
+func (r *readiness) addFitness(reasons []string, ready bool) {
 	if ready {
 		r.Warnings = append(r.Warnings, reasons...)
 		return

@@ -53,8 +53,8 @@ type Options struct {
 	DiskErr func() error
 	// Full returns why producers are refused because a disk is full, or nil. The function may be nil.
 	Full func() error
-	// SlowDisks describes the disks that are slow or hang, and whether the node is ready all the same. It may be nil.
-	SlowDisks func() (reasons []string, ready bool)
+	// Fitness returns why the node cannot lead, and whether it is ready all the same. It may be nil.
+	Fitness func() (reasons []string, ready bool)
 	// OutOfTouch reports whether the node has stopped serving because no active controller answers.
 	OutOfTouch func() bool
 	Metrics    *metrics.Metrics

@@ -101,7 +101,6 @@ type Broker struct {
 	browsers       browsers
 	certificates   *certificates
 
-	full         chan struct{}              // capacity 1: a disk has become full
 	purgeDue     chan struct{}              // capacity 1: a soft-deleted topic may be due for purging
 	appliedImage atomic.Pointer[meta.Image] // the last image that the partitions have applied
 	// applying is held while the components apply an image.
@@ -158,7 +157,7 @@ func New(o Options) (*Broker, error) {
 	}
 	b := &Broker{
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
-		full: make(chan struct{}, 1), purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
+		purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
 		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
 		consoleFactory: o.Console, openOther: o.OpenStore, givenLogFiles: o.LogFilesMax,
 	}
@@ -283,7 +282,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	}
 	running.start("disk", b.runDisks)
 	running.start("disk watch", b.diskWatch.Run)
-	running.start("slow disks", b.reactToSlowDisks)
+	running.start("fitness", b.watchFitness)
 	if b.tiered != nil {
 		running.start("remote reads", b.tiered.bucket.Run)
 	}
@@ -312,7 +311,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.startDynamic(ctx, running); err != nil {
 		return err
 	}
-	// In a cluster: member, yield, balancer.
+	// In a cluster: member, balancer.
 	if err := b.cluster.serve(ctx, running); err != nil {
 		return err
 	}

@@ -37,8 +37,9 @@ type cluster interface {
 	applied(delta meta.Delta, image *meta.Image)
 	// controllerSilent reports whether the node has stopped serving because no active controller answers.
 	controllerSilent() bool
-	// hungNodes returns the nodes that are fenced because their disks hang. Only the active controller knows them.
-	hungNodes() []int32
+	// stuckNodes returns the nodes that are fenced because their disks hang, or they apply no metadata. Only the active controller
+	// knows them.
+	stuckNodes() (hung, stale []int32)
 	// handOver moves leadership to other nodes, and waits for that for a limited time.
 	handOver()
 	// close releases what no stage owns.
@@ -54,7 +55,7 @@ func (standalone) partitionOptions(*partition.Options) {}
 func (standalone) relayNetwork() relay.Network         { return nil }
 func (standalone) applied(meta.Delta, *meta.Image)     {}
 func (standalone) controllerSilent() bool              { return false }
-func (standalone) hungNodes() []int32                  { return nil }
+func (standalone) stuckNodes() (hung, stale []int32)   { return nil, nil }
 func (standalone) handOver()                           {}
 func (standalone) close()                              {}
 func (standalone) Suspected(model.NodeID) bool         { return false }

@@ -127,7 +127,7 @@ func (b *clustered) quorumOptions(o *quorum.Options) {
 	}
 	o.Env = func() controller.Env {
 		env := b.controllerEnv()
-		env.Heard, env.Yielding = b.controller.Supports, b.controller.Yielding()
+		env.Heard, env.Verdicts = b.controller.Supports, b.controller.Verdicts()
 		return env
 	}
 }
@@ -151,7 +151,8 @@ func (b *clustered) newMember() (*membership.Router, *membership.Member) {
 	return router, membership.New(membership.Options{
 		Node: b.config.NodeID, Heartbeat: c.Heartbeat, Session: c.Session, Quorum: b.quorum,
 		Others: b.bootstrap.Others, Waiting: b.reportWaiting, Lapsed: func() { b.partitions.LeaseLost() },
-		Router: router, Network: b.network, Controller: b.controller, Partitions: partitionLookup{b.Broker}, Disks: b.diskWatch, Logger: b.logger,
+		Router: router, Network: b.network, Controller: b.controller, Partitions: partitionLookup{b.Broker}, Logger: b.logger,
+		Disks: b.diskWatch, Fitness: b.fitness, Streams: b.streams,
 	})
 }
 
@@ -213,7 +214,6 @@ func (b *clustered) registration() controller.RegisterBroker {
 // serve implements cluster: it returns once the controller lets the node serve.
 func (b *clustered) serve(ctx context.Context, running *stages) error {
 	running.start("member", b.member.Run)
-	running.start("yield", b.yieldWhileFull)
 	running.start("producer-room", b.reportProducerRoom)
 	if b.config.Cluster.AutoJoin {
 		running.start("auto-join", func(ctx context.Context) error { return b.bootstrap.AutoJoin(ctx, b.router) })
@@ -227,7 +227,7 @@ func (b *clustered) serve(ctx context.Context, running *stages) error {
 		running.start("balancer", func(ctx context.Context) error {
 			return balancer.Run(ctx, balancer.Options{
 				Node: b.config.NodeID, Interval: c.Interval, BytesPerSecond: c.BytesPerSecond, Quorum: b.quorum, Network: b.network,
-				Yielding: b.controller.Yielding, Report: b.loadReport, Throttle: b.streams.Pace, Logger: b.logger,
+				Verdicts: b.controller.Verdicts, Report: b.loadReport, Throttle: b.streams.Pace, Logger: b.logger,
 			})
 		})
 	}

@@ -4,16 +4,15 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/platform/vfs/diskwatch/health"
 )
 
 // suspectedFor is how long a node whose connection has ended is suspected to be dead. By then its partitions have
 // new leaders, or it has turned out to be alive.
 const suspectedFor = time.Second
 
-// controllerSilent is false while the disk hangs. That also puts the node out of touch, and is reported as what it is.
+// controllerSilent is false while the node is stuck. That also puts the node out of touch, and is reported as what it is.
 func (b *clustered) controllerSilent() bool {
-	return b.member.OutOfTouch() && b.diskWatch.Report().State != health.Hung
+	return b.member.OutOfTouch() && !b.stuck()
 }
 
 // OutOfTouch implements api.Others. It is true if the controller has been silent for long, and another node that

@@ -26,7 +26,7 @@ func (b *Broker) newDisks() {
 	for _, dir := range all {
 		o := storage.DiskOptions{
 			FS: b.fs, Dir: dir.Path, Logger: b.logger, CheckpointInterval: b.config.Storage.CheckpointInterval,
-			Reserve: b.config.Storage.ReserveBytes, OnFull: b.becameFull, OnLowSpace: b.wakePurger,
+			Reserve: b.config.Storage.ReserveBytes, OnLowSpace: b.wakePurger,
 			ReadFilesMax: max(b.files.reading()/len(all), 1), SendFilesMax: max(b.files.sending()/len(all), 1), WriteFiles: writeFiles,
 			SmallSegmentsMax:   b.smallSegmentsMax(dir.Path),
 			FollowerCacheBytes: b.config.Memory.AvailableBytes / followedShare / int64(len(all)), Failed: b.fail,

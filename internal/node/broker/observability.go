@@ -89,7 +89,7 @@ func (b *Broker) buildAdmin() error {
 		Listeners: []net.Listener{b.adminListener}, Logger: b.logger, Node: b.config.NodeID, Incarnation: b.incarnation,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Partitions: b.describePartitions, DiskErr: b.diskErr, Full: b.diskFull, Metrics: m,
 		ConnectionsMax: b.files.admin(),
-		SlowDisks:      b.slowDiskReadiness,
+		Fitness:        b.fitnessReadiness,
 		OutOfTouch:     b.cluster.controllerSilent,
 		Groups:         b.groups,
 		Changes:        b.handler.Changes,

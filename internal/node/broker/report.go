@@ -26,7 +26,8 @@ func (b *Broker) self() api.ReportSources {
 }
 
 func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
-	m := &nodeinfo.Machine{Version: release.Version, Started: started.UnixMilli(), Alarms: b.Alarms(), HungNodes: b.cluster.hungNodes()}
+	m := &nodeinfo.Machine{Version: release.Version, Started: started.UnixMilli(), Alarms: b.Alarms()}
+	m.HungNodes, m.StaleNodes = b.cluster.stuckNodes()
 	if s := b.disk.CommitStats(); s.Journaling {
 		m.Journal = &nodeinfo.Journal{Bytes: s.JournalBytes, Overflows: s.JournalOverflows}
 	}

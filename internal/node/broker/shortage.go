@@ -19,12 +19,21 @@ const (
 	// shortageStopTimeout is how long a stopping node keeps retrying. Then the operation fails like a disk error,
 	// and the next start recovers the logs.
 	shortageStopTimeout = 5 * time.Second
+	// shortageLastsAfter is the number of tries, which take about a second, after which the node counts as unable to append.
+	shortageLastsAfter = 11
 )
 
 // shortage is the state of the retries in retryFileOperation.
 type shortage struct {
 	logged  atomic.Int64 // when a shortage was last logged; Unix nanoseconds
 	stopped atomic.Int64 // when the node began to stop; 0: it has not
+	lasted  atomic.Int64 // when an operation last lacked files or memory after shortageLastsAfter tries
+}
+
+// lasts reports whether an operation has been waiting for open files or memory for a while, and still is.
+func (s *shortage) lasts() bool {
+	last := s.lasted.Load()
+	return last != 0 && time.Now().UnixNano()-last < int64(2*shortageBackoffMax)
 }
 
 // retryFileOperation is the vfs.RetryFunc for all of the node's files. It frees what can be spared, pauses, and has
@@ -34,6 +43,9 @@ func (b *Broker) retryFileOperation(op vfs.Op, lack vfs.Shortage, err error, tri
 	switch {
 	case lack == vfs.ResourceShortage:
 		b.freeFiles()
+		if tries >= shortageLastsAfter {
+			b.shortage.lasted.Store(time.Now().UnixNano())
+		}
 	case storage.MayFailOnFullDisk(op):
 		return false
 	default:

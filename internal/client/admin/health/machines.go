@@ -84,7 +84,7 @@ func classOfAlarm(kind nodeinfo.AlarmKind) class {
 	switch {
 	case !kind.Fault():
 		return class{Storage, Healthy, Note}
-	case kind == nodeinfo.SlowDisk:
+	case kind == nodeinfo.SlowDisk, kind == nodeinfo.CannotLead:
 		return class{Storage, Degraded, Warning}
 	}
 	return class{Storage, Degraded, Critical}
@@ -126,6 +126,8 @@ func alarmWords(kind nodeinfo.AlarmKind) string {
 		return "keeps a damaged copy"
 	case nodeinfo.SlowDisk:
 		return "has a slow disk"
+	case nodeinfo.CannotLead:
+		return "cannot lead"
 	default:
 		return "has the alarm " + string(kind)
 	}

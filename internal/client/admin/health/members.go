@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 
@@ -51,14 +52,25 @@ func (e *examination) hangs(node int32) bool {
 	})
 }
 
+// stale reports whether the controller has fenced a node because it applies no metadata.
+func (e *examination) stale(node int32) bool {
+	return slices.ContainsFunc(e.Nodes, func(n survey.Node) bool {
+		m := machineOf(n)
+		return m != nil && slices.Contains(m.StaleNodes, node)
+	})
+}
+
 // bringBack says how to bring back nodes that are down, with a space after each sentence.
 func (e *examination) bringBack(nodes []int32) (remedy string, commands []string) {
-	stopped := slices.DeleteFunc(slices.Clone(nodes), e.hangs)
+	stopped := slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return e.hangs(n) || e.stale(n) })
 	if len(stopped) > 0 {
 		remedy, commands = "Start "+some("node", stopped)+". ", []string{startNode}
 	}
 	if hung := slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return !e.hangs(n) }); len(hung) > 0 {
 		remedy += "Check the disk of " + some("node", hung) + ". "
+	}
+	if stale := slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return !e.stale(n) }); len(stale) > 0 {
+		remedy += "Find out what keeps " + some("node", stale) + " from applying the metadata. "
 	}
 	return remedy, commands
 }
@@ -83,6 +95,8 @@ func (e *examination) checkNodes() {
 			if e.hangs(n.ID) {
 				f.What, f.Commands = "runs, but its disk hangs", []string{readLog}
 				f.Remedy = "Check the disk that its log names. The node recovers by itself once the disk answers. Replace it if the disk is broken."
+			} else if e.stale(n.ID) {
+				f.What, f.Remedy, f.Commands = "runs, but cannot lead: it applies no metadata", nodeinfo.StaleRemedy, []string{readLog}
 			}
 			// A replica of an offline partition cannot be copied, and may be the only one with its records.
 			offline := func(p survey.Partition) bool { return p.Offline(e.down) && slices.Contains(p.Replicas, n.ID) }
@@ -113,7 +127,7 @@ func (e *examination) checkVoters() {
 		}
 		if e.hangs(n.ID) {
 			f.Remedy = "Check its disk."
-		} else if n.State == survey.Down {
+		} else if n.State == survey.Down && !e.stale(n.ID) {
 			f.Remedy, f.Commands = "Start it on its machine.", []string{startNode, readLog}
 		}
 		e.add(f)

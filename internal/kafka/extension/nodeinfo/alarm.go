@@ -1,6 +1,6 @@
 package nodeinfo
 
-// Alarm is a fault of a node's storage that lasts until it is repaired or an operator acts. Health checks, the console
+// Alarm is a fault of a node or its storage that lasts until it is repaired or an operator acts. Health checks, the console
 // and the metrics all show the same alarms.
 type Alarm struct {
 	Kind AlarmKind `json:"kind"`
@@ -34,11 +34,17 @@ const (
 	DamagedCopyKept AlarmKind = "damaged_copy_kept"
 	// SlowDisk is a disk that is slow or hangs, so that the node leads no partition that another can lead.
 	SlowDisk AlarmKind = "slow_disk"
+	// CannotLead is a node that applies no metadata, is not reached by others, or is short of open files.
+	CannotLead AlarmKind = "cannot_lead"
 )
+
+// StaleRemedy is the remedy for a node that applies no metadata.
+const StaleRemedy = "Check that the active controller reaches its cluster port, and that it has free space, inodes and open files. " +
+	"It recovers by itself once the cause has ended; otherwise restart it."
 
 // AlarmKinds lists all kinds.
 func AlarmKinds() []AlarmKind {
-	return []AlarmKind{DamagedReplica, CommittedRecordsKept, RecordsSetAside, DamagedCopyKept, SlowDisk}
+	return []AlarmKind{DamagedReplica, CommittedRecordsKept, RecordsSetAside, DamagedCopyKept, SlowDisk, CannotLead}
 }
 
 // Fault reports whether an alarm makes the cluster unhealthy. The others only tell of files that are kept. A kind from a

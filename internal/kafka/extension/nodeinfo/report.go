@@ -76,6 +76,8 @@ type Machine struct {
 	Alarms []Alarm `json:"alarms"`
 	// HungNodes are fenced because their disks hang, so they cannot say that themselves. Only the active controller lists them.
 	HungNodes []int32 `json:"hung_nodes,omitempty"`
+	// StaleNodes are likewise fenced because they have stopped applying the metadata.
+	StaleNodes []int32 `json:"stale_nodes,omitempty"`
 }
 
 // Renewal is a certificate that has to be replaced.

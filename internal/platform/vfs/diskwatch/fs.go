@@ -21,7 +21,9 @@ func (f *watchedFS) chore(path string, do func() error) error {
 	if d := f.watch.diskOf(path); d != nil {
 		defer d.begin(&d.chores).Add(-1)
 	}
-	return do()
+	err := do()
+	f.watch.noteChange(path, err)
+	return err
 }
 
 func (f *watchedFS) open(name string, open func(string) (vfs.File, error)) (vfs.File, error) {
@@ -31,6 +33,7 @@ func (f *watchedFS) open(name string, open func(string) (vfs.File, error)) (vfs.
 	}
 	defer d.begin(&d.chores).Add(-1)
 	file, err := open(name)
+	f.watch.noteChange(name, err)
 	if err != nil {
 		return nil, err
 	}

@@ -26,6 +26,7 @@ type Watch struct {
 	fs      vfs.FS
 	disks   []*disk
 	samples atomic.Uint32 // how many have been taken
+	changes atomic.Uint64 // see Changes
 	awake   atomic.Bool   // samples are being taken
 	wake    chan struct{} // capacity 1
 	changed chan struct{} // capacity 1
@@ -181,6 +182,16 @@ func (w *Watch) Compare() {
 	w.comparedUntil = time.Now().Add(comparedFor)
 	w.mu.Unlock()
 	signal(w.wake)
+}
+
+// Changes returns how many files and directories have been created, opened for writing, renamed or removed, other than by probes.
+func (w *Watch) Changes() uint64 { return w.changes.Load() }
+
+// noteChange counts an operation on a path for Changes, if it has succeeded.
+func (w *Watch) noteChange(path string, err error) {
+	if err == nil && filepath.Base(path) != ProbeFile {
+		w.changes.Add(1)
+	}
 }
 
 // Changed receives after a disk's State or Lasting has changed. It is for one receiver.

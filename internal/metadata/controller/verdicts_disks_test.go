@@ -97,11 +97,16 @@ func TestBrokersWithoutReportsDoNotCount(t *testing.T) {
 func TestANewControllerLearnsWhoYields(t *testing.T) {
 	st := newScenario(t, 3, "a 1 0 2")
 	st.s.Heartbeat(st.now, st.now, Heartbeat{Node: 1, BrokerEpoch: st.epoch(1), Disk: &slowDisk, Yielding: true})
+	st.expect("") // the others may be no better
+	st.reports(0, fineDisk, HeartbeatAnswer{})
+	st.reports(2, fineDisk, HeartbeatAnswer{})
+	st.reports(1, slowDisk, HeartbeatAnswer{Yield: true})
 	st.expect("yield 1")
 }
 
 func TestASlowControllerHandsOverBeforeItWrites(t *testing.T) {
 	st := newDiskScenario(t, "a 2 0 1")
+	st.reports(0, fineDisk, HeartbeatAnswer{})
 	st.reports(2, slowDisk, HeartbeatAnswer{Yield: true})
 	st.expect("")
 	st.now = st.now.Add(handOverWait)
@@ -124,10 +129,11 @@ func TestYieldingIsRepeatedEverMoreRarely(t *testing.T) {
 	}
 }
 
-func TestASlowBrokerKeepsWhatTheOthersCannotElect(t *testing.T) {
+func TestASlowBrokerKeepsWhatOnlyWorseOnesCouldLead(t *testing.T) {
 	st := newDiskScenario(t, "a 0 1 2")
 	st.reports(0, slowDisk, HeartbeatAnswer{Yield: true})
 	st.reports(1, hungDisk, HeartbeatAnswer{Yield: true, Hung: true, Fenced: true})
+	st.s.Heartbeat(st.now, st.now, Heartbeat{Node: 2, BrokerEpoch: st.epoch(2), Disk: &fineDisk, Fitness: &Fitness{Grade: Unwritable}})
 	st.s.Effects()
 	st.now = st.now.Add(yieldPauseMax)
 	st.reports(0, slowDisk, HeartbeatAnswer{Yield: true})
@@ -141,7 +147,8 @@ func TestAHungBrokerIsFencedWhileItHangs(t *testing.T) {
 	st.expect("ask 1: a/1 · ask 2: a/1")
 	st.reports(0, hungDisk, HeartbeatAnswer{Yield: true, Hung: true, Fenced: true})
 	st.expect("")
-	if hung, silent := st.s.Hung(st.now), st.s.Hung(st.now.Add(2*time.Hour)); !slices.Equal(hung, []model.NodeID{0}) || len(silent) > 0 {
+	hung, _ := st.s.FencedAsStuck(st.now)
+	if silent, _ := st.s.FencedAsStuck(st.now.Add(2 * time.Hour)); !slices.Equal(hung, []model.NodeID{0}) || len(silent) > 0 {
 		t.Errorf("%v hang, and %v after their sessions", hung, silent)
 	}
 	st.reports(0, slowDisk, HeartbeatAnswer{Yield: true, Fenced: true})
@@ -158,7 +165,7 @@ func TestAHungBrokerThatLeadsAloneIsFencedOnlyOnceItIsStale(t *testing.T) {
 	st.submit(CreateTopics{Topics: []CreateTopic{topicOf("new", 1, 1)}})
 	st.s.Heartbeat(st.now, st.now, stale)
 	st.s.Effects()
-	st.now = st.now.Add(applyWithin)
+	st.now = st.now.Add(staleAfterHung)
 	st.s.Heartbeat(st.now, st.now, stale)
 	st.expect("fence 0")
 }
@@ -166,7 +173,7 @@ func TestAHungBrokerThatLeadsAloneIsFencedOnlyOnceItIsStale(t *testing.T) {
 func TestCommandsAvoidAYieldingBroker(t *testing.T) {
 	st := newDiskScenario(t, "a 0 1 2")
 	env := st.env()
-	env.Yielding = []model.NodeID{0}
+	env.Verdicts = Verdicts{0: {Grade: Slow}}
 	records, _, err := CreateTopics{Topics: []CreateTopic{topicOf("new", 6, 3)}}.Decide(st.image, env)
 	require.NoError(t, err)
 	image, err := st.image.After(records, st.image.Index+1)
