@@ -35,9 +35,9 @@ const (
 
 // Shares of the last second or so in which the disk was stalled. With syncs that take L, that is 1 − Interval/L.
 const (
-	suspectShare = 0.1
-	soundShare   = 0.25
-	slowShare    = 0.6
+	suspectShare  = 0.1
+	stallingShare = 0.25
+	slowShare     = 0.6
 )
 
 const (
@@ -76,8 +76,11 @@ type Meter struct {
 	recent  float64 // bytes written in about the last second
 	// Numbers of consecutive samples: with the same operation overdue, and with no sync ending besides.
 	overdue, silent int
-	// Numbers of consecutive samples in which stalled was above slowShare, at most soundShare, and at least suspectShare.
-	above, sound, doubted int
+	// Numbers of consecutive samples in which stalled was above slowShare, and at least suspectShare.
+	above, doubted int
+	// sound is the number of consecutive samples in which a disk that is fine would have stayed so. A disk has recovered by the same
+	// measure by which it became slow: a stricter one would never be met by a disk that is always somewhat slow.
+	sound int
 
 	hungLeft int  // samples until the disk no longer counts as hung
 	wasQuick bool // the last that was seen of the disk was a quick sync
@@ -112,7 +115,8 @@ func (m *Meter) Observe(now time.Time, s Sample) {
 	} else if m.hungLeft > 0 {
 		m.hungLeft--
 	}
-	m.above, m.sound = streak(m.above, m.stalled > slowShare), streak(m.sound, m.stalled <= soundShare)
+	m.above = streak(m.above, m.stalled > slowShare)
+	m.sound = streak(m.sound, m.above < slowAfter)
 	m.doubted = streak(m.doubted, m.stalled >= suspectShare)
 	m.advance(now)
 }
@@ -159,7 +163,7 @@ func (m *Meter) Rest() { m.recent = 0 }
 
 // Report returns the disk's health.
 func (m *Meter) Report(now time.Time) Report {
-	stalling := m.stalled > soundShare
+	stalling := m.stalled > stallingShare
 	return Report{
 		State: m.state, Lasting: m.lasting, Stalling: stalling, Worsening: stalling && m.inDoubt(), Fresh: now.Sub(m.synced) < freshFor,
 	}

@@ -167,3 +167,12 @@ func TestOnlyAClearlyWorseNodeLoses(t *testing.T) {
 	f(false, hung, hung, hung)
 	f(false, hung, idle, idle)
 }
+
+func TestAMediocreDiskRecoversFromAStall(t *testing.T) {
+	var d disk
+	d.work(10*time.Second, 50*time.Millisecond, 100)
+	d.work(4*time.Second, forever, 100)
+	d.want(t, Hung)
+	d.work(10*time.Second, 50*time.Millisecond, 100)
+	d.want(t, Fine)
+}
