@@ -19,7 +19,7 @@ func layers() [][]string {
 		folder("security", "acl certificate credential quota sealing", "sasl"),
 		folder("log", "journal pacing segment", "storage tier", "datadir"),
 		folder("metadata", "balance meta", "controller", "kraft quorum"),
-		folder("cluster", "peer replica throttle tiering/policy", "partition", "membership replication", "balancer bootstrap relay",
+		folder("cluster", "lifecycle peer replica throttle tiering/policy", "partition", "membership replication", "balancer bootstrap relay",
 			"tiering", "restorepoint", "restore"),
 		folder("coordinator", "coordinatortest", "sharestate", "group share transaction"),
 		folder("client"),
