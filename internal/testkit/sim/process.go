@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"log/slog"
-	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -389,8 +388,7 @@ func (p *process) applyPartitions(image *meta.Image) {
 			continue
 		}
 		part := &topic.Partitions[0]
-		if !slices.Contains(part.Replicas, p.node.id()) {
-			p.drop(i, part.LeaderEpoch)
+		if !p.reconcile(i, part) {
 			continue
 		}
 		minInsync, err := controller.MinInsync(image, topic)
@@ -399,9 +397,6 @@ func (p *process) applyPartitions(image *meta.Image) {
 		}
 		view := replica.ViewOf(part, image.Brokers, minInsync)
 		h := p.replicas[i]
-		if h == nil {
-			h = p.open(i)
-		}
 		p.c.checkers.EpochsForward.check(p.c.checkers, p.node.index, i, view.LeaderEpoch)
 		if p.c.store != nil {
 			p.followStart(i, topic, &view)
@@ -426,45 +421,6 @@ func (p *process) applyPartitions(image *meta.Image) {
 			return
 		}
 	}
-}
-
-// drop removes a replica that a reassignment has taken away in an epoch. Its log may survive, because the removal of a
-// directory is not synced.
-func (p *process) drop(i int, in model.LeaderEpoch) {
-	h := p.replicas[i]
-	if h == nil {
-		return
-	}
-	p.node.disk.dropped[i] = in
-	p.w.note(p.node.index, "partition %d: is not a replica any more", int64(i))
-	p.resigned(i)
-	p.replicas[i] = nil
-	h.failWaiters()
-	if !p.w.chance(0.3) {
-		p.node.disk.forget(i)
-	}
-}
-
-func (p *process) open(i int) *hostedReplica {
-	d := p.node.disk
-	if d.logs[i] == nil {
-		d.logs[i] = newPartitionLog()
-		d.logs[i].keepsProducers = p.c.store != nil
-	}
-	l := d.logs[i]
-	h := &hostedReplica{log: l, reading: make([]bool, len(p.c.nodes)), committedIn: model.NoLeaderEpoch}
-	h.machine = replica.New(replica.Options{
-		Node: p.node.id(), BrokerEpoch: p.brokerEpoch, Log: l, DurableEnd: l.synced, NormalEpoch: d.normal[i],
-		HighWatermark: d.highWatermarks[i], LagMax: p.c.timing.lag,
-	})
-	h.hw = h.machine.HighWatermark()
-	h.values = p.valuesOf(p.image, i)
-	d.highWatermarks[i] = h.hw
-	p.replicas[i] = h
-	if l.synced < l.EndOffset() {
-		p.sync() // as recovery does, also for a log that was left behind
-	}
-	return h
 }
 
 func (h *hostedReplica) failWaiters() {
