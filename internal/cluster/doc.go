@@ -1,6 +1,7 @@
 // Package cluster is the folder for replication and membership (docs/internals/replication.md).
 //
-//   - replica is the pure state machine of one replica; partition is its shell, with the log and the waiters.
+//   - replica is the pure state machine of one replica; lifecycle plans when it is created, opened and given up.
+//   - partition is the shell of both, with the log and the waiters.
 //   - peer connects nodes; replication carries all partitions' batches over it; throttle limits followers out of sync.
 //   - membership registers a node, holds its lease, and runs the active controller; bootstrap founds and joins a cluster.
 //   - relay takes a node's own requests to a partition's leader; balancer reassigns partitions automatically.
@@ -31,8 +32,7 @@
 // the log again under its lock. A waiter is registered after its append, and so first checks whether it is already done.
 //
 // Partition.mu is held while a replica's effects are carried out, and released where one waits for the disk. replication,
-// membership and peer are called under that lock, so they queue and never block. Set.mu is taken under Partition.moving
-// at most, and under it only storage's mu. The comment of package partition has the full lock order.
+// membership and peer are called under that lock, so they queue and never block. The comment of package partition has the full lock order.
 //
 // The package itself has no code.
 package cluster

@@ -14,16 +14,16 @@ import (
 
 // ChangeLog opens an existing log, calls change with it, and closes the log. If the result is nil, the change is
 // durable.
-func (s *Set) ChangeLog(name model.TopicPartition, topic model.TopicID, change func(*storage.Log) error) error {
-	at := s.directoryOf(name, topic)
+func (l *LogDirs) ChangeLog(name model.TopicPartition, topic model.TopicID, change func(*storage.Log) error) error {
+	at := l.directoryOf(name, topic)
 	if at == nil {
 		return fmt.Errorf("the log of %s is in none of the log directories", name)
 	}
-	values, err := settings.Layers{Static: s.options.Static}.TopicValues()
+	values, err := settings.Layers{Static: l.options.Static}.TopicValues()
 	if err != nil {
 		return err
 	}
-	log, err := s.openNew(NewLog{Name: name, Topic: topic, Values: &values}, at, at.CleanShutdown)
+	log, err := l.openNew(NewLog{Name: name, Topic: topic, Values: &values}, at, at.CleanShutdown)
 	if err != nil {
 		return err
 	}
@@ -32,14 +32,13 @@ func (s *Set) ChangeLog(name model.TopicPartition, topic model.TopicID, change f
 
 // SetAside takes a partition's log out of use by renaming its directory, and logs the reason why. It does nothing if
 // this node does not have the log.
-func (s *Set) SetAside(name model.TopicPartition, topic model.TopicID, why string) error {
-	at := s.directoryOf(name, topic)
+func (l *LogDirs) SetAside(name model.TopicPartition, topic model.TopicID, why string) error {
+	at := l.directoryOf(name, topic)
 	if at == nil {
 		return nil
 	}
-	if err := s.setAside(at.dir(name), why); err != nil {
+	if err := l.setAside(at, name, storage.AsideForeign, why); err != nil {
 		return err
 	}
-	s.removeLocation(name, at)
 	return at.Disk.Forget(name)
 }

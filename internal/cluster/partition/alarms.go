@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/printable"
@@ -13,14 +14,16 @@ import (
 // Alarms returns the replicas that lack records, and the records that were set aside, in a fixed order.
 func (s *Set) Alarms() []nodeinfo.Alarm {
 	var all []nodeinfo.Alarm
-	for name, l := range s.losses.snapshot() {
-		all = append(all, s.lossAlarm(name, l))
+	for name, e := range s.table.troubled() {
+		if e.loss.kind != lifecycle.NoLoss {
+			all = append(all, s.Losses.alarm(name, e.loss))
+		}
 	}
-	for _, r := range s.Refills() {
+	for _, r := range s.Refills.All() {
 		all = append(all, r.alarm())
 	}
-	for _, a := range s.existingAsides() {
-		all = append(all, s.asideAlarm(a))
+	for _, a := range s.Asides.all() {
+		all = append(all, s.Asides.alarm(a))
 	}
 	slices.SortFunc(all, func(a, b nodeinfo.Alarm) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Path, b.Path))
@@ -28,8 +31,8 @@ func (s *Set) Alarms() []nodeinfo.Alarm {
 	return all
 }
 
-func (s *Set) lossAlarm(name model.TopicPartition, l loss) nodeinfo.Alarm {
-	d := s.lastDirectoryOf(name)
+func (r *LossReporter) alarm(name model.TopicPartition, l loss) nodeinfo.Alarm {
+	d := r.lastDirectoryOf(name)
 	alarm := nodeinfo.Alarm{
 		Kind: nodeinfo.DamagedReplica, Topic: name.Topic, Partition: int32(name.Partition), Path: d.absolute(name),
 		Reason: fmt.Sprintf("The replica is damaged: %v.", l.cause),
@@ -37,10 +40,10 @@ func (s *Set) lossAlarm(name model.TopicPartition, l loss) nodeinfo.Alarm {
 	repair := "stop this node, put the files back if you have them, or else bring back the other records with: " +
 		printable.Command("chronik log repair %s", alarm.Path)
 	switch {
-	case l.kind == ofLeader:
+	case l.kind == lifecycle.OfLeader:
 		alarm.Kind, alarm.Reason = nodeinfo.CommittedRecordsKept, fmt.Sprintf("This follower keeps its log: %v.", l.cause)
 		alarm.Remedy = "Check the leader's disk, and stop that node if it goes on leading. Another replica then takes over."
-	case s.replicaCount(name, l.topic) > 1:
+	case r.replicaCount(name, l.topic) > 1:
 		alarm.Remedy = "Start the nodes of the other replicas, from which it is then copied. If they are gone for good, " + repair
 	default:
 		alarm.Remedy = "There is no other replica: " + repair
@@ -50,12 +53,12 @@ func (s *Set) lossAlarm(name model.TopicPartition, l loss) nodeinfo.Alarm {
 
 // lastDirectoryOf returns the log directory that has a partition, or else the one whose checkpoints know most of it. `log repair`
 // takes the log's end from those.
-func (s *Set) lastDirectoryOf(name model.TopicPartition) *directory {
-	if at := s.locationsOf(name); len(at) > 0 {
+func (r *LossReporter) lastDirectoryOf(name model.TopicPartition) *directory {
+	if at := r.table.entry(name).at; len(at) > 0 {
 		return at[0]
 	}
-	last, end := s.directories[0], model.Offset(0)
-	for _, d := range s.directories {
+	last, end := r.dirs.all[0], model.Offset(0)
+	for _, d := range r.dirs.all {
 		if expected, err := d.Disk.Expected(name); err == nil && expected.End > end {
 			last, end = d, expected.End
 		}
@@ -63,8 +66,8 @@ func (s *Set) lastDirectoryOf(name model.TopicPartition) *directory {
 	return last
 }
 
-func (s *Set) replicaCount(name model.TopicPartition, topic model.TopicID) int {
-	if t := s.image.Load().Topics.ByID(topic); t != nil {
+func (r *LossReporter) replicaCount(name model.TopicPartition, topic model.TopicID) int {
+	if t := r.image.Load().Topics.ByID(topic); t != nil {
 		return t.Partitions[name.Partition].ReplicaCount()
 	}
 	return 0

@@ -34,17 +34,23 @@ type Maintenance struct {
 // followers that start over, and two for each directory: for the logs that move there, and for the background check.
 func (s *Set) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { s.normalEpochs.run(ctx, s.checkpoint.wake); return nil })
-	group.Go(func() error { s.checkpointLoop(ctx); return nil })
-	group.Go(func() error { s.reportLoop(ctx); return nil })
-	group.Go(func() error { s.retentionLoop(ctx); return nil })
-	group.Go(func() error { s.startOverLoop(ctx); return nil })
-	for _, d := range s.directories {
-		group.Go(func() error { s.moveLoop(ctx, d); return nil })
-		group.Go(func() error { s.scrubLoop(ctx, d); return nil })
+	group.Go(func() error { s.normalEpochs.run(ctx); return nil })
+	group.Go(func() error { s.normalEpochs.checkpointLoop(ctx); return nil })
+	group.Go(func() error { s.Losses.run(ctx); return nil })
+	group.Go(func() error {
+		s.Retention.run(ctx, func() {
+			s.Asides.removeExpired(time.Now())
+			signal(s.normalEpochs.checkpoint.wake)
+		})
+		return nil
+	})
+	group.Go(func() error { completeStartOvers(ctx, s.startOvers); return nil })
+	for _, d := range s.Dirs.all {
+		group.Go(func() error { s.Moves.run(ctx, d); return nil })
+		group.Go(func() error { runScrubber(ctx, s.host, d); return nil })
 	}
 	if s.options.Maintenance.Compaction {
-		group.Go(func() error { s.compactLoop(ctx); return nil })
+		group.Go(func() error { s.Cleaner.run(ctx); return nil })
 	}
 	return group.Wait()
 }
@@ -54,12 +60,12 @@ const confirmWait = 10 * time.Second
 
 // settingsAreCurrent reports whether this node has applied every setting that was acknowledged before the
 // call. A node that was paused or cut off must delete nothing by the settings that it remembers.
-func (s *Set) settingsAreCurrent(ctx context.Context) bool {
-	if s.options.Metadata == nil {
+func (h *host) settingsAreCurrent(ctx context.Context) bool {
+	if h.options.Metadata == nil {
 		return true
 	}
 	ctx, cancel := context.WithTimeout(ctx, confirmWait)
 	defer cancel()
-	_, err := s.options.Metadata.Newest(ctx)
-	return err == nil && s.options.Lease.Serving() // a deposed controller of release 0.3 answers without a proof
+	_, err := h.options.Metadata.Newest(ctx)
+	return err == nil && h.options.Lease.Serving() // a deposed controller of release 0.3 answers without a proof
 }

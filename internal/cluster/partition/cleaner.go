@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -13,29 +14,37 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// SetCleaner replaces CompactionBackoff and CompactionMapBytes of Options.Maintenance, and ends the present pause.
-func (s *Set) SetCleaner(backoff time.Duration, mapBytes int) {
-	s.altered.Store(&Maintenance{CompactionBackoff: backoff, CompactionMapBytes: mapBytes})
-	signal(s.rescan)
+// Cleaner compacts a node's logs.
+type Cleaner struct {
+	*host
+	rescan      chan struct{}               // capacity 1: settings or partitions have changed
+	altered     atomic.Pointer[Maintenance] // see Configure
+	uncleanable uncleanable
 }
 
-func (s *Set) cleaner() *Maintenance { return cmp.Or(s.altered.Load(), &s.options.Maintenance) }
+// Configure replaces CompactionBackoff and CompactionMapBytes of Options.Maintenance, and ends the present pause.
+func (c *Cleaner) Configure(backoff time.Duration, mapBytes int) {
+	c.altered.Store(&Maintenance{CompactionBackoff: backoff, CompactionMapBytes: mapBytes})
+	signal(c.rescan)
+}
 
-// compactLoop compacts the logs that need it, round after round, and pauses after a round that
+func (c *Cleaner) config() *Maintenance { return cmp.Or(c.altered.Load(), &c.options.Maintenance) }
+
+// run compacts the logs that need it, round after round, and pauses after a round that
 // has changed nothing. A node without compacted topics waits for one.
-func (s *Set) compactLoop(ctx context.Context) {
+func (c *Cleaner) run(ctx context.Context) {
 	for ctx.Err() == nil {
-		changed, compacted := s.compactRound(ctx, time.Now())
+		changed, compacted := c.compactRound(ctx, time.Now())
 		if changed {
 			continue
 		}
 		var backoff <-chan time.Time
 		if compacted {
-			backoff = time.After(s.cleaner().CompactionBackoff)
+			backoff = time.After(c.config().CompactionBackoff)
 		}
 		select {
 		case <-ctx.Done():
-		case <-s.rescan:
+		case <-c.rescan:
 		case <-backoff:
 		}
 	}
@@ -44,16 +53,16 @@ func (s *Set) compactLoop(ctx context.Context) {
 // compactRound compacts each log that needs it once, the dirtiest first. A log that fails does
 // not stop the others. It reports whether a log has changed, and whether there are compacted ones
 // at all.
-func (s *Set) compactRound(ctx context.Context, now time.Time) (changed, compacted bool) {
-	candidates, compacted := s.compactionCandidates(now)
-	if len(candidates) > 0 && !s.settingsAreCurrent(ctx) {
+func (c *Cleaner) compactRound(ctx context.Context, now time.Time) (changed, compacted bool) {
+	candidates, compacted := c.compactionCandidates(now)
+	if len(candidates) > 0 && !c.settingsAreCurrent(ctx) {
 		return false, compacted
 	}
 	for _, n := range candidates {
 		if ctx.Err() != nil {
 			break
 		}
-		changed = s.compact(n, now) || changed
+		changed = c.compact(n, now) || changed
 	}
 	return changed, compacted
 }
@@ -75,39 +84,39 @@ type compactionCandidate struct {
 
 // compactionCandidates returns the logs that are due for compaction and not backing off, the dirtiest first, and whether
 // the node has any compacted topic.
-func (s *Set) compactionCandidates(now time.Time) (all []compactionCandidate, compacted bool) {
+func (c *Cleaner) compactionCandidates(now time.Time) (all []compactionCandidate, compacted bool) {
 	held := make(map[*Partition]bool)
-	for p := range s.All() {
+	for p := range c.table.all() {
 		values := p.values.Load()
 		if !values.Compact {
 			continue
 		}
 		compacted, held[p] = true, true
 		n := compactionCandidate{partition: p, config: logConfig(*values), stable: p.Offsets().LastStable}
-		if s.uncleanable.inBackoff(p, n.config, now) {
+		if c.uncleanable.inBackoff(p, n.config, now) {
 			continue
 		}
 		// On a follower HasRemoteOnly is not enough, so the metadata has to agree: the follower's log may also begin above
 		// the log start because the follower has learned of a deletion that its metadata does not have yet.
 		if state := p.State(); p.HasRemoteOnly() && (state.Leading || state.Remote.LocalStart > state.Start) {
-			s.markUncleanable(n, now, errRemoteOnly)
+			c.markUncleanable(n, now, errRemoteOnly)
 			continue
 		}
-		c, err := p.log().Cleanable(model.TimestampOf(now), p.belowCheckpoint(n.stable))
+		dirty, err := p.log().Cleanable(model.TimestampOf(now), p.belowCheckpoint(n.stable))
 		if err != nil {
-			s.markUncleanable(n, now, err)
+			c.markUncleanable(n, now, err)
 			continue
 		}
 		needed := false
-		n.ratio = c.Ratio
-		if c.DirtyBytes > 0 {
-			needed, n.overdue = needsCompaction(values, c)
+		n.ratio = dirty.Ratio
+		if dirty.DirtyBytes > 0 {
+			needed, n.overdue = needsCompaction(values, dirty)
 		}
-		if needed && !(n.overdue && s.uncleanable.paused(p, now)) {
+		if needed && !(n.overdue && c.uncleanable.paused(p, now)) {
 			all = append(all, n)
 		}
 	}
-	s.uncleanable.retain(held)
+	c.uncleanable.retain(held)
 	slices.SortFunc(all, func(a, b compactionCandidate) int { return cmp.Compare(b.ratio, a.ratio) })
 	return all, compacted
 }
@@ -123,20 +132,20 @@ func needsCompaction(values *settings.TopicValues, c storage.Cleanable) (needed,
 }
 
 // compact compacts a log once, and reports whether that changed it.
-func (s *Set) compact(n compactionCandidate, now time.Time) bool {
+func (c *Cleaner) compact(n compactionCandidate, now time.Time) bool {
 	p, began := n.partition, time.Now()
 	end, err := p.finalEnd(min(n.stable, p.Offsets().LastStable))
 	if err != nil {
-		s.markUncleanable(n, now, err)
+		c.markUncleanable(n, now, err)
 		return false
 	}
-	o := storage.CleanOptions{Now: now, EndOffset: end, MapBytes: s.cleaner().CompactionMapBytes}
+	o := storage.CleanOptions{Now: now, EndOffset: end, MapBytes: c.config().CompactionMapBytes}
 	p.mu.Lock()
 	o.Copied, o.Copying = p.mu.replica.Copied(began)
 	p.mu.Unlock()
 	cleaned, err := p.log().Clean(o)
 	if err != nil {
-		s.markUncleanable(n, now, err)
+		c.markUncleanable(n, now, err)
 		return false
 	}
 	took := time.Since(began)
@@ -144,19 +153,19 @@ func (s *Set) compact(n compactionCandidate, now time.Time) bool {
 		p.notify()
 	}
 	if n.overdue {
-		s.uncleanable.pause(p, now.Add(took+max(s.cleaner().CompactionBackoff, took)))
+		c.uncleanable.pause(p, now.Add(took+max(c.config().CompactionBackoff, took)))
 	}
-	if s.uncleanable.cleaned(p) {
-		s.logger.Info("A log that could not be compacted was compacted", "topic", p.name.Topic, "partition", p.name.Partition)
+	if c.uncleanable.cleaned(p) {
+		c.logger.Info("A log that could not be compacted was compacted", "topic", p.name.Topic, "partition", p.name.Partition)
 	}
-	s.logger.Debug("compacted a log", "partition", p.name, "bytes_read", cleaned.BytesRead,
+	c.logger.Debug("compacted a log", "partition", p.name, "bytes_read", cleaned.BytesRead,
 		"bytes_written", cleaned.BytesWritten, "records_kept", cleaned.RecordsKept, "took", took)
 	return cleaned.SegmentsRead > 0
 }
 
 // markUncleanable marks a log as uncleanable for a while after a failed compaction, and logs that once. Failures
 // because the log was closed or truncated, or its disk fenced, are ignored.
-func (s *Set) markUncleanable(n compactionCandidate, now time.Time, err error) {
+func (c *Cleaner) markUncleanable(n compactionCandidate, now time.Time, err error) {
 	if errors.Is(err, storage.ErrClosed) || errors.Is(err, storage.ErrFenced) || errors.Is(err, storage.ErrCleanStopped) {
 		return
 	}
@@ -164,18 +173,18 @@ func (s *Set) markUncleanable(n compactionCandidate, now time.Time, err error) {
 		n.partition.reportDamage(err)
 	}
 	name := n.partition.name
-	again, known := s.uncleanable.add(n.partition, n.config, now, err)
+	again, known := c.uncleanable.add(n.partition, n.config, now, err)
 	if known {
-		s.logger.Debug("a log still cannot be compacted", "partition", name, "again_in", again, "error", err)
+		c.logger.Debug("a log still cannot be compacted", "partition", name, "again_in", again, "error", err)
 		return
 	}
-	s.logger.Warn("Compaction of a log failed and is paused: it keeps all its records, and other logs are still compacted",
+	c.logger.Warn("Compaction of a log failed and is paused: it keeps all its records, and other logs are still compacted",
 		"topic", name.Topic, "partition", name.Partition, "again_in", again, "error", err, "help", compactionHelp(err))
 }
 
 // Uncleanable returns why a partition's log could not be compacted, or nil.
-func (s *Set) Uncleanable(p *Partition) error {
-	if why := s.uncleanable.why(p); why != "" {
+func (c *Cleaner) Uncleanable(p *Partition) error {
+	if why := c.uncleanable.why(p); why != "" {
 		return fmt.Errorf("compact %s: %s", p.name, why)
 	}
 	return nil

@@ -96,7 +96,7 @@ func (c *compacting) wantValues(p *Partition, want string) {
 // compact runs the cleaner until nothing is left to do, with the clock at c.now plus after.
 func (c *compacting) compact(after time.Duration) {
 	for changed := true; changed; {
-		changed, _ = c.set.compactRound(context.Background(), c.now.Add(after))
+		changed, _ = c.set.Cleaner.compactRound(context.Background(), c.now.Add(after))
 	}
 }
 
@@ -117,8 +117,8 @@ func TestALogThatCannotBeCompactedLeavesOthersAlone(t *testing.T) {
 
 	c.compact(0)
 	c.wantValues(good, "2")
-	if got := c.values(bad, "k"); got != "000 100 200" || c.set.Uncleanable(bad) == nil || c.set.Uncleanable(good) != nil {
-		t.Errorf("the bad log has %q; cannot be compacted: %v and %v", got, c.set.Uncleanable(bad), c.set.Uncleanable(good))
+	if got := c.values(bad, "k"); got != "000 100 200" || c.set.Cleaner.Uncleanable(bad) == nil || c.set.Cleaner.Uncleanable(good) != nil {
+		t.Errorf("the bad log has %q; cannot be compacted: %v and %v", got, c.set.Cleaner.Uncleanable(bad), c.set.Cleaner.Uncleanable(good))
 	}
 	c.compact(2 * uncleanableBackoffMin)
 	c.compact(10 * uncleanableBackoffMax)
@@ -130,8 +130,8 @@ func TestALogThatCannotBeCompactedLeavesOthersAlone(t *testing.T) {
 
 	c.configure("t1", "max.decompressed.message.bytes", "1000000")
 	c.compact(10 * uncleanableBackoffMax)
-	if got := c.values(bad, "k"); got != "200" || c.set.Uncleanable(bad) != nil {
-		t.Errorf("with another limit the log has %q: %v", got, c.set.Uncleanable(bad))
+	if got := c.values(bad, "k"); got != "200" || c.set.Cleaner.Uncleanable(bad) != nil {
+		t.Errorf("with another limit the log has %q: %v", got, c.set.Cleaner.Uncleanable(bad))
 	}
 }
 
@@ -154,8 +154,8 @@ func TestADamagedLogIsNotCompacted(t *testing.T) {
 	size := bad.SizeBytes()
 	c.compact(0)
 	c.compact(uncleanableBackoffMin)
-	if got := c.values(good, "k"); got != "2" || bad.SizeBytes() != size || c.set.Uncleanable(bad) == nil {
-		t.Errorf("the good log has %q, the damaged one %d of %d bytes: %v", got, bad.SizeBytes(), size, c.set.Uncleanable(bad))
+	if got := c.values(good, "k"); got != "2" || bad.SizeBytes() != size || c.set.Cleaner.Uncleanable(bad) == nil {
+		t.Errorf("the good log has %q, the damaged one %d of %d bytes: %v", got, bad.SizeBytes(), size, c.set.Cleaner.Uncleanable(bad))
 	}
 	if alarms := c.set.Alarms(); !strings.Contains(fmt.Sprint(alarms), "chronik log repair") {
 		t.Errorf("alarms %+v", alarms)

@@ -8,9 +8,9 @@ import (
 )
 
 // valuesOf returns the settings of a topic on this node.
-func (s *Set) valuesOf(image *meta.Image, topic *meta.Topic) (settings.TopicValues, error) {
-	values, err := image.TopicLayers(topic, s.node, s.options.Static).TopicValues()
-	values.HeldBytesMax = s.options.HeldBytesMax
+func (h *host) valuesOf(image *meta.Image, topic *meta.Topic) (settings.TopicValues, error) {
+	values, err := image.TopicLayers(topic, h.node, h.options.Static).TopicValues()
+	values.HeldBytesMax = h.options.HeldBytesMax
 	return values, err
 }
 

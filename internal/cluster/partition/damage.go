@@ -5,16 +5,17 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// noteLoss logs a loss, and has it reported; see replace.go. It takes only a leaf lock.
-func (s *Set) noteLoss(name model.TopicPartition, l loss) {
-	if s.losses.note(name, l) {
-		s.logger.Error("A replica lacks records; it is copied again if another replica has them", "partition", name, "error", l.cause)
+// noteLoss logs a loss, and has it reported; see losses.go. It takes only a leaf lock.
+func (h *host) noteLoss(name model.TopicPartition, l loss) {
+	if h.table.noteLoss(name, l) {
+		h.logger.Error("A replica lacks records; it is copied again if another replica has them", "partition", name, "error", l.cause)
 	}
 }
 
@@ -22,31 +23,31 @@ func (s *Set) noteLoss(name model.TopicPartition, l loss) {
 // it stays in service, and raises an alarm.
 func (p *Partition) reportDamage(err error) {
 	if p.set.Get(p.name) == p {
-		p.noteLoss(partlyUnreadable, err)
+		p.noteLoss(lifecycle.PartlyUnreadable, err)
 	}
 }
 
 // stopSendingLocked handles damage in the batches that a follower needs next. The leader stays in service until it can be replaced:
 // if the follower is being repaired itself, too few replicas would be left for an election.
 func (p *Partition) stopSendingLocked(follower model.NodeID, damage error) {
-	p.noteLoss(partlyUnreadable, damage)
+	p.noteLoss(lifecycle.PartlyUnreadable, damage)
 	now := time.Now()
 	p.mu.replica.Unreadable(follower, now)
 	p.applyInMemoryLocked(StreamSends, now)
 }
 
-func (p *Partition) noteLoss(kind lossKind, cause error) {
+func (p *Partition) noteLoss(kind lifecycle.Loss, cause error) {
 	p.set.noteLoss(p.name, loss{kind: kind, topic: p.topic, cause: cause, epoch: p.State().LeaderEpoch})
 }
 
 // reportLoss carries out a replica.ReportLoss.
 func (p *Partition) reportLoss(e *replica.Effect) {
 	if e.Node == p.set.node {
-		p.noteLoss(partlyUnreadable, fmt.Errorf("the log begins at offset %d, and nobody has deleted the records before", e.Offset))
+		p.noteLoss(lifecycle.PartlyUnreadable, fmt.Errorf("the log begins at offset %d, and nobody has deleted the records before", e.Offset))
 		return
 	}
 	cause := fmt.Errorf("the leader, node %d, lacks records below offset %d, which are committed", e.Node, e.Offset)
-	if p.set.losses.note(p.name, loss{kind: ofLeader, topic: p.topic, cause: cause, epoch: e.Epoch}) {
+	if p.set.table.noteLoss(p.name, loss{kind: lifecycle.OfLeader, topic: p.topic, cause: cause, epoch: e.Epoch}) {
 		p.set.logger.Error("Refused to drop committed records; another leader is elected", "partition", p.name, "error", cause)
 	}
 }
@@ -65,24 +66,10 @@ func (p *Partition) goOfflineLocked(err error) {
 	}
 	p.failLocked(ErrOffline)
 	if isDamage(err) {
-		p.noteLoss(unusable, err)
+		p.noteLoss(lifecycle.Unusable, err)
 	}
-	if !isDamage(err) || p.state.Load().ReplicaCount() < 2 { // otherwise Apply closes it, once it is marked as lost
-		go p.set.takeOffline(p, err) // it takes the set's lock, which must not be taken under mu
-	}
-}
-
-// takeOffline is setOffline for a partition that was open. Another one may have its name by now.
-func (s *Set) takeOffline(p *Partition, why error) {
-	s.mu.Lock()
-	open := s.open[p.name] == p
-	if open {
-		s.removeOpenLocked(p.name)
-		s.offline[p.name] = why
-	}
-	s.mu.Unlock()
-	if open {
-		s.logger.Error("Partition is offline", "partition", p.name, "error", why)
+	if p.set.table.takeOffline(p, err) { // Apply closes the log
+		p.set.logger.Error("Partition is offline", "partition", p.name, "error", err)
 	}
 }
 

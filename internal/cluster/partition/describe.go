@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -43,29 +42,21 @@ func (p *Partition) Followers(to []Follower) []Follower {
 }
 
 // isrChanged reports a change of the ISR of a partition that this node leads.
-func (s *Set) isrChanged(before *State, isr []model.NodeID) {
+func (h *host) isrChanged(before *State, isr []model.NodeID) {
 	if !before.Leading {
 		return
 	}
 	has := func(set []model.NodeID) func(model.NodeID) bool {
 		return func(n model.NodeID) bool { return slices.Contains(set, n) }
 	}
-	if s.options.Shrunk != nil && !all(before.ISR, has(isr)) {
-		s.options.Shrunk()
+	if h.options.Shrunk != nil && !all(before.ISR, has(isr)) {
+		h.options.Shrunk()
 	}
-	if s.options.Expanded != nil && !all(isr, has(before.ISR)) {
-		s.options.Expanded()
+	if h.options.Expanded != nil && !all(isr, has(before.ISR)) {
+		h.options.Expanded()
 	}
 }
 
 func all(nodes []model.NodeID, holds func(model.NodeID) bool) bool {
 	return !slices.ContainsFunc(nodes, func(n model.NodeID) bool { return !holds(n) })
-}
-
-// EachOffline yields the partitions that this node should hold and cannot open.
-func (s *Set) EachOffline(yield func(model.TopicPartition, error) bool) {
-	s.mu.RLock()
-	offline := maps.Clone(s.offline)
-	s.mu.RUnlock()
-	maps.All(offline)(yield)
 }

@@ -1,11 +1,14 @@
 package partition
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
 	"path/filepath"
 	"slices"
+	"sync"
+	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -25,12 +28,11 @@ type Directory struct {
 // directory is a Directory with the Set's bookkeeping about it.
 type directory struct {
 	Directory
-	// partitions is how many partitions are here, open or not, as in Set.locations. Set.mu guards it.
-	partitions int
-	// softDeletedBytes is the size of the soft-deleted logs here. Set.mu guards it.
-	softDeletedBytes int64
-	// queue has the logs that are to move here, in order. Set.mu guards it. wake, of capacity 1,
-	// signals a change.
+	// partitions counts the partitions that are here, open or not, and those that are moving here.
+	partitions atomic.Int64
+	// softDeletedBytes is the size of the soft-deleted logs here.
+	softDeletedBytes atomic.Int64
+	// queue has the logs that are to move here, in order. Mover.mu guards it. wake, of capacity 1, signals a change.
 	queue []*move
 	wake  chan struct{}
 
@@ -47,50 +49,83 @@ func (d *directory) absolute(name model.TopicPartition) string {
 	return filepath.Join(d.Name, name.String())
 }
 
-// scanDirectories finds the partitions in the directories, at the start.
-func (s *Set) scanDirectories() error {
+// LogDirs has a node's log directories. It finds, makes and renames the partitions' directories in them.
+type LogDirs struct {
+	*host
+	normalEpochs *normalEpochs
+	all          []*directory // never changed
+	ignoresCase  atomic.Bool  // one of them does
+	softDeleted  softDeletedLogs
+
+	mu sync.Mutex // a leaf
+	// preferred has the log directories that were requested for partitions which are not open on this node yet.
+	preferred map[model.TopicPartition]*directory
+}
+
+func newLogDirs(h *host, epochs *normalEpochs) *LogDirs {
+	l := &LogDirs{host: h, normalEpochs: epochs, preferred: make(map[model.TopicPartition]*directory)}
+	for _, d := range h.options.Directories {
+		l.all = append(l.all, &directory{Directory: d, wake: make(chan struct{}, 1)})
+	}
+	return l
+}
+
+// named returns the log directory with a Directory.Name, or nil.
+func (l *LogDirs) named(name string) *directory {
+	if i := slices.IndexFunc(l.all, func(d *directory) bool { return d.Name == name }); i >= 0 {
+		return l.all[i]
+	}
+	return nil
+}
+
+// lowOnSpace returns the log directories whose disks are nearly full.
+func (l *LogDirs) lowOnSpace() []*directory {
+	return slices.DeleteFunc(slices.Clone(l.all), func(d *directory) bool { return !d.Disk.LowOnSpace() })
+}
+
+// scan finds the partitions in the directories, at the start.
+func (l *LogDirs) scan() error {
 	found := make(map[model.TopicPartition][]*directory)
-	for _, d := range s.directories {
-		entries, err := s.options.FS.ReadDir(d.Path)
+	for _, d := range l.all {
+		entries, err := l.options.FS.ReadDir(d.Path)
 		if err != nil {
 			return fmt.Errorf("look for partitions in %s: %w", d.Path, err)
 		}
-		if ignoresCase(s.options.FS, d.Path, entries) {
-			s.ignoresCase.Store(true)
+		if ignoresCase(l.options.FS, d.Path, entries) {
+			l.ignoresCase.Store(true)
 		}
 		for _, e := range entries {
-			if err := s.removeFuture(d, e.Name); err != nil {
+			if err := l.removeFuture(d, e.Name); err != nil {
 				return err
 			}
 			if deleted, ok := d.Disk.FindSoftDeleted(e.Name); ok {
-				s.addSoftDeleted(d, deleted)
+				l.softDeleted.add(softDeletedLog{deleted, d})
 			}
-			if aside, ok := d.Disk.FindAside(e.Name); ok && e.IsDir {
-				s.asides.add(aside)
+			if e.IsDir {
+				d.Disk.RegisterAside(e.Name)
 			}
 			if name, ok := storage.ParsePartitionDir(e.Name); ok && e.IsDir && e.Name != storage.MetadataLogDir {
 				found[name] = append(found[name], d)
-				if err := s.syncIfUnfinished(d, name); err != nil {
+				if err := l.syncIfUnfinished(d, name); err != nil {
 					return err
 				}
 			}
 		}
 	}
 	for name, at := range found {
-		rest, err := s.endTakeover(name, at)
+		rest, err := l.endTakeover(name, at)
 		if err != nil {
 			return err
 		}
 		found[name] = rest
-		if err := s.checkUnique(name, rest); err != nil {
+		if err := l.checkUnique(name, rest); err != nil {
 			return err
 		}
 	}
-	s.mu.Lock()
-	defer s.mu.Unlock()
+	l.options.Disk.RegisterAside(storage.MirroredAsideDir) // a mirror may make it at any time
 	for name, at := range found {
 		for _, d := range at {
-			s.addLocationLocked(name, d)
+			l.table.addLocation(name, d)
 		}
 	}
 	return nil
@@ -98,22 +133,22 @@ func (s *Set) scanDirectories() error {
 
 // syncIfUnfinished syncs a partition's directory that a killed process may have been making. Its partition.metadata would
 // pass for durable, and its absence after a power loss for a lost log. Recovery syncs the directories that have segments.
-func (s *Set) syncIfUnfinished(d *directory, name model.TopicPartition) error {
+func (l *LogDirs) syncIfUnfinished(d *directory, name model.TopicPartition) error {
 	if d.CleanShutdown || d.Disk.HasSegments(name) {
 		return nil
 	}
-	return s.options.FS.SyncDir(d.dir(name))
+	return l.options.FS.SyncDir(d.dir(name))
 }
 
 // checkUnique returns an error if the same partition of the same topic is in several directories. Only an operator can
 // tell which one has the acknowledged records.
-func (s *Set) checkUnique(name model.TopicPartition, at []*directory) error {
+func (l *LogDirs) checkUnique(name model.TopicPartition, at []*directory) error {
 	if len(at) < 2 {
 		return nil
 	}
 	topics := make(map[model.TopicID]*directory)
 	for _, d := range at {
-		topic, err := storage.ReadTopicID(s.options.FS, d.dir(name))
+		topic, err := storage.ReadTopicID(l.options.FS, d.dir(name))
 		if err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return err
 		}
@@ -126,87 +161,96 @@ func (s *Set) checkUnique(name model.TopicPartition, at []*directory) error {
 	return nil
 }
 
-// locate returns the directory of a partition's log. It sets aside a log of an earlier topic with the same name. If
-// there is no log, it chooses a log directory and creates the partition's directory in it.
-func (s *Set) locate(to *placement) (*directory, error) {
-	for _, d := range s.locationsOf(to.name) {
-		topic, err := storage.ReadTopicID(s.options.FS, d.dir(to.name))
-		switch {
-		case errors.Is(err, fs.ErrNotExist), isDamage(err) && !d.Disk.HasSegments(to.name):
-			return d, s.makeNew(to, d)
-		case err != nil:
-			return nil, err
-		case topic == to.topic:
-			return d, nil
+// directoryOf returns the directory that has a topic's partition under its name, or nil.
+func (l *LogDirs) directoryOf(name model.TopicPartition, topic model.TopicID) *directory {
+	for _, d := range l.table.entry(name).at {
+		if id, err := storage.ReadTopicID(l.options.FS, d.dir(name)); err == nil && id == topic {
+			return d
 		}
-		if err := s.setAside(d.dir(to.name), "it belongs to an earlier topic of that name"); err != nil {
-			return nil, err
-		}
-		s.removeLocation(to.name, d)
 	}
-	d, err := s.reserve(to)
-	if err != nil {
-		return nil, err
-	}
-	return d, s.makeNew(to, d)
+	return nil
 }
 
-// reserve chooses a log directory for a partition that is in none, and takes the partition's name there.
-func (s *Set) reserve(to *placement) (*directory, error) {
-	d := s.choose(to.name)
-	if err := d.Disk.ReserveDir(to.name, to.topic); err != nil {
-		s.removeLocation(to.name, d) // otherwise locate would set another topic's directory aside
+// heldPartitions returns the partitions that have a directory.
+func (l *LogDirs) heldPartitions() map[partitionID]bool {
+	held := make(map[partitionID]bool)
+	for _, name := range l.table.names() {
+		for _, d := range l.table.entry(name).at {
+			if topic, err := storage.ReadTopicID(l.options.FS, d.dir(name)); err == nil {
+				held[partitionID{topic, name.Partition}] = true
+			}
+		}
+	}
+	return held
+}
+
+// create durably makes the subjects' directories, or labels those that they have. It first removes what the node has recorded about
+// their logs. The directories are made together: one by one, a topic of 10,000 partitions would take three syncs for each.
+func (l *LogDirs) create(all []*subject) {
+	for _, s := range all {
+		if s.err == nil && s.at == nil {
+			s.at, s.err = l.reserve(s.name, s.id.topic)
+		}
+		if s.err == nil {
+			s.err = errors.Join(l.normalEpochs.forget(s.id), s.at.Disk.Forget(s.name))
+		}
+	}
+	for d, some := range byDirectory(all, func(s *subject) *directory { return s.at }) {
+		dirs := make([]storage.NewDir, len(some))
+		for i, s := range some {
+			dirs[i] = storage.NewDir{Name: s.name.String(), Topic: s.id.topic}
+		}
+		if some[0].err = d.Disk.MakeDirs(dirs); some[0].err != nil && len(some) > 1 {
+			for i, s := range some { // find out which of them fail
+				s.err = d.Disk.MakeDirs(dirs[i : i+1])
+			}
+		}
+	}
+}
+
+// reserve takes a partition's name in the log directory that was asked for, or else in the one with the fewest partitions, as
+// Kafka does.
+func (l *LogDirs) reserve(name model.TopicPartition, topic model.TopicID) (*directory, error) {
+	d := l.takePreferred(name)
+	if d == nil {
+		d = slices.MinFunc(l.all, func(a, b *directory) int { return cmp.Compare(a.partitions.Load(), b.partitions.Load()) })
+	}
+	if err := d.Disk.ReserveDir(name, topic); err != nil {
 		return nil, err
+	}
+	if !slices.Contains(l.table.entry(name).at, d) {
+		l.table.addLocation(name, d)
 	}
 	return d, nil
 }
 
-// choose returns the directory that was asked for, or else the one with the fewest partitions, as
-// Kafka does.
-func (s *Set) choose(name model.TopicPartition) *directory {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	d := s.preferred[name]
-	if d == nil {
-		d = slices.MinFunc(s.directories, func(a, b *directory) int { return a.partitions - b.partitions })
+// preferredMax limits the partitions that are not on this node yet and have a directory chosen for them.
+const preferredMax = 100_000
+
+// prefer remembers where a partition that is not open should be.
+func (l *LogDirs) prefer(name model.TopicPartition, d *directory) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if len(l.preferred) < preferredMax {
+		l.preferred[name] = d
 	}
-	delete(s.preferred, name)
-	s.addLocationLocked(name, d)
+}
+
+// takePreferred returns and forgets what prefer was told, or nil.
+func (l *LogDirs) takePreferred(name model.TopicPartition) *directory {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	d := l.preferred[name]
+	delete(l.preferred, name)
 	return d
 }
 
-// makeNew makes a partition's directory, durably before the log in it gets a record.
-func (s *Set) makeNew(to *placement, d *directory) error {
-	if err := s.forget(to, d); err != nil {
-		return err
+// setAside renames the directory of a partition whose log is not open, and logs why.
+func (l *LogDirs) setAside(d *directory, name model.TopicPartition, kind storage.AsideKind, why string) error {
+	aside, err := d.Disk.SetAside(name, kind)
+	if err == nil {
+		l.table.removeLocation(name, d)
+		l.logger.Warn("Set a partition's directory aside", "partition", name, "reason", why, "to", aside.Path)
 	}
-	return d.Disk.MakeDirs([]storage.NewDir{{Name: to.name.String(), Topic: to.topic}})
-}
-
-// forget durably removes the normal epoch and the checkpoint entries of a partition that has no directory.
-func (s *Set) forget(to *placement, d *directory) error {
-	return errors.Join(s.normalEpochs.forget(to.id(), s.forgetCheckpoint), d.Disk.Forget(to.name))
-}
-
-// addLocationLocked records that a partition is in a directory.
-func (s *Set) addLocationLocked(name model.TopicPartition, d *directory) {
-	s.locations[name] = append(slices.Clip(s.locations[name]), d)
-	d.partitions++
-}
-
-// removeLocation records that a partition is not in a directory any more.
-func (s *Set) removeLocation(name model.TopicPartition, d *directory) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.removeLocationLocked(name, d)
-}
-
-func (s *Set) removeLocationLocked(name model.TopicPartition, d *directory) {
-	d.partitions--
-	rest := slices.DeleteFunc(slices.Clone(s.locations[name]), func(other *directory) bool { return other == d })
-	if len(rest) == 0 {
-		delete(s.locations, name)
-	} else {
-		s.locations[name] = rest
-	}
+	return err
 }

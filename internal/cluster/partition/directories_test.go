@@ -68,7 +68,10 @@ func TestNewPartitionsGoWhereThereAreFewest(t *testing.T) {
 	// What is deleted makes room.
 	for _, p := range directoriesWith(t, fs, "b") {
 		name, _ := storage.ParsePartitionDir(p)
-		n.set.remove([]model.TopicPartition{name})
+		id, away := model.UUID{1}, []model.NodeID{2}
+		n.apply(&meta.ReplicasChangeRecord{Topic: id, Index: name.Partition, Replicas: []model.NodeID{2, self}},
+			&meta.PartitionChangeRecord{Topic: id, Index: name.Partition, ISR: away, Elect: true, Leader: 2},
+			&meta.ReplicasChangeRecord{Topic: id, Index: name.Partition, Replicas: away})
 	}
 	n.topic("u", 2, 3)
 	if b := directoriesWith(t, fs, "b"); strings.Join(b, " ") != "u-0 u-1 u-2" {

@@ -1,10 +1,15 @@
 // Package partition holds the partitions of one node. Each has a role, which the metadata image
 // gives, a log, a high watermark, and waiters for them.
 //
-// A Partition starts no goroutine. The Set gives it its role, on the goroutine that applies metadata; its log reports
-// durable progress, on the disk's syncing goroutines; clients append and read on theirs. Set.Run does the background
-// work: retention, compaction, saving normal epochs, moves between log directories, and producer snapshots for
-// followers that start over.
+// A Set owns these parts:
+//
+//   - The table has one entry for each partition name: its open log, why it is offline, its loss, and its directories.
+//   - The reconciler applies metadata. It gathers facts, has package lifecycle decide, and carries out the plans.
+//   - LogDirs finds, makes and renames directories, Mover moves logs between them, and Asides lists what is set aside.
+//   - Retention, Cleaner, LossReporter, Refills, the normal epochs and the scrubbers do the background work, which Set.Run starts.
+//
+// A Partition starts no goroutine. The reconciler gives it its role, on the goroutine that applies metadata; its log reports
+// durable progress, on the disk's syncing goroutines; clients append and read on theirs.
 //
 // Only its mirror writes to a mirrored log (mirrored.go), and that log's leader may have to truncate it.
 //
@@ -12,7 +17,8 @@
 // the log that is in use.
 //
 // Lock order: Partition.moving → storage's cleaning lock → Partition.receiving → Partition.role →
-// storage's locks → Partition.mu → recentBuffer.mu. The role lock is held shared during an append, I/O included.
+// storage's locks → Partition.mu → the table's lock, or recentBuffer.mu.
+// The role lock is held shared during an append, I/O included.
 // Otherwise the leadership could change in the middle of the append, and a record be written
 // under an epoch that has ended.
 //

@@ -47,7 +47,7 @@ func newNode(t testing.TB, fs vfs.FS) *node {
 		},
 	})
 	// Not Load: images here start from scratch, and normal epochs would be of a later one.
-	require.NoError(t, n.set.scanDirectories())
+	require.NoError(t, n.set.Dirs.scan())
 	return n
 }
 
@@ -56,7 +56,7 @@ func (n *node) startDisk() {
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
 	running.Go(func() { _ = n.disk.Run(ctx) })
-	running.Go(func() { n.set.normalEpochs.run(ctx, n.set.checkpoint.wake) })
+	running.Go(func() { n.set.normalEpochs.run(ctx) })
 	n.stop = func() { cancel(); running.Wait() }
 	n.t.Cleanup(n.stop)
 }

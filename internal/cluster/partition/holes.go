@@ -2,7 +2,6 @@ package partition
 
 import (
 	"path/filepath"
-	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -42,7 +41,7 @@ func (r *Refill) SaveRepaired(from model.Offset) error {
 		if holes.Aside != "" {
 			return nil
 		}
-		aside, ok, err := log.CopyAside(from, time.Time{})
+		aside, ok, err := log.CopyAside(from, storage.AsideDiverged)
 		if !ok {
 			return err
 		}

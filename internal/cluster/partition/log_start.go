@@ -41,7 +41,7 @@ type Deletion struct {
 const newLeaderWait = 500 * time.Millisecond
 
 // DeleteRecords moves the starts of partitions that this node leads, with one change of the metadata.
-func (s *Set) DeleteRecords(ctx context.Context, all []Deletion) {
+func (r *Retention) DeleteRecords(ctx context.Context, all []Deletion) {
 	waiting, cancel := context.WithTimeout(ctx, newLeaderWait)
 	defer cancel()
 	var checked []*Deletion
@@ -52,7 +52,7 @@ func (s *Set) DeleteRecords(ctx context.Context, all []Deletion) {
 			checked = append(checked, d)
 		}
 	}
-	s.advanceStarts(ctx, checked)
+	r.advanceStarts(ctx, checked)
 }
 
 // check validates Before against the high watermark. A new leader first waits until its high watermark covers what
@@ -88,8 +88,8 @@ func (d *Deletion) check(ctx context.Context) error {
 const startsAtOnce = 10_000
 
 // advanceStarts carries out validated deletions, and sets their Err.
-func (s *Set) advanceStarts(ctx context.Context, all []*Deletion) {
-	if !s.startsInMetadata.Load() {
+func (r *Retention) advanceStarts(ctx context.Context, all []*Deletion) {
+	if !r.startsInMetadata.Load() {
 		for _, d := range all {
 			d.Err = d.Partition.advanceOwnStart(d.Before, d.epoch)
 		}
@@ -97,14 +97,14 @@ func (s *Set) advanceStarts(ctx context.Context, all []*Deletion) {
 	}
 	all = slices.DeleteFunc(slices.Clone(all), (*Deletion).committed)
 	for some := range slices.Chunk(all, startsAtOnce) {
-		command := controller.AdvanceLogStarts{Node: s.node}
+		command := controller.AdvanceLogStarts{Node: r.node}
 		for _, d := range some {
 			p := d.Partition
 			command.Changes = append(command.Changes, controller.LogStartChange{
 				Topic: p.topic, Partition: p.name.Partition, LeaderEpoch: d.epoch, Start: d.Before,
 			})
 		}
-		_, err := s.options.Metadata.Submit(ctx, command)
+		_, err := r.options.Metadata.Submit(ctx, command)
 		for _, d := range some {
 			switch {
 			case d.committed():

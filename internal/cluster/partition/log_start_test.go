@@ -8,6 +8,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -54,7 +55,7 @@ func topicSetting(name, value string) *meta.ConfigRecord {
 
 func (n *node) deleteRecords(p *Partition, before model.Offset) error {
 	all := []Deletion{{Partition: p, Before: before}}
-	n.set.DeleteRecords(n.t.Context(), all)
+	n.set.Retention.DeleteRecords(n.t.Context(), all)
 	return all[0].Err
 }
 
@@ -113,7 +114,7 @@ func TestAFollowersPositionDuringADeletionShowsNoLoss(t *testing.T) {
 			t.Fatal(err)
 		}
 		p.Receive(2, replica.Message{Kind: replica.Position, Stream: replica.Stream{BrokerEpoch: 1, Number: 1}, End: 3}, nil)
-		if _, lost := n.set.losses.of(p.name); lost == decided {
+		if lost := n.set.table.entry(p.name).loss.kind != lifecycle.NoLoss; lost == decided {
 			t.Errorf("the deletion is decided: %t; the leader reports a loss: %t", decided, lost)
 		}
 	}
@@ -127,7 +128,7 @@ func TestOnlyALeaderWithCurrentSettingsAppliesRetention(t *testing.T) {
 			n.commit("a", "b")
 			retains := func(when string, want model.Offset) {
 				t.Helper()
-				n.set.ApplyRetention(t.Context(), model.TimestampOf(time.Now().Add(time.Hour)), n.set.All(), nil)
+				n.set.Retention.Apply(t.Context(), model.TimestampOf(time.Now().Add(time.Hour)), n.set.All(), nil)
 				if start := p.Offsets().Start; start != want {
 					t.Fatalf("%s the log starts at %d, want %d", when, start, want)
 				}
@@ -154,7 +155,7 @@ func TestCompactionNeedsCurrentSettings(t *testing.T) {
 	n.apply(topicSetting("cleanup.policy", "compact"), topicSetting("max.compaction.lag.ms", "1"))
 	compacts := func(when string, want bool) {
 		t.Helper()
-		if changed, _ := n.set.compactRound(t.Context(), time.Now().Add(time.Hour)); changed != want {
+		if changed, _ := n.set.Cleaner.compactRound(t.Context(), time.Now().Add(time.Hour)); changed != want {
 			t.Fatalf("%s the log was compacted: %t", when, changed)
 		}
 	}
@@ -180,7 +181,7 @@ func TestAClosedLogTakesNoPartitionOffline(t *testing.T) {
 		if !errors.Is(err, storage.ErrClosed) {
 			t.Fatalf("starting over: %v", err)
 		}
-		n.set.takeOffline(old, errors.New("found before it was closed"))
+		n.set.table.takeOffline(old, errors.New("found before it was closed"))
 		synctest.Wait()
 		if err := n.set.Offline(old.name); err != nil || n.partition() == old {
 			t.Errorf("the new replica: %v", err)

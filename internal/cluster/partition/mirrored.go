@@ -260,8 +260,8 @@ func (p *Partition) finalEnd(stable model.Offset) (model.Offset, error) {
 
 // notifyTieredMirrors notifies the watchers of the mirrored, tiered partitions that this node leads. A new checkpoint
 // may allow more of their records to be copied to the object store.
-func (s *Set) notifyTieredMirrors() {
-	for p := range s.All() {
+func (h *host) notifyTieredMirrors() {
+	for p := range h.table.all() {
 		if state := p.State(); state.Leading && state.ReadOnly() && p.Values().Remote.Enable {
 			p.notify()
 		}

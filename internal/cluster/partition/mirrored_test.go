@@ -168,7 +168,7 @@ func TestWhatCannotBeUndoneStaysBelowTheCheckpoint(t *testing.T) {
 		if start := p.retentionStart(model.TimestampOf(time.Now().Add(time.Hour)), nil); start != retained {
 			t.Errorf("retention deletes up to %d", start)
 		}
-		n.set.compactRound(t.Context(), time.Now())
+		n.set.Cleaner.compactRound(t.Context(), time.Now())
 	}
 	f(3, model.NoOffset) // the source's log start decides
 	n.apply(&meta.MirrorRecord{Name: "m", Spec: model.MirrorSpec{Settings: map[string]string{"retention.ms": "1"}}})
@@ -198,7 +198,7 @@ func TestATransactionThatIsOpenAtTheCheckpointIsNeitherCompactedNorCopied(t *tes
 		if l, err := p.CopyState(1000, 1); err != nil || l.Stable != final {
 			t.Errorf("the copier gets %+v, %v", l, err)
 		}
-		n.set.compactRound(t.Context(), time.Now())
+		n.set.Cleaner.compactRound(t.Context(), time.Now())
 		read, err := p.Read(Read{From: 1, MinOneBatch: true, Epoch: 1000, LastEpoch: model.NoLeaderEpoch})
 		require.NoError(t, err)
 		if b := record.Batch(read.Batches); (b.BaseOffset() == 1 && b.Count() == 1) != kept {

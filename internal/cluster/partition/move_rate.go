@@ -54,20 +54,20 @@ func (p *RateLimiter) Set(bytesPerSecond int64) {
 	}
 }
 
-// setMoveRate takes the rate from the settings.
-func (s *Set) setMoveRate(image *meta.Image) {
+// setRate takes the rate from the settings.
+func (v *Mover) setRate(image *meta.Image) {
 	e, ok := settings.Layers{
-		Broker:        image.Configs.Of(meta.Resource{Type: meta.BrokerResource, Name: strconv.Itoa(int(s.node))}),
+		Broker:        image.Configs.Of(meta.Resource{Type: meta.BrokerResource, Name: strconv.Itoa(int(v.node))}),
 		BrokerDefault: image.Configs.Of(meta.Resource{Type: meta.BrokerResource}),
-		Static:        s.options.Static,
+		Static:        v.options.Static,
 	}.BrokerSetting(moveRate)
 	if !ok {
 		panic("partition: BUG: no setting is called " + moveRate)
 	}
 	rate, err := strconv.ParseInt(e.Value, 10, 64)
 	if err != nil {
-		s.logger.Error("A setting cannot be used; the old value stays in force", "setting", moveRate, "error", err)
+		v.logger.Error("A setting cannot be used; the old value stays in force", "setting", moveRate, "error", err)
 		return
 	}
-	s.moveLimiter.Set(rate)
+	v.limiter.Set(rate)
 }

@@ -6,11 +6,31 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 )
+
+// Mover moves logs between a node's log directories while they are in use.
+type Mover struct {
+	*host
+	dirs    *LogDirs
+	limiter *RateLimiter
+
+	mu    sync.Mutex // after Partition.moving; before the locks of the table, of LogDirs and of storage
+	moves map[*Partition]*move
+	// takingOver has the partitions whose copy is about to take over, with its directory. That cannot
+	// be cancelled any more, whatever moves says by then.
+	takingOver map[*Partition]*directory
+}
+
+func newMover(dirs *LogDirs) *Mover {
+	return &Mover{
+		host: dirs.host, dirs: dirs, limiter: NewRateLimiter(), moves: make(map[*Partition]*move), takingOver: make(map[*Partition]*directory),
+	}
+}
 
 // move is a log that is being moved to another directory.
 type move struct {
@@ -19,7 +39,7 @@ type move struct {
 	future    storage.Future
 	ctx       context.Context
 	cancel    context.CancelFunc
-	// Set.mu guards the rest.
+	// Mover.mu guards the rest.
 	copy *storage.Move // nil before it has begun
 }
 
@@ -31,44 +51,38 @@ type Move struct {
 	OffsetLag int64  // records that the copy lacks
 }
 
-// preferredMax limits the partitions that are not on this node yet and have a directory chosen
-// for them.
-const preferredMax = 100_000
-
 // AlterDirectory starts to move a partition's log to another directory. It replaces an earlier
 // move, and cancels it if the log is in that directory already. If the node has no such
 // partition, it remembers the directory in case the partition comes, and returns ErrNoLocalReplica.
-func (s *Set) AlterDirectory(name model.TopicPartition, path string) error {
+func (v *Mover) AlterDirectory(name model.TopicPartition, path string) error {
 	path = filepath.Clean(path)
-	i := slices.IndexFunc(s.directories, func(d *directory) bool { return d.Name == path })
-	if i < 0 {
+	to := v.dirs.named(path)
+	if to == nil {
 		return fmt.Errorf("%s: %w", path, ErrNoSuchDirectory)
 	}
-	to := s.directories[i]
 	if err := to.Disk.Err(); err != nil {
 		return err
 	}
-	p, err := s.partitionToMove(name, to)
+	p, err := v.partitionToMove(name, to)
 	if p == nil {
 		return err
 	}
-	return s.beginMove(p, to)
+	return v.beginMove(p, to)
 }
 
 // partitionToMove returns the partition if a move to the directory has to begin, and otherwise nil.
-func (s *Set) partitionToMove(name model.TopicPartition, to *directory) (*Partition, error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	p := s.open[name]
+func (v *Mover) partitionToMove(name model.TopicPartition, to *directory) (*Partition, error) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	e := v.table.entry(name)
+	p := e.partition
 	switch {
-	case s.offline[name] != nil:
+	case e.offline != nil:
 		return nil, ErrOffline
 	case p == nil:
-		if len(s.preferred) < preferredMax {
-			s.preferred[name] = to
-		}
+		v.dirs.prefer(name, to)
 		return nil, ErrNoLocalReplica
-	case !s.redirectLocked(p, to):
+	case !v.redirectLocked(p, to):
 		return nil, nil //nolint:nilnil // it is there, or being moved there
 	}
 	return p, nil
@@ -76,32 +90,32 @@ func (s *Set) partitionToMove(name model.TopicPartition, to *directory) (*Partit
 
 // redirectLocked redirects a partition to a directory: it cancels a move to any other, and reports whether a new move has
 // to begin.
-func (s *Set) redirectLocked(p *Partition, to *directory) bool {
-	if m := s.moves[p]; m != nil {
+func (v *Mover) redirectLocked(p *Partition, to *directory) bool {
+	if m := v.moves[p]; m != nil {
 		if m.to == to {
 			return false
 		}
-		s.cancelLocked(m)
+		v.cancelLocked(m)
 	}
-	if home := s.takingOver[p]; home != nil {
+	if home := v.takingOver[p]; home != nil {
 		return home != to
 	}
 	return p.dir.Load() != to
 }
 
 // cancelLocked ends a move and removes its copy.
-func (s *Set) cancelLocked(m *move) {
+func (v *Mover) cancelLocked(m *move) {
 	m.cancel()
-	delete(s.moves, m.partition)
+	delete(v.moves, m.partition)
 	if i := slices.Index(m.to.queue, m); i >= 0 { // it has not begun
 		m.to.queue = slices.Delete(m.to.queue, i, i+1)
-		m.to.partitions--
+		m.to.partitions.Add(-1)
 		m.future.Remove()
 	}
 }
 
 // beginMove makes the directory for the copy, which a restart finds again, and queues the move.
-func (s *Set) beginMove(p *Partition, to *directory) error {
+func (v *Mover) beginMove(p *Partition, to *directory) error {
 	future, err := to.Disk.NewFuture(p.name, p.topic)
 	if err != nil {
 		return err
@@ -111,52 +125,51 @@ func (s *Set) beginMove(p *Partition, to *directory) error {
 	}
 	m := &move{partition: p, to: to, future: future}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.open[p.name] != p || !s.redirectLocked(p, to) { // another request was quicker
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if v.table.get(p.name) != p || !v.redirectLocked(p, to) { // another request was quicker
 		m.cancel()
 		future.Remove()
 		return nil
 	}
-	s.moves[p] = m
-	to.partitions++
+	v.moves[p] = m
+	to.partitions.Add(1)
 	to.queue = append(to.queue, m)
 	signal(to.wake)
 	return nil
 }
 
-// resumeMove starts a move that a restart has interrupted, or that was requested before the partition existed on this
+// resume starts a move that a restart has interrupted, or that was requested before the partition existed on this
 // node.
-func (s *Set) resumeMove(p *Partition) {
-	s.mu.Lock()
-	to := s.preferred[p.name]
-	delete(s.preferred, p.name)
-	begins := to != nil && s.redirectLocked(p, to)
-	s.mu.Unlock()
+func (v *Mover) resume(p *Partition) {
+	v.mu.Lock()
+	to := v.dirs.takePreferred(p.name)
+	begins := to != nil && v.redirectLocked(p, to)
+	v.mu.Unlock()
 	if !begins {
 		return
 	}
-	if err := s.beginMove(p, to); err != nil {
-		s.logger.Error("Moving a partition to another log directory failed; it stays where it is",
+	if err := v.beginMove(p, to); err != nil {
+		v.logger.Error("Moving a partition to another log directory failed; it stays where it is",
 			"partition", p.name, "to", to.Name, "error", err)
 	}
 }
 
-// stopMove cancels a partition's move, if there is one.
-func (s *Set) stopMove(p *Partition) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if m := s.moves[p]; m != nil {
-		s.cancelLocked(m)
+// stop cancels a partition's move, if there is one.
+func (v *Mover) stop(p *Partition) {
+	v.mu.Lock()
+	defer v.mu.Unlock()
+	if m := v.moves[p]; m != nil {
+		v.cancelLocked(m)
 	}
 }
 
-// Moves returns the logs that are being moved.
-func (s *Set) Moves() []Move {
-	s.mu.RLock()
-	defer s.mu.RUnlock()
+// All returns the logs that are being moved.
+func (v *Mover) All() []Move {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	var all []Move
-	for p, m := range s.moves {
+	for p, m := range v.moves {
 		found := Move{Partition: p, Directory: m.to.Name, OffsetLag: int64(p.log().EndOffset() - p.log().StartOffset())}
 		if m.copy != nil {
 			found.SizeBytes, found.OffsetLag = m.copy.Size(), max(0, int64(p.log().EndOffset()-m.copy.EndOffset()))
@@ -166,25 +179,25 @@ func (s *Set) Moves() []Move {
 	return all
 }
 
-// moveLoop moves logs to a directory, one after the other, until ctx ends.
-func (s *Set) moveLoop(ctx context.Context, to *directory) {
+// run moves logs to a directory, one after the other, until ctx ends.
+func (v *Mover) run(ctx context.Context, to *directory) {
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-to.wake:
 		}
-		for m := s.nextMove(to); m != nil && ctx.Err() == nil; m = s.nextMove(to) {
+		for m := v.nextMove(to); m != nil && ctx.Err() == nil; m = v.nextMove(to) {
 			stop := context.AfterFunc(ctx, m.cancel)
-			s.runMove(ctx, m)
+			v.runMove(ctx, m)
 			stop()
 		}
 	}
 }
 
-func (s *Set) nextMove(to *directory) *move {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (v *Mover) nextMove(to *directory) *move {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	if len(to.queue) == 0 {
 		return nil
 	}
@@ -194,7 +207,7 @@ func (s *Set) nextMove(to *directory) *move {
 }
 
 // runMove moves a log. If the node stops meanwhile, the move begins again at the next start.
-func (s *Set) runMove(ctx context.Context, m *move) {
+func (v *Mover) runMove(ctx context.Context, m *move) {
 	p, began := m.partition, time.Now()
 	p.moving.Lock()
 	defer p.moving.Unlock()
@@ -202,35 +215,35 @@ func (s *Set) runMove(ctx context.Context, m *move) {
 	var err error
 	stays := from == m.to // an earlier move away from here has failed while taking over
 	if !stays {
-		err = s.moveLog(m)
+		err = v.moveLog(m)
 	}
 	if stays || err != nil && ctx.Err() == nil && p.dir.Load() != m.to {
 		m.future.Remove()
 	}
-	s.mu.Lock()
-	if s.moves[p] == m {
-		delete(s.moves, p)
+	v.mu.Lock()
+	if v.moves[p] == m {
+		delete(v.moves, p)
 	}
-	delete(s.takingOver, p)
-	m.to.partitions--
+	delete(v.takingOver, p)
+	m.to.partitions.Add(-1)
 	if p.dir.Load() == m.to && from != m.to {
-		s.removeLocationLocked(p.name, from)
-		s.addLocationLocked(p.name, m.to)
+		v.table.addLocation(p.name, m.to)
+		v.table.removeLocation(p.name, from)
 	}
-	s.mu.Unlock()
+	v.mu.Unlock()
 	cancelled := m.ctx.Err() != nil
 	m.cancel()
 	switch {
 	case stays:
 	case err == nil:
-		s.logger.Info("Moved a partition to another log directory", "partition", p.name, "from", from.Name, "to", m.to.Name,
+		v.logger.Info("Moved a partition to another log directory", "partition", p.name, "from", from.Name, "to", m.to.Name,
 			"bytes", p.log().Size(), "took", time.Since(began).Round(time.Millisecond))
 	case cancelled, errors.Is(err, storage.ErrClosed), errors.Is(err, storage.ErrFenced), errors.Is(err, ErrClosed):
-		s.logger.Info("A partition's move to another log directory has ended early", "partition", p.name, "to", m.to.Name, "reason", err)
+		v.logger.Info("A partition's move to another log directory has ended early", "partition", p.name, "to", m.to.Name, "reason", err)
 	case isDamage(err):
 		p.reportDamage(err)
 	default:
-		s.logger.Error("Moving a partition to another log directory failed; it stays where it is",
+		v.logger.Error("Moving a partition to another log directory failed; it stays where it is",
 			"partition", p.name, "to", m.to.Name, "error", err)
 	}
 }
@@ -240,26 +253,26 @@ func (s *Set) runMove(ctx context.Context, m *move) {
 const moveBehindMax = 1 << 20
 
 // moveLog copies the log while it is in use, and then has the copy take over.
-func (s *Set) moveLog(m *move) error {
+func (v *Mover) moveLog(m *move) error {
 	p := m.partition
 	if err := errors.Join(p.failure(), m.ctx.Err()); err != nil {
 		return err
 	}
-	copied, err := p.log().StartMove(m.future, s.moveLimiter.Wait)
+	copied, err := p.log().StartMove(m.future, v.limiter.Wait)
 	if err != nil {
 		return err
 	}
-	s.mu.Lock()
+	v.mu.Lock()
 	m.copy = copied
-	s.mu.Unlock()
-	if err := s.copyLog(m, copied); err != nil {
+	v.mu.Unlock()
+	if err := v.copyLog(m, copied); err != nil {
 		return err
 	}
 	return copied.Retire()
 }
 
 // copyLog catches the copy up, and switches the partition over to it.
-func (s *Set) copyLog(m *move, copied *storage.Move) error {
+func (v *Mover) copyLog(m *move, copied *storage.Move) error {
 	if err := catchUp(m.ctx, copied); err != nil {
 		return err
 	}
@@ -271,20 +284,20 @@ func (s *Set) copyLog(m *move, copied *storage.Move) error {
 	if err := copied.Checkpoint(); err != nil {
 		return err
 	}
-	if err := s.commitMove(m); err != nil {
+	if err := v.commitMove(m); err != nil {
 		return err
 	}
 	return m.partition.switchTo(m.to, copied)
 }
 
 // commitMove marks a move as past the point where it can be cancelled. It fails if the move was cancelled already.
-func (s *Set) commitMove(m *move) error {
-	s.mu.Lock()
-	defer s.mu.Unlock()
+func (v *Mover) commitMove(m *move) error {
+	v.mu.Lock()
+	defer v.mu.Unlock()
 	if err := m.ctx.Err(); err != nil {
 		return err
 	}
-	s.takingOver[m.partition] = m.to
+	v.takingOver[m.partition] = m.to
 	return nil
 }
 
@@ -315,69 +328,4 @@ func (p *Partition) switchTo(to *directory, copied *storage.Move) error {
 		p.pushAck()
 	}
 	return err
-}
-
-// removeFuture removes an unfinished copy that a restart has interrupted. The move begins again once the partition is
-// open.
-func (s *Set) removeFuture(d *directory, dir string) error {
-	name, known, ok := storage.ParseFutureDir(dir)
-	if !ok {
-		return nil
-	}
-	if err := storage.SetForRemoval(s.options.FS, d.Path, dir, name); err != nil {
-		return fmt.Errorf("remove the unfinished copy %s: %w", filepath.Join(d.Path, dir), err)
-	}
-	if known {
-		s.mu.Lock()
-		s.preferred[name] = d
-		s.mu.Unlock()
-	}
-	return nil
-}
-
-// endTakeover finishes a move that a restart has interrupted after the copy had taken over, by removing the original.
-// It returns the directories that still have the partition's name.
-func (s *Set) endTakeover(name model.TopicPartition, at []*directory) ([]*directory, error) {
-	for _, d := range at {
-		took, err := storage.TookOver(s.options.FS, d.dir(name))
-		if err != nil {
-			return nil, fmt.Errorf("look into %s: %w", d.dir(name), err)
-		}
-		if !took {
-			continue
-		}
-		rest, err := s.removeReplaced(name, d, at)
-		if err != nil {
-			return nil, err
-		}
-		return rest, storage.EndTakeover(s.options.FS, d.dir(name))
-	}
-	return at, nil
-}
-
-// removeReplaced removes the original of a copy, and returns the other directories with something
-// of that name.
-func (s *Set) removeReplaced(name model.TopicPartition, taken *directory, at []*directory) ([]*directory, error) {
-	topic, err := storage.ReadTopicID(s.options.FS, taken.dir(name))
-	if err != nil {
-		return nil, err
-	}
-	rest := []*directory{taken}
-	for _, d := range at {
-		if d == taken {
-			continue
-		}
-		other, err := storage.ReadTopicID(s.options.FS, d.dir(name))
-		if err != nil {
-			return nil, err
-		}
-		if other != topic {
-			rest = append(rest, d)
-			continue
-		}
-		if err := storage.SetForRemoval(s.options.FS, d.Path, name.String(), name); err != nil {
-			return nil, fmt.Errorf("remove %s, which has moved to %s: %w", d.dir(name), taken.Name, err)
-		}
-	}
-	return rest, nil
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -24,10 +25,10 @@ func (n *node) runMoves() {
 	n.t.Helper()
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	running.Go(func() { n.set.normalEpochs.run(ctx, n.set.checkpoint.wake) })
-	for _, d := range n.set.directories {
+	running.Go(func() { n.set.normalEpochs.run(ctx) })
+	for _, d := range n.set.Dirs.all {
 		running.Go(func() { _ = d.Disk.Run(ctx) })
-		running.Go(func() { n.set.moveLoop(ctx, d) })
+		running.Go(func() { n.set.Moves.run(ctx, d) })
 	}
 	n.stop = func() { cancel(); running.Wait() }
 	n.t.Cleanup(n.stop)
@@ -36,7 +37,7 @@ func (n *node) runMoves() {
 // awaitMoves waits until no partition is moving.
 func (n *node) awaitMoves() {
 	n.t.Helper()
-	for len(n.set.Moves()) > 0 {
+	for len(n.set.Moves.All()) > 0 {
 		if n.t.Context().Err() != nil {
 			n.t.Fatal("it moves for ever")
 		}
@@ -80,7 +81,7 @@ func TestPartitionMovesWhileItIsUsed(t *testing.T) {
 	}()
 	for range 20 {
 		to := other(p.Directory())
-		require.NoError(t, n.set.AlterDirectory(moving, to))
+		require.NoError(t, n.set.Moves.AlterDirectory(moving, to))
 		n.awaitMoves()
 		if p.Directory() != to {
 			t.Fatalf("in %s, want %s", p.Directory(), to)
@@ -102,17 +103,17 @@ func TestMoveEndsEarly(t *testing.T) {
 	fs := vfs.NewMem()
 	n := newDisksNode(t, fs)
 	n.topic("t", 1, 1)
-	n.set.moveLimiter.Set(0)
+	n.set.Moves.limiter.Set(0)
 	p := n.partition()
 	home := p.Directory()
 	n.append(p, AcksLeader, "x")
 	n.runMoves()
 	for _, end := range []func() error{
-		func() error { return n.set.AlterDirectory(moving, home) },
-		func() error { n.set.remove([]model.TopicPartition{moving}); return nil },
+		func() error { return n.set.Moves.AlterDirectory(moving, home) },
+		func() error { n.apply(&meta.RemoveTopicRecord{ID: topicID}); return nil },
 	} {
-		require.NoError(t, n.set.AlterDirectory(moving, other(home)))
-		if moves := n.set.Moves(); len(moves) != 1 || moves[0].Directory != other(home) || moves[0].OffsetLag != 1 {
+		require.NoError(t, n.set.Moves.AlterDirectory(moving, other(home)))
+		if moves := n.set.Moves.All(); len(moves) != 1 || moves[0].Directory != other(home) || moves[0].OffsetLag != 1 {
 			t.Errorf("moves: %+v", moves)
 		}
 		require.NoError(t, end())
@@ -122,9 +123,9 @@ func TestMoveEndsEarly(t *testing.T) {
 		}
 	}
 	n.stop()
-	for _, d := range n.set.directories {
-		if d.partitions != 0 {
-			t.Errorf("%s holds %d", d.Name, d.partitions)
+	for _, d := range n.set.Dirs.all {
+		if int(d.partitions.Load()) != 0 {
+			t.Errorf("%s holds %d", d.Name, int(d.partitions.Load()))
 		}
 	}
 }
@@ -143,11 +144,11 @@ func TestMoveIsRedirectedWhileItsCopyTakesOver(t *testing.T) {
 		p.receiving.Lock() // holds the copy up
 		asked := strings.Fields("away " + turns)
 		for i, where := range asked {
-			require.NoError(t, n.set.AlterDirectory(moving, at[where]))
+			require.NoError(t, n.set.Moves.AlterDirectory(moving, at[where]))
 			for taking := i > 0; !taking; {
-				n.set.mu.Lock()
-				taking = len(n.set.takingOver) > 0
-				n.set.mu.Unlock()
+				n.set.Moves.mu.Lock()
+				taking = len(n.set.Moves.takingOver) > 0
+				n.set.Moves.mu.Unlock()
 			}
 		}
 		p.receiving.Unlock()
@@ -160,13 +161,13 @@ func TestMoveIsRedirectedWhileItsCopyTakesOver(t *testing.T) {
 		p.moving.Unlock()
 		n.stop()
 		for path, names := range map[string][]string{"/a": directoriesWith(t, fs, "a"), "/b": directoriesWith(t, fs, "b")} {
-			if path == last != slices.Contains(names, "t-0") || len(n.set.takingOver) > 0 {
-				t.Errorf("asked for %v: %s has %v, taking is %v", asked, path, names, n.set.takingOver)
+			if path == last != slices.Contains(names, "t-0") || len(n.set.Moves.takingOver) > 0 {
+				t.Errorf("asked for %v: %s has %v, taking is %v", asked, path, names, n.set.Moves.takingOver)
 			}
 		}
-		for _, d := range n.set.directories {
-			if want := map[bool]int{true: 1}[d.Name == last]; d.partitions != want {
-				t.Errorf("asked for %v: %s holds %d, want %d", asked, d.Name, d.partitions, want)
+		for _, d := range n.set.Dirs.all {
+			if want := map[bool]int{true: 1}[d.Name == last]; int(d.partitions.Load()) != want {
+				t.Errorf("asked for %v: %s holds %d, want %d", asked, d.Name, int(d.partitions.Load()), want)
 			}
 		}
 	}
@@ -176,14 +177,14 @@ func TestMoveIsRedirectedWhileItsCopyTakesOver(t *testing.T) {
 func TestDirectoryIsRememberedForAFuturePartition(t *testing.T) {
 	n := newDisksNode(t, vfs.NewMem())
 	for _, name := range []string{"/b", "/b", "/a"} {
-		if err := n.set.AlterDirectory(moving, name); !errors.Is(err, ErrNoLocalReplica) {
+		if err := n.set.Moves.AlterDirectory(moving, name); !errors.Is(err, ErrNoLocalReplica) {
 			t.Fatal(err)
 		}
 	}
-	if err := n.set.AlterDirectory(moving, "/c"); !errors.Is(err, ErrNoSuchDirectory) {
+	if err := n.set.Moves.AlterDirectory(moving, "/c"); !errors.Is(err, ErrNoSuchDirectory) {
 		t.Fatal(err)
 	}
-	if err := n.set.AlterDirectory(moving, "/b/"); !errors.Is(err, ErrNoLocalReplica) {
+	if err := n.set.Moves.AlterDirectory(moving, "/b/"); !errors.Is(err, ErrNoLocalReplica) {
 		t.Fatal(err)
 	}
 	n.topic("t", 1, 1)
@@ -241,7 +242,7 @@ func TestDiskWithoutRoomForACopy(t *testing.T) {
 	home := p.Directory()
 	dir := other(home)[1:]
 	full.Store(&dir)
-	require.NoError(t, n.set.AlterDirectory(moving, other(home)))
+	require.NoError(t, n.set.Moves.AlterDirectory(moving, other(home)))
 	n.awaitMoves()
 	if p.Directory() != home {
 		t.Errorf("in %s", p.Directory())

@@ -15,8 +15,6 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -48,8 +46,9 @@ type partitionID struct {
 
 // normalEpochs stores the normal epochs, and writes their file in the background.
 type normalEpochs struct {
-	disk    *storage.Disk
-	waiting *workQueue[normalWaiter]
+	*host
+	waiting    *workQueue[normalWaiter]
+	checkpoint replicaCheckpoint
 
 	write sync.Mutex // held while the file is written; before mu
 	mu    struct {
@@ -65,8 +64,9 @@ type normalWaiter struct {
 	epoch     model.LeaderEpoch
 }
 
-func newNormalEpochs(o Options) *normalEpochs {
-	n := &normalEpochs{disk: o.Disk, waiting: newWorkQueue[normalWaiter]()}
+func newNormalEpochs(h *host) *normalEpochs {
+	n := &normalEpochs{host: h, waiting: newWorkQueue[normalWaiter]()}
+	n.checkpoint.wake = make(chan struct{}, 1)
 	n.mu.epochs = make(map[partitionID]replicaPoint)
 	return n
 }
@@ -118,6 +118,9 @@ func (n *normalEpochs) of(key partitionID) model.LeaderEpoch {
 	return model.NoLeaderEpoch
 }
 
+// has reports whether a partition has a normal epoch.
+func (n *normalEpochs) has(key partitionID) bool { return n.of(key) != model.NoLeaderEpoch }
+
 // save queues an epoch to be written. The partition's normalSaved is called once it is durable.
 func (n *normalEpochs) save(p *Partition, epoch model.LeaderEpoch) {
 	n.waiting.add(normalWaiter{p, epoch})
@@ -131,21 +134,18 @@ func (n *normalEpochs) drop(key partitionID) {
 	n.mu.dropped = true
 }
 
-// forgetPurged removes the epochs of purged topics, also of those whose entries a restart has brought back. A mirror creates
-// a topic with the id that it had before, and an old entry would make the new partition count as lost.
-func (s *Set) forgetPurged(image *meta.Image) {
-	n := s.normalEpochs
-	if !s.started {
-		held := sync.OnceValue(s.heldPartitions)
-		for id := range n.points() {
-			if !image.Holds(id.topic) && !held()[id] {
-				n.drop(id)
-			}
+// dropUnless drops the epochs of partitions that are neither wanted nor have a directory. A restart brings dropped ones back.
+func (n *normalEpochs) dropUnless(wanted func(partitionID) bool, held func() map[partitionID]bool) {
+	held = sync.OnceValue(held)
+	for id := range n.points() {
+		if !wanted(id) && !held()[id] {
+			n.drop(id)
 		}
 	}
-	if image.Mirrors == nil {
-		return
-	}
+}
+
+// saveDrops writes the file if it has entries that were dropped.
+func (n *normalEpochs) saveDrops() {
 	n.mu.Lock()
 	dropped := n.mu.dropped
 	n.mu.Unlock()
@@ -155,11 +155,11 @@ func (s *Set) forgetPurged(image *meta.Image) {
 }
 
 // forget durably removes the epoch of a partition that has no directory, and so has lost the records that the epoch
-// vouches for. first removes it from the checkpoint, which must never be ahead of this file.
-func (n *normalEpochs) forget(key partitionID, first func(partitionID) error) error {
+// vouches for. It is first removed from the checkpoint, which must never be ahead of this file.
+func (n *normalEpochs) forget(key partitionID) error {
 	n.write.Lock()
 	defer n.write.Unlock()
-	if err := first(key); err != nil {
+	if err := n.forgetCheckpoint(key); err != nil {
 		return err
 	}
 	n.mu.Lock()
@@ -171,7 +171,7 @@ func (n *normalEpochs) forget(key partitionID, first func(partitionID) error) er
 	delete(n.mu.epochs, key)
 	data := formatPoints(n.mu.epochs, false)
 	n.mu.Unlock()
-	return n.disk.WriteFile(normalFile, data)
+	return n.options.Disk.WriteFile(normalFile, data)
 }
 
 // pausePerEntry is the pause after the file was written, for each of its entries. When a node
@@ -179,14 +179,14 @@ func (n *normalEpochs) forget(key partitionID, first func(partitionID) error) er
 // would be written as often. With 10,000 entries that takes some 8 ms of CPU time.
 const pausePerEntry = 3 * time.Microsecond
 
-// run saves until ctx ends, and signals saved each time.
-func (n *normalEpochs) run(ctx context.Context, saved chan struct{}) {
+// run saves until ctx ends, and has the checkpoint follow.
+func (n *normalEpochs) run(ctx context.Context) {
 	for waiting := range n.waiting.batches(ctx) {
 		entries, err := n.saveWaiting(waiting)
 		if err != nil {
 			return // the disk is fenced, which stops the node
 		}
-		signal(saved)
+		signal(n.checkpoint.wake)
 		_ = retry.Sleep(ctx, time.Duration(entries)*pausePerEntry)
 	}
 }
@@ -206,7 +206,7 @@ func (n *normalEpochs) saveWaiting(waiting []normalWaiter) (entries int, err err
 	entries = len(n.mu.epochs)
 	n.mu.dropped = false
 	n.mu.Unlock()
-	err = n.disk.WriteFile(normalFile, data)
+	err = n.options.Disk.WriteFile(normalFile, data)
 	n.write.Unlock()
 	if err != nil {
 		return entries, err

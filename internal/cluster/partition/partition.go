@@ -20,7 +20,7 @@ type Partition struct {
 	name  model.TopicPartition
 	topic model.TopicID
 	set   *Set
-	// incarnation is the topic's when the log was opened; see earlier_copies.go.
+	// incarnation is the topic's when the log was opened; see incarnation.go.
 	incarnation uint64
 	// current is the log, in the log directory dir. Both change with role held exclusively, when the log has moved to
 	// another directory. A reader may find the old log closed then (onLog).

@@ -49,10 +49,10 @@ func (p *Push) Send() {
 }
 
 // pushTo sends what is due to those of the replicas that are on other nodes.
-func (s *Set) pushTo(replicas []model.NodeID) {
+func (h *host) pushTo(replicas []model.NodeID) {
 	for _, node := range replicas {
-		if node != s.node {
-			s.options.Peers.PushToFollower(node)
+		if node != h.node {
+			h.options.Peers.PushToFollower(node)
 		}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -25,8 +26,8 @@ import (
 //  2. Package restorepoint appends the store's records, and calls Finish.
 //  3. The same metadata is applied again, and the replica leads.
 //
-// Its normal epoch is saved only after step 3. So after a crash, or on the next elected replica, needsRefill decides
-// the same again.
+// Its normal epoch is saved only after step 3. So after a crash, or on the next elected replica, lifecycle.NeedsRefill
+// decides the same again.
 
 // Refill is a replica that waits to lead in an epoch. Its methods return ErrNotLeader once that epoch has ended.
 type Refill struct {
@@ -42,15 +43,43 @@ type Refill struct {
 // StoredTails looks a partition up in a restore point.
 type StoredTails func(*meta.Topic, model.Partition) replica.StoredTail
 
+// Refills has the refills of a node.
+type Refills struct {
+	*host
+	// begun is set from when a Refill begins until announce signals due, which has capacity 1.
+	begun atomic.Bool
+	due   chan struct{}
+}
+
+// announce is called when an image is applied.
+func (f *Refills) announce() {
+	if f.begun.Swap(false) {
+		signal(f.due)
+	}
+}
+
+// Due receives a value when All may have more.
+func (f *Refills) Due() <-chan struct{} { return f.due }
+
+// All returns the refills that are not finished.
+func (f *Refills) All() (all []*Refill) {
+	for p := range f.table.all() {
+		if r := p.refill.Load(); r != nil && !r.finished.Load() {
+			all = append(all, r)
+		}
+	}
+	return all
+}
+
 // addStoredTails gives the placements whose only copy this node may have their tails in the newest restore point. It is
 // called at the start, since a disk can lose records without a trace: by a power loss, or as an old snapshot.
-func (s *Set) addStoredTails(image *meta.Image, placements []placement) {
-	if s.options.StoredTails == nil || !hasPoint(&image.Bucket) {
+func (f *Refills) addStoredTails(image *meta.Image, placements []placement) {
+	if f.options.StoredTails == nil || !hasPoint(&image.Bucket) {
 		return
 	}
-	read := sync.OnceValue(func() StoredTails { return s.options.StoredTails(image) })
+	read := sync.OnceValue(func() StoredTails { return f.options.StoredTails(image) })
 	for i := range placements {
-		if to := &placements[i]; to.tiered && slices.Equal(to.next.ISR, []model.NodeID{s.node}) {
+		if to := &placements[i]; to.tiered && slices.Equal(to.next.ISR, []model.NodeID{f.node}) {
 			lookUp := read()
 			to.tailUnknown = lookUp == nil
 			if lookUp != nil {
@@ -65,12 +94,12 @@ func hasPoint(b *meta.Bucket) bool { return b.Newest.Key != "" || len(b.Sources)
 
 // mayHaveLostEnd reports whether the disk itself suggests that a log which was just opened has lost committed records.
 func (p *Partition) mayHaveLostEnd(to *placement) bool {
-	if p.log().EndOffset() < p.set.committedBefore(p.id()) {
+	if p.log().EndOffset() < p.set.normalEpochs.committedBefore(p.id()) {
 		return true
 	}
 	unreplayed := func(a storage.Aside) bool { return a.Kind == storage.AsideUnreplayed }
 	return p.dir.Load().Rebooted &&
-		(settings.FlushRelaxed(to.values.FlushMessages, to.values.FlushInterval) || slices.ContainsFunc(p.set.existingAsides(), unreplayed))
+		(settings.FlushRelaxed(to.values.FlushMessages, to.values.FlushInterval) || slices.ContainsFunc(p.set.Asides.all(), unreplayed))
 }
 
 // holdForRefill returns the placement to apply: to itself, or one without a leader while the log has to be refilled. It
@@ -87,13 +116,13 @@ func (p *Partition) holdForRefill(to *placement) (_ *placement, finished *Refill
 		p.refill.Store(nil)
 		return to, nil, nil
 	case current && !r.finished.Load():
-	case !current && p.needsRefill(prev, to):
+	case !current && lifecycle.NeedsRefill(p.election(prev, to)):
 		if err := p.rememberRefill(to); err != nil {
 			return nil, nil, err
 		}
 		p.refillDue = true
 		p.refill.Store(&Refill{Partition: p, Epoch: to.next.LeaderEpoch, Since: time.Now(), before: prev})
-		p.set.refillBegun.Store(true)
+		p.set.Refills.begun.Store(true)
 	default:
 		if current {
 			finished = r
@@ -108,14 +137,8 @@ func (p *Partition) holdForRefill(to *placement) (_ *placement, finished *Refill
 	return &held, nil, nil
 }
 
-// needsRefill reports whether this node is elected, and may lack records that the store has. A clean election of an
-// intact replica never depends on the store.
-func (p *Partition) needsRefill(prev *State, to *placement) bool {
-	// Such an election follows an epoch without a leader, or a start of the node.
-	handedOver := prev.Leader != model.NoNode && to.next.LeaderEpoch <= prev.LeaderEpoch+1
-	if to.next.Leader != p.set.node || to.next.LeaderEpoch == 0 || handedOver {
-		return false
-	}
+// election describes the replica at the start of a leader epoch.
+func (p *Partition) election(prev *State, to *placement) lifecycle.Election {
 	image := p.set.image.Load()
 	normal := p.set.normalEpochs.of(p.id())
 	if prev.Leading {
@@ -125,30 +148,15 @@ func (p *Partition) needsRefill(prev *State, to *placement) bool {
 	if !image.Version.RecordsUncleanElections() {
 		unclean = electedUncleanly(&prev.Partition, to.next) || controller.RecoveredIn(to.next.LeaderEpoch) > max(normal, 0)
 	}
-	alone := len(to.next.ISR) == 1
 	// The logs that a restore has just built are new too, but have the records of its point.
 	built := image.Bucket.Newest.Key == "" && to.next.LeaderEpoch <= to.undeleted
-	hasTail := to.tiered && hasPoint(&image.Bucket) && !built
-	switch {
-	case p.refillDue, alone && replica.LacksRemote(p.log(), to.start, to.remote):
-		return true
-	case unclean, alone && p.holes.Load() != nil:
-		return hasTail || to.remote.Exists()
+	return lifecycle.Election{
+		Elected:    to.next.Leader == p.set.node && to.next.LeaderEpoch > 0,
+		HandedOver: prev.Leader != model.NoNode && to.next.LeaderEpoch <= prev.LeaderEpoch+1,
+		Unclean:    unclean, Alone: len(to.next.ISR) == 1, HasEpoch: normal != model.NoLeaderEpoch, HasHoles: p.holes.Load() != nil,
+		Due: p.refillDue, HasRemote: to.remote.Exists(), LacksRemote: replica.LacksRemote(p.log(), to.start, to.remote),
+		HasTail: to.tiered && hasPoint(&image.Bucket) && !built,
 	}
-	return alone && normal == model.NoLeaderEpoch && hasTail // the log is new on this disk
-}
-
-// RefillsDue receives a value when Refills may have more.
-func (s *Set) RefillsDue() <-chan struct{} { return s.refillsDue }
-
-// Refills returns the refills that are not finished.
-func (s *Set) Refills() (all []*Refill) {
-	for p := range s.All() {
-		if r := p.refill.Load(); r != nil && !r.finished.Load() {
-			all = append(all, r)
-		}
-	}
-	return all
 }
 
 // Log returns the log, for reading.

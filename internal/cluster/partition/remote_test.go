@@ -114,8 +114,8 @@ func TestTheCleanerRefusesALogWithRecordsThatAreOnlyRemote(t *testing.T) {
 	p := n.create(self)
 	n.commit("a", "b")
 	n.apply(n.uploadBatches(2, stamped(0, 0, "a", "b")), topicSetting("cleanup.policy", "compact"))
-	n.set.compactRound(t.Context(), time.Now())
-	if err := n.set.Uncleanable(p); err == nil || !strings.Contains(err.Error(), errRemoteOnly.Error()) {
+	n.set.Cleaner.compactRound(t.Context(), time.Now())
+	if err := n.set.Cleaner.Uncleanable(p); err == nil || !strings.Contains(err.Error(), errRemoteOnly.Error()) {
 		t.Fatal(err)
 	}
 }
@@ -125,8 +125,8 @@ func TestTheCleanerAcceptsAFollowerThatHearsOfTheLogStartFirst(t *testing.T) {
 	p := n.create(2, self)
 	n.apply(topicSetting("cleanup.policy", "compact,delete"))
 	replicate(t, p, peers, 2, 3, stamped(2, 0, "c"))
-	n.set.compactRound(t.Context(), time.Now())
-	require.NoError(t, n.set.Uncleanable(p))
+	n.set.Cleaner.compactRound(t.Context(), time.Now())
+	require.NoError(t, n.set.Cleaner.Uncleanable(p))
 }
 
 // Between the steps of a change of role, deleted records must not seem to be only in the store.

@@ -36,114 +36,110 @@ type replicaPoint struct {
 type replicaCheckpoint struct {
 	wake chan struct{} // capacity 1
 
-	mu      sync.Mutex // held while the file is written; after normalEpochs.write, and before Set.mu and Partition.mu
+	mu      sync.Mutex // held while the file is written; after normalEpochs.write, and before the table's lock and Partition.mu
 	points  map[partitionID]replicaPoint
 	written []byte
 }
 
-// loadNormalEpochs reads both files. If the normal epochs are damaged, it calls Options.Incomplete, and then rebuilds them from
+// load reads both files. If the normal epochs are damaged, it calls Options.Incomplete, and then rebuilds them from
 // the checkpoint.
-func (s *Set) loadNormalEpochs() error {
-	points, err := readPoints(s.options.FS, filepath.Join(s.options.Dir, checkpointFile), true)
+func (n *normalEpochs) load(held func() map[partitionID]bool) error {
+	points, err := readPoints(n.options.FS, filepath.Join(n.options.Dir, checkpointFile), true)
 	switch {
 	case errors.Is(err, errPointsDamaged):
-		s.logger.Warn("A checkpoint is damaged, and is written again", "error", err)
+		n.logger.Warn("A checkpoint is damaged, and is written again", "error", err)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	s.checkpoint.points = points
-	normal, err := readPoints(s.options.FS, filepath.Join(s.options.Dir, normalFile), false)
+	n.checkpoint.points = points
+	normal, err := readPoints(n.options.FS, filepath.Join(n.options.Dir, normalFile), false)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(points) == 0:
 		return nil
 	case err == nil:
-		err = s.checkNotOutdated(normal, points)
+		err = n.checkNotOutdated(normal, points, sync.OnceValue(held))
 	case !errors.Is(err, errPointsDamaged) && !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
 	if err == nil {
-		s.normalEpochs.set(normal)
+		n.set(normal)
 		return nil
 	}
-	if s.options.Incomplete == nil {
+	if n.options.Incomplete == nil {
 		return err
 	}
-	if err := s.options.Incomplete(err); err != nil {
+	if err := n.options.Incomplete(err); err != nil {
 		return err
 	}
-	s.normalEpochs.set(points)
-	return s.normalEpochs.rewrite()
+	n.set(points)
+	return n.rewrite()
 }
 
 // checkNotOutdated returns an error if the checkpoint knows of a later epoch than normalFile. An entry that normalFile lacks may have
 // been dropped with its partition, so it counts only if the partition's directory exists.
-func (s *Set) checkNotOutdated(normal, points map[partitionID]replicaPoint) error {
-	var held map[partitionID]bool
+func (n *normalEpochs) checkNotOutdated(normal, points map[partitionID]replicaPoint, held func() map[partitionID]bool) error {
 	for id, point := range points {
 		known, ok := normal[id]
-		if !ok && held == nil {
-			held = s.heldPartitions()
-		}
-		if ok && known.normal < point.normal || !ok && held[id] {
-			return fmt.Errorf("%s is older than %s", filepath.Join(s.options.Dir, normalFile), checkpointFile)
+		if ok && known.normal < point.normal || !ok && held()[id] {
+			return fmt.Errorf("%s is older than %s", filepath.Join(n.options.Dir, normalFile), checkpointFile)
 		}
 	}
 	return nil
 }
 
 // committedBefore returns how far an earlier process knew a replica to be committed.
-func (s *Set) committedBefore(id partitionID) model.Offset {
-	normal := s.normalEpochs.of(id)
-	s.checkpoint.mu.Lock()
-	defer s.checkpoint.mu.Unlock()
-	if point, ok := s.checkpoint.points[id]; ok && point.normal == normal {
+func (n *normalEpochs) committedBefore(id partitionID) model.Offset {
+	normal := n.of(id)
+	n.checkpoint.mu.Lock()
+	defer n.checkpoint.mu.Unlock()
+	if point, ok := n.checkpoint.points[id]; ok && point.normal == normal {
 		return point.committed
 	}
 	return 0
 }
 
 // checkpointLoop writes the file soon after it was asked to, until ctx ends.
-func (s *Set) checkpointLoop(ctx context.Context) {
+func (n *normalEpochs) checkpointLoop(ctx context.Context) {
 	for {
 		select {
-		case <-s.checkpoint.wake:
+		case <-n.checkpoint.wake:
 		case <-ctx.Done():
 			return
 		}
 		if retry.Sleep(ctx, checkpointDelay) != nil {
 			return
 		}
-		if s.writeCheckpoint() != nil {
+		if n.writeCheckpoint() != nil {
 			return // the disk is fenced, which stops the node
 		}
 	}
 }
 
 // writeCheckpoint brings the file up to date. It never gets ahead of normalFile.
-func (s *Set) writeCheckpoint() error {
-	s.normalEpochs.write.Lock()
-	points := s.normalEpochs.points()
-	c := &s.checkpoint
+func (n *normalEpochs) writeCheckpoint() error {
+	n.write.Lock()
+	points := n.points()
+	c := &n.checkpoint
 	c.mu.Lock()
-	s.normalEpochs.write.Unlock()
+	n.write.Unlock()
 	defer c.mu.Unlock()
 	for id, point := range points {
 		if before := c.points[id]; before.normal == point.normal {
 			point.committed = before.committed
 		}
-		if p := s.Find(id.topic, id.partition); p != nil {
+		if p := n.table.find(id); p != nil {
 			p.mu.Lock()
 			point.committed = p.mu.replica.Committed()
 			p.mu.Unlock()
 		}
 		points[id] = point
 	}
-	return s.writePointsLocked(points)
+	return n.writePointsLocked(points)
 }
 
 // forgetCheckpoint durably removes a partition's entry.
-func (s *Set) forgetCheckpoint(id partitionID) error {
-	c := &s.checkpoint
+func (n *normalEpochs) forgetCheckpoint(id partitionID) error {
+	c := &n.checkpoint
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.points[id]; !ok {
@@ -151,15 +147,15 @@ func (s *Set) forgetCheckpoint(id partitionID) error {
 	}
 	points := maps.Clone(c.points)
 	delete(points, id)
-	return s.writePointsLocked(points)
+	return n.writePointsLocked(points)
 }
 
-func (s *Set) writePointsLocked(points map[partitionID]replicaPoint) error {
-	c := &s.checkpoint
+func (n *normalEpochs) writePointsLocked(points map[partitionID]replicaPoint) error {
+	c := &n.checkpoint
 	data := formatPoints(points, true)
 	if bytes.Equal(data, c.written) || len(points)+len(c.points) == 0 {
 		return nil
 	}
 	c.points, c.written = points, slices.Clip(data)
-	return s.options.Disk.WriteFile(checkpointFile, data)
+	return n.options.Disk.WriteFile(checkpointFile, data)
 }

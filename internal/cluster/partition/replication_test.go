@@ -5,6 +5,7 @@ import (
 	"errors"
 	"testing"
 
+	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -174,7 +175,7 @@ func TestNormalEpochsAreFoundAgain(t *testing.T) {
 		t.Errorf("normal in epoch %d after a crash", epoch)
 	}
 	// A directory that is gone takes with it what its epoch stood for.
-	require.NoError(t, again.set.normalEpochs.forget(p.id(), again.set.forgetCheckpoint))
+	require.NoError(t, again.set.normalEpochs.forget(p.id()))
 	third := newNode(t, crashed.Crash())
 	require.NoError(t, third.set.Load())
 	if epoch := third.set.normalEpochs.of(p.id()); epoch != model.NoLeaderEpoch {
@@ -191,7 +192,7 @@ func TestAReplicaThatHasLeftGetsNoNormalEpoch(t *testing.T) {
 	_, err := n.set.normalEpochs.saveWaiting([]normalWaiter{{p, 0}})
 	require.NoError(t, err)
 	n.create(self)
-	if found, ok := n.set.losses.of(p.name); ok {
+	if found := n.set.table.entry(p.name).loss; found.kind != lifecycle.NoLoss {
 		t.Errorf("the new replica counts as damaged: %v", found.cause)
 	}
 }

@@ -25,42 +25,36 @@ type NewLog struct {
 // SetLeftoversAside moves existing partition directories of the named topics out of the way. The topics must not be in
 // the metadata. Such directories may be left by a crashed restore, but are not deleted, since an operator may have put
 // them there.
-func (s *Set) SetLeftoversAside(topics map[string]bool) error {
-	var names []model.TopicPartition
-	s.mu.RLock()
-	for name := range s.locations {
-		if topics[name.Topic] {
-			names = append(names, name)
+func (l *LogDirs) SetLeftoversAside(topics map[string]bool) error {
+	for _, name := range l.table.names() {
+		if !topics[name.Topic] {
+			continue
 		}
-	}
-	s.mu.RUnlock()
-	for _, name := range names {
-		for _, d := range s.locationsOf(name) {
-			if err := s.setAside(d.dir(name), "a restore needs its name"); err != nil {
+		for _, d := range l.table.entry(name).at {
+			if err := l.setAside(d, name, storage.AsideForeign, "a restore needs its name"); err != nil {
 				return err
 			}
-			s.removeLocation(name, d)
 		}
 	}
 	return nil
 }
 
 // BuildLogs creates empty logs, passes them to fill in the order of all, and closes them. On success the logs are durable.
-func (s *Set) BuildLogs(all []NewLog, fill func([]*storage.Log) error) error {
-	placements := make([]placement, len(all))
-	for i, l := range all {
-		placements[i] = placement{name: l.Name, topic: l.Topic}
+func (l *LogDirs) BuildLogs(all []NewLog, fill func([]*storage.Log) error) error {
+	subjects := make([]*subject, len(all))
+	var fresh []*subject
+	for i, n := range all {
+		subjects[i] = &subject{name: n.Name, id: partitionID{n.Topic, n.Name.Partition}, at: l.directoryOf(n.Name, n.Topic)}
+		if subjects[i].at == nil { // otherwise an earlier attempt has begun it
+			fresh = append(fresh, subjects[i])
+		}
 	}
-	s.makeDirs(placements)
+	l.create(fresh)
 	logs := make([]*storage.Log, len(all))
 	err := forEachLog(len(all), func(i int) (err error) {
-		at := placements[i].made
-		if at == nil {
-			if at, err = s.locate(&placements[i]); err != nil {
-				return err
-			}
+		if err = subjects[i].err; err == nil {
+			logs[i], err = l.openNew(all[i], subjects[i].at, false)
 		}
-		logs[i], err = s.openNew(all[i], at, false)
 		return err
 	})
 	if err == nil {
@@ -75,22 +69,22 @@ func (s *Set) BuildLogs(all []NewLog, fill func([]*storage.Log) error) error {
 }
 
 // DiscardLogs deletes logs that BuildLogs has created. It skips logs that a partition has opened.
-func (s *Set) DiscardLogs(all []NewLog) error {
+func (l *LogDirs) DiscardLogs(all []NewLog) error {
 	var failures []error
 	logs := make(map[*directory][]*storage.Log)
 	names := make(map[*directory][]model.TopicPartition)
-	for _, l := range all {
-		at := s.directoryOf(l.Name, l.Topic)
-		if at == nil || s.Get(l.Name) != nil {
+	for _, n := range all {
+		at := l.directoryOf(n.Name, n.Topic)
+		if at == nil || l.table.get(n.Name) != nil {
 			continue
 		}
-		log, err := s.openNew(l, at, true)
+		log, err := l.openNew(n, at, true)
 		if err != nil {
 			failures = append(failures, err)
 			continue
 		}
 		logs[at] = append(logs[at], log)
-		names[at] = append(names[at], l.Name)
+		names[at] = append(names[at], n.Name)
 	}
 	for at := range logs {
 		if err := at.Disk.Delete(logs[at]...); err != nil {
@@ -98,16 +92,16 @@ func (s *Set) DiscardLogs(all []NewLog) error {
 			continue
 		}
 		for _, name := range names[at] {
-			s.removeLocation(name, at)
+			l.table.removeLocation(name, at)
 		}
 	}
 	return errors.Join(failures...)
 }
 
-func (s *Set) openNew(l NewLog, at *directory, closed bool) (*storage.Log, error) {
+func (l *LogDirs) openNew(n NewLog, at *directory, closed bool) (*storage.Log, error) {
 	log, _, err := storage.Open(storage.Options{
-		FS: s.options.FS, Disk: at.Disk, Dir: at.dir(l.Name), TopicPartition: l.Name, Config: logConfig(*l.Values), Logger: s.logger,
-		CleanShutdown: closed, Start: l.Start,
+		FS: l.options.FS, Disk: at.Disk, Dir: at.dir(n.Name), TopicPartition: n.Name, Config: logConfig(*n.Values), Logger: l.logger,
+		CleanShutdown: closed, Start: n.Start,
 	})
 	return log, err
 }

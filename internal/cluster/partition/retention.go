@@ -16,9 +16,15 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// retentionLoop deletes old records and forgets silent producers, until ctx ends.
-func (s *Set) retentionLoop(ctx context.Context) {
-	upkeep := s.options.Maintenance
+// Retention moves the starts of a node's logs, for retention, DeleteRecords and full disks, and removes the segments below them.
+type Retention struct {
+	*host
+	dirs *LogDirs
+}
+
+// run deletes old records and forgets silent producers, until ctx ends. It calls checked after each search for old records.
+func (r *Retention) run(ctx context.Context, checked func()) {
+	upkeep := r.options.Maintenance
 	retention := time.NewTicker(upkeep.RetentionInterval)
 	defer retention.Stop()
 	expiration := time.NewTicker(cmp.Or(upkeep.ProducerExpirationInterval, upkeep.RetentionInterval))
@@ -29,15 +35,14 @@ func (s *Set) retentionLoop(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-retention.C:
-			s.ApplyRetention(ctx, model.TimestampOf(time.Now()), s.All(), nil)
-			s.removeBelowStarts(ctx)
-			s.removeExpiredAsides(time.Now())
-			signal(s.checkpoint.wake)
+			r.Apply(ctx, model.TimestampOf(time.Now()), r.table.all(), nil)
+			r.removeBelowStarts(ctx)
+			checked()
 		case <-expiration.C:
-			s.expireProducers()
+			r.expireProducers()
 		case <-upkeep.Producers.Crowded():
 			if began := time.Now(); began.After(earliest) {
-				s.expireProducers()
+				r.expireProducers()
 				earliest = began.Add(max(time.Second, 100*time.Since(began))) // at most a hundredth of a core
 			}
 		}
@@ -45,16 +50,16 @@ func (s *Set) retentionLoop(ctx context.Context) {
 }
 
 // expireProducers forgets the producers that have been silent for producer.id.expiration.ms.
-func (s *Set) expireProducers() {
+func (r *Retention) expireProducers() {
 	now := model.TimestampOf(time.Now())
 	var after time.Duration // the same in all topics
-	for p := range s.All() {
+	for p := range r.table.all() {
 		p.log().ExpireProducers(now)
 		if values := p.Values(); values != nil {
 			after = values.ProducerIDExpiration
 		}
 	}
-	s.options.Maintenance.Producers.ExpireReservations(now, after)
+	r.options.Maintenance.Producers.ExpireReservations(now, after)
 }
 
 // RemoteObjects yields the objects of a remote log; see policy.RetentionStart. It may be called concurrently.
@@ -63,23 +68,23 @@ type RemoteObjects func(*model.RemoteLog) iter.Seq[model.RemoteObject]
 // retentionParallelism is how many partitions may wait for RemoteObjects at once.
 const retentionParallelism = 16
 
-// ApplyRetention moves the starts of those partitions that this node leads past the segments and objects that exceed
-// retention.ms or retention.bytes. The Set calls it regularly without objects, so that it does not depend on the object store.
+// Apply moves the starts of those partitions that this node leads past the segments and objects that exceed
+// retention.ms or retention.bytes. It is called regularly without objects, so that it does not depend on the object store.
 //
 // A record is deleted only if it has expired by the same clock reading both before and after the settings were confirmed.
 // So it had expired under the settings in force, however long the node is held up.
-func (s *Set) ApplyRetention(ctx context.Context, now model.Timestamp, partitions iter.Seq[*Partition], objects RemoteObjects) {
+func (r *Retention) Apply(ctx context.Context, now model.Timestamp, partitions iter.Seq[*Partition], objects RemoteObjects) {
 	var due []*Deletion
 	for p := range partitions {
 		due = append(due, &Deletion{Partition: p, Before: math.MaxInt64, epoch: p.State().LeaderEpoch})
 	}
-	if due = keepExpired(due, now, objects); len(due) == 0 || !s.settingsAreCurrent(ctx) {
+	if due = keepExpired(due, now, objects); len(due) == 0 || !r.settingsAreCurrent(ctx) {
 		return
 	}
 	due = keepExpired(due, now, objects)
 	ctx, cancel := context.WithTimeout(ctx, confirmWait)
 	defer cancel()
-	s.advanceStarts(ctx, due) // what fails is found again by the next round
+	r.advanceStarts(ctx, due) // what fails is found again by the next round
 }
 
 // keepExpired lowers deletions to what retention calls for, and returns those that still delete something.
@@ -133,8 +138,8 @@ func (p *Partition) tieredRetentionStart(now model.Timestamp, objects RemoteObje
 	return policy.RetentionStart(policy.TotalRetention(p.Values()), &tiers, listed, now), nil
 }
 
-func (s *Set) removeBelowStarts(ctx context.Context) {
-	for p := range s.All() {
+func (r *Retention) removeBelowStarts(ctx context.Context) {
+	for p := range r.table.all() {
 		if ctx.Err() == nil {
 			p.RemoveBelowStart()
 		}

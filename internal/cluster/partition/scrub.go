@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -80,18 +81,16 @@ func (s *scrubStats) update(change func(*storage.ScrubStats)) storage.ScrubStats
 func (s *scrubStats) get() storage.ScrubStats { return s.update(func(*storage.ScrubStats) {}) }
 
 // ScrubStats returns the counts of the background check in the log directory with a Directory.Name.
-func (s *Set) ScrubStats(name string) storage.ScrubStats {
-	for _, d := range s.directories {
-		if d.Name == name {
-			return d.scrubbed.get()
-		}
+func (l *LogDirs) ScrubStats(name string) storage.ScrubStats {
+	if d := l.named(name); d != nil {
+		return d.scrubbed.get()
 	}
 	return storage.ScrubStats{}
 }
 
 // scrubber checks the logs of one directory, in the order of their names.
 type scrubber struct {
-	set *Set
+	*host
 	dir *directory
 
 	name    string // of the partition that is being checked
@@ -100,14 +99,14 @@ type scrubber struct {
 	savedAt time.Time
 }
 
-// scrubLoop checks a directory's logs until ctx ends. Every start ends an interrupted pass and then makes a whole one: disks are
+// runScrubber checks a directory's logs until ctx ends. Every start ends an interrupted pass and then makes a whole one: disks are
 // often damaged while their node is down, and alarms do not outlive the process.
-func (s *Set) scrubLoop(ctx context.Context, d *directory) {
-	config := s.options.Maintenance.Scrub
+func runScrubber(ctx context.Context, h *host, d *directory) {
+	config := h.options.Maintenance.Scrub
 	if config.BytesPerSecond == 0 {
 		return
 	}
-	c := scrubber{set: s, dir: d, name: scrubBeginning}
+	c := scrubber{host: h, dir: d, name: scrubBeginning}
 	c.load()
 	for rest := min(scrubDelay, config.Interval); retry.Sleep(ctx, rest) == nil; {
 		began := time.Now()
@@ -130,7 +129,7 @@ func (c *scrubber) pass(ctx context.Context) {
 		if name := p.name.String(); name != c.name {
 			c.name, c.offset = name, 0
 		}
-		known, _ := c.set.losses.of(p.name)
+		known := c.table.entry(p.name).loss
 		whole := c.offset == 0
 		err := reader.Check(p.log(), c.offset, func(step storage.ScrubStep) error { return c.pace(ctx, step) })
 		switch {
@@ -147,7 +146,7 @@ func (c *scrubber) pass(ctx context.Context) {
 			p.reportDamage(err)
 		default:
 			complete = false
-			c.set.logger.Warn("The background check could not read a log; the next pass tries again", "partition", p.name, "error", err)
+			c.logger.Warn("The background check could not read a log; the next pass tries again", "partition", p.name, "error", err)
 		}
 	}
 	c.name, c.offset = scrubBeginning, 0
@@ -163,22 +162,21 @@ func (c *scrubber) pass(ctx context.Context) {
 // removed the segment. before is the loss that was known when the check began. Other replicas are replaced instead.
 func (p *Partition) endDamage(before loss) {
 	damage, ok := errors.AsType[*storage.CorruptError](before.cause)
-	if !ok || before.kind != partlyUnreadable || filepath.Ext(damage.Path) != ".log" || p.state.Load().ReplicaCount() > 1 {
+	if !ok || before.kind != lifecycle.PartlyUnreadable || filepath.Ext(damage.Path) != ".log" || p.state.Load().ReplicaCount() > 1 {
 		return
 	}
-	l := &p.set.losses
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if errors.Is(l.all[p.name].cause, damage) {
-		delete(l.all, p.name)
-	}
+	p.set.table.update(p.name, func(e *entry) {
+		if errors.Is(e.loss.cause, damage) {
+			e.loss = loss{}
+		}
+	})
 }
 
 // remaining returns the directory's partitions that this pass has not finished, in order.
 func (c *scrubber) remaining() []*Partition {
 	var all []*Partition
 	names := make(map[*Partition]string)
-	for p := range c.set.All() {
+	for p := range c.table.all() {
 		if name := p.name.String(); p.dir.Load() == c.dir && name >= c.name {
 			all, names[p] = append(all, p), name
 		}
@@ -194,14 +192,14 @@ func (c *scrubber) pace(ctx context.Context, step storage.ScrubStep) error {
 	if time.Since(c.savedAt) >= scrubSaveEvery {
 		c.save()
 	}
-	return retry.Sleep(ctx, c.set.options.Maintenance.Scrub.pause(step))
+	return retry.Sleep(ctx, c.options.Maintenance.Scrub.pause(step))
 }
 
 func (c *scrubber) path() string { return filepath.Join(c.dir.Path, scrubFile) }
 
 // load reads scrubFile. One that makes no sense is ignored.
 func (c *scrubber) load() {
-	data, err := vfs.ReadFile(c.set.options.FS, c.path(), scrubBytesMax)
+	data, err := vfs.ReadFile(c.options.FS, c.path(), scrubBytesMax)
 	if err != nil {
 		return
 	}
@@ -225,7 +223,7 @@ func (c *scrubber) save() {
 	}
 	c.hasFile = true
 	completed := max(c.dir.scrubbed.get().Completed.Unix(), 0)
-	if err := vfs.WriteFile(c.set.options.FS, c.path(), fmt.Appendf(nil, scrubFormat, completed, c.name, int64(c.offset))); err != nil {
-		c.set.logger.Debug("the background check could not save its progress", "error", err)
+	if err := vfs.WriteFile(c.options.FS, c.path(), fmt.Appendf(nil, scrubFormat, completed, c.name, int64(c.offset))); err != nil {
+		c.logger.Debug("the background check could not save its progress", "error", err)
 	}
 }

@@ -22,12 +22,14 @@ const stepPerSecond = scrubCostMin
 // startScrub starts the background check as a new process does, and returns just before its first pass. It needs virtual time.
 func (n *node) startScrub(bytesPerSecond int64) (stop func()) {
 	n.set.options.Maintenance.Scrub = Scrub{BytesPerSecond: bytesPerSecond, Interval: 24 * time.Hour}
-	clear(n.set.losses.all)
+	for name := range n.set.table.troubled() {
+		n.set.table.update(name, func(e *entry) { e.loss = loss{} })
+	}
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
-	for _, d := range n.set.directories {
+	for _, d := range n.set.Dirs.all {
 		d.scrubbed.stats = storage.ScrubStats{}
-		running.Go(func() { n.set.scrubLoop(ctx, d) })
+		running.Go(func() { runScrubber(ctx, n.set.host, d) })
 	}
 	stop = func() { cancel(); running.Wait() }
 	n.t.Cleanup(stop)
@@ -39,7 +41,7 @@ func (n *node) startScrub(bytesPerSecond int64) (stop func()) {
 func (n *node) scrubbedAfter(d time.Duration) storage.ScrubStats {
 	time.Sleep(d)
 	synctest.Wait()
-	return n.set.ScrubStats(n.set.directories[0].Name)
+	return n.set.Dirs.ScrubStats(n.set.Dirs.all[0].Name)
 }
 
 // scrubbedNode has two logs of a megabyte, which take some 32 seconds each at stepPerSecond.
@@ -150,8 +152,8 @@ func TestScrubAlarmOfAnOnlyReplicaLastsAsLongAsTheDamage(t *testing.T) {
 }
 
 func (n *node) expireAll() {
-	n.set.ApplyRetention(n.t.Context(), model.TimestampOf(time.Now().AddDate(1, 0, 0)), n.set.All(), nil)
-	n.set.removeBelowStarts(n.t.Context())
+	n.set.Retention.Apply(n.t.Context(), model.TimestampOf(time.Now().AddDate(1, 0, 0)), n.set.All(), nil)
+	n.set.Retention.removeBelowStarts(n.t.Context())
 }
 
 // The log has three segments, and changes after each step of a pass in turn.
@@ -176,7 +178,7 @@ func TestScrubRaisesNoFalseAlarm(t *testing.T) {
 					t.Fatalf("%s has changed nothing", name)
 				}
 				time.Sleep(5 * time.Minute)
-				for _, d := range c.set.directories {
+				for _, d := range c.set.Dirs.all {
 					if got := d.scrubbed.get(); got.Damaged > 0 || got.Completed.IsZero() {
 						t.Errorf("%s after %d steps: %+v, alarms %+v", name, steps, got, c.set.Alarms())
 					}
@@ -192,11 +194,11 @@ func TestScrubRaisesNoFalseAlarm(t *testing.T) {
 	})
 	f("truncation", plain, func(c *compacting, p *Partition) { require.NoError(c.t, p.log().TruncateTo(1)) })
 	f("a move", plain, func(c *compacting, p *Partition) {
-		require.NoError(c.t, c.set.AlterDirectory(moving, other(p.Directory())))
+		require.NoError(c.t, c.set.Moves.AlterDirectory(moving, other(p.Directory())))
 	})
 	f("tiering", tiered, func(c *compacting, p *Partition) {
 		c.apply(c.uploadBatches(2, stamped(0, 0, "v", "v")))
 		p.ReleaseBelow(p.State().Remote.LocalStart)
-		c.set.removeBelowStarts(c.t.Context())
+		c.set.Retention.removeBelowStarts(c.t.Context())
 	})
 }

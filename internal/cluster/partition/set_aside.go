@@ -1,56 +1,105 @@
 package partition
 
 import (
-	"errors"
-	"fmt"
-	"io/fs"
 	"slices"
-	"sync"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
-	"github.com/chronik/chronik/internal/platform/printable"
 )
 
-// truncatedKeptFor is how long the records that an unclean or doubtful election has cut stay on a replica's disk.
-const truncatedKeptFor = 7 * 24 * time.Hour
-
-// asides lists the directories with records that were set aside.
-type asides struct {
-	mu  sync.Mutex // a leaf
-	all []storage.Aside
+// Asides is the register of the records that a node has set aside, on all its disks. storage.AsideKind has their names, expiries
+// and alarms.
+type Asides struct {
+	*host
+	dirs *LogDirs
 }
 
-func (a *asides) add(found storage.Aside) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if !slices.Contains(a.all, found) {
-		a.all = append(a.all, found)
+// all returns what is set aside, and the logs that no topic claims.
+func (r *Asides) all() []storage.Aside {
+	var all []storage.Aside
+	for _, d := range r.dirs.all {
+		all = append(all, d.Disk.Asides()...)
+	}
+	if !slices.ContainsFunc(r.dirs.all, func(d *directory) bool { return d.Disk == r.options.Disk }) {
+		all = append(all, r.options.Disk.Asides()...)
+	}
+	for name, e := range r.table.troubled() {
+		for _, d := range e.at {
+			if e.unclaimed && d.Disk.HasSegments(name) {
+				all = append(all, storage.Aside{Path: d.absolute(name), Kind: storage.AsideForeign, Of: name})
+			}
+		}
+	}
+	return all
+}
+
+// removeExpired removes the records whose time is up. A removal that fails is repeated by the next call.
+func (r *Asides) removeExpired(now time.Time) {
+	for _, a := range r.all() {
+		if a.Expired(now) && !r.mayBeNeeded(a) {
+			r.logger.Info("Removed records that were set aside, and have expired", "path", a.Path, "error", a.Remove())
+		}
 	}
 }
 
-// existingAsides returns the directories that an operator has not removed.
-func (s *Set) existingAsides() []storage.Aside {
-	s.asides.mu.Lock()
-	all := slices.Clone(s.asides.all)
-	s.asides.mu.Unlock()
-	return slices.DeleteFunc(all, func(a storage.Aside) bool {
-		_, err := s.options.FS.Stat(a.Path)
-		return errors.Is(err, fs.ErrNotExist)
+// mayBeNeeded reports whether damaged files may still have the only copy of some records, because the replica that replaces them is not
+// complete. If their name does not tell the partition, that goes for any replica of this node.
+func (r *Asides) mayBeNeeded(a storage.Aside) bool {
+	if a.Kind != storage.AsideDamaged {
+		return false
+	}
+	names := []model.TopicPartition{a.Of}
+	if a.Of.Topic == "" {
+		names = r.table.names()
+	}
+	return slices.ContainsFunc(names, func(name model.TopicPartition) bool {
+		e := r.table.entry(name)
+		return e.offline != nil || e.loss.kind != lifecycle.NoLoss || e.partition != nil && !e.partition.State().Trusts(r.node)
 	})
 }
 
-// removeExpiredAsides removes the records whose time is up. A removal that fails is repeated by the next call.
-func (s *Set) removeExpiredAsides(now time.Time) {
-	for _, a := range s.existingAsides() {
-		if a.Expires.IsZero() || now.Before(a.Expires) {
-			continue
-		}
-		err := s.options.FS.RemoveAll(a.Path)
-		s.logger.Info("Removed the records that an election has cut", "dir", a.Path, "error", err)
+func (r *Asides) alarm(a storage.Aside) nodeinfo.Alarm {
+	if a.Kind == storage.AsideUnreplayed && !r.hasOnlyReplica() {
+		a.Kind = storage.AsideDamaged // other replicas have its records
 	}
+	return a.Alarm()
+}
+
+// hasOnlyReplica reports whether this node has a partition that no other node has.
+func (r *Asides) hasOnlyReplica() bool {
+	for p := range r.table.all() {
+		if p.state.Load().ReplicaCount() == 1 {
+			return true
+		}
+	}
+	return false
+}
+
+// Unconfirmed returns the evicted records that wait for the object store to confirm them.
+func (r *Asides) Unconfirmed() []storage.Aside {
+	return slices.DeleteFunc(r.all(), func(a storage.Aside) bool { return a.Kind != storage.AsideUnconfirmed })
+}
+
+// Remove removes one of Unconfirmed.
+func (r *Asides) Remove(a storage.Aside) error {
+	err := a.Remove()
+	if err == nil {
+		r.logger.Info("Removed records that were set aside; the object store has them, or they are deleted", "dir", a.Path)
+	}
+	return err
+}
+
+// Keep keeps one of Unconfirmed until an operator removes it.
+func (r *Asides) Keep(a storage.Aside) error {
+	kept, err := a.KeepForEver()
+	if err == nil {
+		r.logger.Warn(onlyCopyMessage, "partition", a.Of, "from", a.Evicted.From, "to", a.Evicted.To, "dir", kept.Path)
+	}
+	return err
 }
 
 // keepCut copies the records aside that a Truncate or StartOver is about to remove, if the effect says so. Deleted records are not copied.
@@ -58,18 +107,17 @@ func (p *Partition) keepCut(e replica.Effect) error {
 	if e.Keep == replica.Discard {
 		return nil
 	}
-	from, expires := p.State().Start, time.Time{}
+	from, kind := p.State().Start, storage.AsideDiverged
 	if e.Kind == replica.Truncate {
 		from = max(from, e.Offset)
 	}
 	if e.Keep == replica.KeepForAWhile {
-		expires = time.Now().Add(truncatedKeptFor)
+		kind = storage.AsideTruncated
 	}
-	a, ok, err := p.log().CopyAside(from, expires)
+	a, ok, err := p.log().CopyAside(from, kind)
 	if !ok {
 		return err
 	}
-	p.set.asides.add(a)
 	if e.Keep == replica.KeepForEver {
 		p.set.logger.Error("The leader lacks committed records, and no decision to give them up is recorded; they are set aside",
 			"partition", p.name, "from", from, "to", p.log().EndOffset(), "dir", a.Path)
@@ -78,47 +126,4 @@ func (p *Partition) keepCut(e replica.Effect) error {
 			"partition", p.name, "from", from, "to", p.log().EndOffset(), "dir", a.Path, "until", a.Expires)
 	}
 	return nil
-}
-
-// asideAlarm describes a directory with records that were set aside.
-func (s *Set) asideAlarm(a storage.Aside) nodeinfo.Alarm {
-	alarm := nodeinfo.Alarm{Topic: a.Of.Topic, Partition: int32(a.Of.Partition), Path: a.Path}
-	read := "Read them with: " + printable.Command("chronik log dump --records %s", a.Path)
-	if a.Kind == storage.AsideUnreplayed && !s.hasOnlyReplica() {
-		a.Kind = storage.AsideDamaged // other replicas have its records
-	}
-	switch a.Kind {
-	case storage.AsideUnreplayed:
-		alarm.Kind = nodeinfo.DamagedReplica
-		alarm.Reason = "The journal was damaged or missing after a power loss. Partitions without another replica may have lost the " +
-			"records that were acknowledged last, and give their offsets to new ones."
-		alarm.Remedy = "Check the disk. Produce again what is missing, and then remove the directory."
-	case storage.AsideDamaged:
-		alarm.Kind, alarm.Reason = nodeinfo.DamagedCopyKept, "Damaged files were set aside."
-		alarm.Remedy = "Check the disk. Remove the directory when all partitions have a leader and their replicas are in sync."
-	case storage.AsideDiverged:
-		alarm.Kind = nodeinfo.CommittedRecordsKept
-		alarm.Reason = "The leader lacks committed records, and no decision to give them up is recorded. This may be their only copy."
-		alarm.Remedy = "Produce again what is needed, and then remove the directory. " + read
-	case storage.AsideTruncated:
-		alarm.Kind = nodeinfo.RecordsSetAside
-		alarm.Reason = fmt.Sprintf("An election has cut records that may have been acknowledged. They are kept until %s.",
-			a.Expires.UTC().Format(time.RFC3339))
-		alarm.Remedy = "Produce again what is needed. " + read
-	case storage.AsideUnconfirmed:
-		alarm.Kind = nodeinfo.RecordsSetAside
-		alarm.Reason = "The replica has started over while the object store was down. Its old records are kept until the store confirms them."
-		alarm.Remedy = "Bring the object store back. The node then removes the directory."
-	}
-	return alarm
-}
-
-// hasOnlyReplica reports whether this node has a partition that no other node has.
-func (s *Set) hasOnlyReplica() bool {
-	for p := range s.All() {
-		if p.state.Load().ReplicaCount() == 1 {
-			return true
-		}
-	}
-	return false
 }

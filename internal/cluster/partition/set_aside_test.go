@@ -40,7 +40,7 @@ func TestWhatOtherElectionsCutIsKeptForSevenDays(t *testing.T) {
 		"unrecorded": cutByAnElection(t, meta.Version4),
 	} {
 		const day = 24 * time.Hour
-		n.set.removeExpiredAsides(time.Now().Add(7*day - time.Hour))
+		n.set.Asides.removeExpired(time.Now().Add(7*day - time.Hour))
 		alarms := n.set.Alarms()
 		if len(alarms) != 1 || alarms[0].Kind != nodeinfo.RecordsSetAside {
 			t.Fatalf("%s: alarms: %+v", election, alarms)
@@ -50,7 +50,7 @@ func TestWhatOtherElectionsCutIsKeptForSevenDays(t *testing.T) {
 		if !bytes.Contains(kept, []byte("in doubt")) {
 			t.Errorf("%s: kept %q", election, kept)
 		}
-		n.set.removeExpiredAsides(time.Now().Add(7 * day))
+		n.set.Asides.removeExpired(time.Now().Add(7 * day))
 		if _, err := n.fs.Stat(alarms[0].Path); err == nil || len(n.set.Alarms()) > 0 {
 			t.Errorf("%s: the records have not expired", election)
 		}

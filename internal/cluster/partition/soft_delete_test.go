@@ -57,7 +57,7 @@ func TestUndeleteSurvivesACrashAtEveryStep(t *testing.T) {
 	require.NoError(t, n.disk.Checkpoint())
 	n.apply(&meta.SoftDeleteTopicRecord{ID: other})
 	n.undelete(self)
-	if n.set.SoftDeletedBytes("/data") == 0 {
+	if n.set.Dirs.SoftDeletedBytes("/data") == 0 {
 		t.Error("the other topic's space is not counted")
 	}
 	undeleted := n.image
@@ -66,11 +66,11 @@ func TestUndeleteSurvivesACrashAtEveryStep(t *testing.T) {
 
 	for i, disk := range append(crashes, mem.Crash()) {
 		after := newNode(t, disk)
-		require.NoError(t, after.set.loadNormalEpochs())
+		require.NoError(t, after.set.normalEpochs.load(after.set.Dirs.heldPartitions))
 		first := []*meta.Image{undeleted, n.image}[i%2]
 		after.set.Apply(meta.Diff(nil, first), first)
 		after.set.Apply(meta.Diff(first, n.image), n.image)
-		got, deleted := after.partition().Offsets(), after.set.SoftDeletedBytes("/data")
+		got, deleted := after.partition().Offsets(), after.set.Dirs.SoftDeletedBytes("/data")
 		if got.Start != 1 || got.End != 3 || deleted != 0 {
 			t.Fatalf("crash %d of %d: %+v, and %d bytes are soft-deleted", i, len(crashes), got, deleted)
 		}
@@ -89,7 +89,7 @@ func TestSoftDeletingALogThatCannotBeOpenedStopsNothing(t *testing.T) {
 	}))
 	n.image = before.image
 	n.apply(&meta.SoftDeleteTopicRecord{ID: topicID})
-	if err := n.disk.Err(); err != nil || n.set.SoftDeletedBytes("/data") == 0 {
+	if err := n.disk.Err(); err != nil || n.set.Dirs.SoftDeletedBytes("/data") == 0 {
 		t.Errorf("the log is not soft-deleted: %v", err)
 	}
 }
@@ -119,7 +119,7 @@ func testRemovedByHand(t *testing.T, file string) {
 		t.Fatalf("%v, offline: %v", err, n.set.Offline(name))
 	}
 	n.apply(&meta.PartitionChangeRecord{Topic: topicID, ISR: both[1:], Elect: true, Leader: 2})
-	if n.set.Get(name) == nil || n.set.SoftDeletedBytes("/data") != 0 {
+	if n.set.Get(name) == nil || n.set.Dirs.SoftDeletedBytes("/data") != 0 {
 		t.Errorf("outside the ISR the replica is not created again: %v", n.set.Offline(name))
 	}
 }
@@ -136,12 +136,12 @@ func TestAPurgedTopicLeavesNoEpochForItsID(t *testing.T) {
 	before.stop()
 
 	n := newNode(t, before.fs)
-	require.NoError(t, n.set.loadNormalEpochs())
+	require.NoError(t, n.set.normalEpochs.load(n.set.Dirs.heldPartitions))
 	n.image = before.image
 	n.set.Apply(meta.Diff(nil, n.image), n.image)
 	n.startDisk()
 	n.create(self)
-	if losses := n.set.losses.snapshot(); len(losses) > 0 {
+	if losses := n.set.table.troubled(); len(losses) > 0 {
 		t.Errorf("the new partition counts as lost: %+v", losses)
 	}
 }
@@ -157,7 +157,7 @@ func TestAMirrorsNewCopyDoesNotInheritAnOldLog(t *testing.T) {
 	before.stop()
 
 	n := newNode(t, before.fs)
-	require.NoError(t, n.set.loadNormalEpochs())
+	require.NoError(t, n.set.normalEpochs.load(n.set.Dirs.heldPartitions))
 	n.image = without
 	n.set.Apply(meta.Diff(nil, n.image), n.image)
 	n.startDisk()

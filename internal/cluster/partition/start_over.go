@@ -16,9 +16,9 @@ import (
 // would rebuild that from are deleted. Computing the state may take reading a segment, which must not block the
 // replication stream. So the leader's reply waits in the partition, and a goroutine of the Set completes it.
 
-// startOverLoop completes the waiting replies until ctx ends.
-func (s *Set) startOverLoop(ctx context.Context) {
-	for partitions := range s.startOvers.batches(ctx) {
+// completeStartOvers completes the waiting replies until ctx ends.
+func completeStartOvers(ctx context.Context, waiting *workQueue[*Partition]) {
+	for partitions := range waiting.batches(ctx) {
 		for _, p := range partitions {
 			if ctx.Err() == nil {
 				p.sendStartOvers()

@@ -26,20 +26,20 @@ func ignoresCase(fs vfs.FS, dir string, entries []vfs.Info) bool {
 }
 
 // IgnoresCase reports whether one of the node's disks takes names that differ only in case for the same.
-func (s *Set) IgnoresCase() bool { return s.ignoresCase.Load() }
+func (l *LogDirs) IgnoresCase() bool { return l.ignoresCase.Load() }
 
 // NewTopicCheck returns a function that refuses the names of new topics for which this node's disks could make no
 // directory, beside the topics of image and those that it has accepted before. It leaves the case of names to the controller
 // once the node's registration tells of its disk. storage.Disk.ReserveDir protects the records whichever name is accepted.
-func (s *Set) NewTopicCheck(image *meta.Image) func(name string) error {
+func (l *LogDirs) NewTopicCheck(image *meta.Image) func(name string) error {
 	var spellings *controller.Spellings
-	if b := image.Brokers.ByID(s.node); s.IgnoresCase() && (b == nil || !b.IgnoresCase) {
-		spellings = controller.SpellingsOn(image, s.node)
+	if b := image.Brokers.ByID(l.node); l.IgnoresCase() && (b == nil || !b.IgnoresCase) {
+		spellings = controller.SpellingsOn(image, l.node)
 	}
 	return func(name string) error {
 		if vfs.ReservedOnWindows(name+"-0") && !filepath.IsLocal(name+"-0") {
 			return wire.Errorf(kerr.InvalidTopicException,
-				"topic name %q begins with a name that Windows reserves for a device, and node %d runs on it; choose another", name, s.node)
+				"topic name %q begins with a name that Windows reserves for a device, and node %d runs on it; choose another", name, l.node)
 		}
 		if err := spellings.Check(name); err != nil {
 			return err

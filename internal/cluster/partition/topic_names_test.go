@@ -56,9 +56,9 @@ func TestTopicsNeverShareADirectory(t *testing.T) {
 func TestNamesThatDifferInCaseAreRefusedOnlyWhereTheDiskIgnoresIt(t *testing.T) {
 	n := newNode(t, vfs.NewWindowsMem())
 	n.create(self)
-	require.NoError(t, n.set.NewTopicCheck(n.image)("T")) // it has seen only an empty directory
+	require.NoError(t, n.set.Dirs.NewTopicCheck(n.image)("T")) // it has seen only an empty directory
 	again := newNode(t, n.fs)
-	check := again.set.NewTopicCheck(n.image)
+	check := again.set.Dirs.NewTopicCheck(n.image)
 	for i, name := range []string{"t", "T", "new", "New", "__consumer_offsets", "__Transaction_State"} {
 		if err := check(name); (err != nil) != (i%2 == 1) {
 			t.Errorf("%s: %v", name, err)
@@ -78,7 +78,7 @@ func TestATopicWithADevicesNameIsSoftDeletedOnWindows(t *testing.T) {
 // A node that was down applies both undeletes at once.
 func TestTopicsThatDifferInCaseAreUndeletedTogether(t *testing.T) {
 	n := newNode(t, vfs.NewWindowsMem())
-	n.set.ignoresCase.Store(true) // the empty directory has not shown it
+	n.set.Dirs.ignoresCase.Store(true) // the empty directory has not shown it
 	n.startDisk()
 	n.apply(&meta.VersionRecord{Version: meta.Newest})
 	like := n.create(self).State().Partition
@@ -101,7 +101,7 @@ func TestTopicsThatDifferInCaseAreUndeletedTogether(t *testing.T) {
 func TestADeletedTopicLeavesItsNameToAnotherSpelling(t *testing.T) {
 	for _, deletion := range []meta.Record{&meta.SoftDeleteTopicRecord{ID: topicID}, &meta.RemoveTopicRecord{ID: topicID}} {
 		n := newNode(t, vfs.NewWindowsMem())
-		n.set.ignoresCase.Store(true) // the empty directory has not shown it
+		n.set.Dirs.ignoresCase.Store(true) // the empty directory has not shown it
 		n.startDisk()
 		n.apply(&meta.VersionRecord{Version: meta.Newest})
 		like := n.create(self).State().Partition

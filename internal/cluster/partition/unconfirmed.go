@@ -51,9 +51,8 @@ const onlyCopyMessage = "Set aside records that cannot be read from the object s
 
 // KeepUnreleased sets records below the local start aside, until an operator removes them.
 func (p *Partition) KeepUnreleased(from, to model.Offset) error {
-	a, ok, err := p.log().CopyRangeAside(from, to, time.Time{})
+	a, ok, err := p.log().CopyRangeAside(from, to, storage.AsideDiverged)
 	if ok {
-		p.set.asides.add(a)
 		p.set.logger.Warn(onlyCopyMessage, "partition", p.name, "from", from, "to", to, "dir", a.Path)
 	}
 	return err
@@ -69,38 +68,8 @@ func (p *Partition) SetUnconfirmedAside() error {
 	e := storage.Evicted{Topic: p.TopicID(), Partition: p.name.Partition, From: p.FirstSegment(), To: to}
 	a, ok, err := p.log().CopyUnconfirmedAside(e)
 	if ok {
-		p.set.asides.add(a)
 		p.set.logger.Info("Set old records aside until the object store confirms their copy", "partition", p.name, "from", e.From, "to", to,
 			"dir", a.Path)
-	}
-	return err
-}
-
-// UnconfirmedAsides returns the directories of SetUnconfirmedAside, including those from before a restart.
-func (s *Set) UnconfirmedAsides() []storage.Aside {
-	return slices.DeleteFunc(s.existingAsides(), func(a storage.Aside) bool { return a.Kind != storage.AsideUnconfirmed })
-}
-
-// OpenAside is storage.OpenAside for one of UnconfirmedAsides.
-func (s *Set) OpenAside(a storage.Aside) *storage.AsideReader {
-	return storage.OpenAside(s.options.FS, a.Path)
-}
-
-// RemoveAside removes one of UnconfirmedAsides.
-func (s *Set) RemoveAside(a storage.Aside) error {
-	err := s.options.FS.RemoveAll(a.Path)
-	if err == nil {
-		s.logger.Info("Removed records that were set aside; the object store has them, or they are deleted", "dir", a.Path)
-	}
-	return err
-}
-
-// KeepAside keeps one of UnconfirmedAsides until an operator removes it.
-func (s *Set) KeepAside(a storage.Aside) error {
-	kept, err := a.KeepForEver(s.options.FS)
-	s.asides.add(kept) // it may exist despite an error
-	if err == nil {
-		s.logger.Warn(onlyCopyMessage, "partition", a.Of, "from", a.Evicted.From, "to", a.Evicted.To, "dir", kept.Path)
 	}
 	return err
 }

@@ -154,7 +154,7 @@ func TestFollowerBeginsWhereTheLogBegins(t *testing.T) {
 			_ = c.nodes[1].append(0, v)
 		}
 		deletions := []partition.Deletion{{Partition: c.nodes[1].partition(0), Before: 8}}
-		c.nodes[1].set.DeleteRecords(t.Context(), deletions)
+		c.nodes[1].set.Retention.DeleteRecords(t.Context(), deletions)
 		require.NoError(t, deletions[0].Err)
 		c.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 2}})
 		c.connect(2)

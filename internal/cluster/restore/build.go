@@ -142,7 +142,7 @@ func (s *Service) buildLogs(ctx context.Context, b *build, w *work) error {
 	b.progress.Set("", 0, offsets)
 	var loading error
 	if err = s.claimLogs(b.restore, names, claimed); err == nil {
-		err = s.Relay.Partitions.BuildLogs(logs, func(opened []*storage.Log) error {
+		err = s.Relay.Partitions.Dirs.BuildLogs(logs, func(opened []*storage.Log) error {
 			for i, l := range logs {
 				f.replicas[partitionID{l.Topic, l.Name.Partition}].log = opened[i]
 			}

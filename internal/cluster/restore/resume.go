@@ -77,7 +77,7 @@ func (s *Service) claimLogs(id restoreID, topics map[string]bool, wanted []built
 	if err := s.discard(s.Relay.Image(), unused); err != nil {
 		return err
 	}
-	if err := s.Relay.Partitions.SetLeftoversAside(topics); err != nil {
+	if err := s.Relay.Partitions.Dirs.SetLeftoversAside(topics); err != nil {
 		return err
 	}
 	data, _ := json.Marshal(builtLogs{Restore: id, Logs: wanted}) // cannot fail for these field types
@@ -105,5 +105,5 @@ func (s *Service) discard(image *meta.Image, logs []builtLog) error {
 			unused = append(unused, partition.NewLog{Name: l.Name, Topic: l.Topic, Values: &values})
 		}
 	}
-	return s.Relay.Partitions.DiscardLogs(unused)
+	return s.Relay.Partitions.Dirs.DiscardLogs(unused)
 }

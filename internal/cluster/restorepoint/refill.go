@@ -104,13 +104,13 @@ func (s *Service) RefillLogs(ctx context.Context, lead func([]*partition.Partiti
 	var begun map[*partition.Refill]bool
 	for {
 		select {
-		case <-s.Relay.Partitions.RefillsDue():
+		case <-s.Relay.Partitions.Refills.Due():
 		case <-ctx.Done():
 			return
 		}
 		var group []*logRefill
 		waiting := make(map[*partition.Refill]bool)
-		for _, r := range s.Relay.Partitions.Refills() {
+		for _, r := range s.Relay.Partitions.Refills.All() {
 			waiting[r] = true
 			if !begun[r] {
 				group = append(group, &logRefill{Refill: r, service: s, endBefore: r.Log().EndOffset()})

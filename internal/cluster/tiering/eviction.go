@@ -125,7 +125,7 @@ func (c *Copier) evict(ctx context.Context, wanted partition.Evictions, confirmF
 			return false, err
 		}
 	}
-	if err := c.options.Partitions.AdvanceLocalStarts(ctx, intact); err != nil {
+	if err := c.options.Partitions.Retention.AdvanceLocalStarts(ctx, intact); err != nil {
 		return false, fmt.Errorf("commit the local starts: %w", err)
 	}
 	return backlog, readErr
@@ -161,7 +161,7 @@ func (c *Copier) readBackAll(ctx context.Context, wanted partition.Evictions) (i
 
 // EvictCopied is partition.Set.EvictCopied, with the same checks as for local retention.
 func (c *Copier) EvictCopied(ctx context.Context) int {
-	return c.options.Partitions.EvictCopied(ctx, func(wanted partition.Evictions) {
+	return c.options.Partitions.Retention.EvictCopied(ctx, func(wanted partition.Evictions) {
 		began := time.Now()
 		c.evictions.Lock()
 		paused := began.Before(c.evictions.lowSpaceRetry)

@@ -276,7 +276,7 @@ func (c *Copier) commitStart(ctx context.Context, p *partition.Partition) error 
 	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
 	defer cancel()
 	deletion := []partition.Deletion{{Partition: p, Before: p.Offsets().Start}}
-	c.options.Partitions.DeleteRecords(ctx, deletion)
+	c.options.Partitions.Retention.DeleteRecords(ctx, deletion)
 	if err := deletion[0].Err; err != nil {
 		return fmt.Errorf("commit the log start offset: %v", err) //nolint:errorlint // ErrNotLeader here calls for a backoff
 	}

@@ -89,7 +89,7 @@ func (c *Copier) totalRetentionLoop(ctx context.Context) {
 				tiered = append(tiered, l.partition)
 			}
 		}
-		c.options.Partitions.ApplyRetention(ctx, model.TimestampOf(time.Now()), slices.Values(tiered), c.remoteObjects(ctx))
+		c.options.Partitions.Retention.Apply(ctx, model.TimestampOf(time.Now()), slices.Values(tiered), c.remoteObjects(ctx))
 	}
 }
 

@@ -29,7 +29,7 @@ func (c *Copier) asideLoop(ctx context.Context) {
 }
 
 func (c *Copier) settleAsides(ctx context.Context) error {
-	asides := c.options.Partitions.UnconfirmedAsides()
+	asides := c.options.Partitions.Asides.Unconfirmed()
 	if len(asides) == 0 {
 		return nil
 	}
@@ -42,7 +42,7 @@ func (c *Copier) settleAsides(ctx context.Context) error {
 		if remote, start := c.remoteOf(a.Evicted); remote.Exists() && start < a.Evicted.To {
 			needed = append(needed, a)
 		} else { // deleted records do not wait for the store
-			errs = append(errs, c.options.Partitions.RemoveAside(a))
+			errs = append(errs, c.options.Partitions.Asides.Remove(a))
 		}
 	}
 	for _, a := range needed {
@@ -61,7 +61,7 @@ func (c *Copier) settleAside(ctx context.Context, a storage.Aside) error {
 	found, left, err := c.putBackLost(ctx, e.From, e.To, oldRecords{
 		log: func() (*model.RemoteLog, model.Offset) { return c.remoteOf(e) }, start: e.From,
 		open: func() (tier.Source, func()) {
-			r := partitions.OpenAside(a)
+			r := a.Open()
 			return r.Read, r.Close
 		},
 	})
@@ -72,12 +72,12 @@ func (c *Copier) settleAside(ctx context.Context, a storage.Aside) error {
 	case err != nil:
 		return err
 	case len(left) == 0:
-		return partitions.RemoveAside(a)
+		return partitions.Asides.Remove(a)
 	}
 	if err := c.options.Folder.ConfirmAll(ctx); err != nil { // the outage may not be over
 		return err
 	}
-	return partitions.KeepAside(a)
+	return partitions.Asides.Keep(a)
 }
 
 // remoteOf returns the remote log and the log start of a partition, whose topic may be soft-deleted or gone.

@@ -94,6 +94,7 @@ type Disk struct {
 	handles            handleCache
 	writeFiles         *WriteFiles
 	remover            remover
+	asides             asideRegister
 	points             checkpoints
 	space              freeSpace
 	zeros              []byte // what logs write ahead of their end; never changed

@@ -16,7 +16,7 @@ import (
 //	  recovery-point-offset-checkpoint   offsets below which recovery checks nothing
 //	  log-start-offset-checkpoint        starts that lie inside a segment
 //	  cleaner-offset-checkpoint          how far compacted logs have been cleaned
-//	  replication-offset-checkpoint      high watermarks (written by partition)
+//	  replication-offset-checkpoint      high watermarks; only Kafka writes it
 //	  durable-offset-checkpoint          how far logs are synced; not Kafka's (ledger.go)
 //	  journal-checkpoint                 what the journal has to have; not Kafka's (package journal)
 //	  .journal/0, .journal/1             small appends whose segments may not be synced yet (package journal)

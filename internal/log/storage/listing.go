@@ -20,7 +20,7 @@ type dirListing struct {
 	written     map[model.Offset]time.Time // when each of them was written last
 	linked      map[model.Offset]bool      // the segments of which a file has a second link
 	snapshots   []model.Offset             // ascending
-	expired     []string                   // torn batches that have been kept for long enough
+	torn        []vfs.Info                 // see recover_torn.go
 	lastBatches map[model.Offset]batchID   // see readLastBatches
 	removed     int                        // leftovers
 }
@@ -60,7 +60,7 @@ func (s *dirListing) list(fs vfs.FS, dir string) error {
 	if err != nil {
 		return err
 	}
-	s.sizes, s.segments, s.snapshots, s.expired = make(map[string]int64, len(entries)), nil, nil, nil
+	s.sizes, s.segments, s.snapshots, s.torn = make(map[string]int64, len(entries)), nil, nil, nil
 	s.written, s.linked = make(map[model.Offset]time.Time), make(map[model.Offset]bool)
 	for _, e := range entries {
 		if e.IsDir {
@@ -77,8 +77,8 @@ func (s *dirListing) list(fs vfs.FS, dir string) error {
 			s.written[base] = e.ModTime
 		case ok && suffix == snapshotSuffix:
 			s.snapshots = append(s.snapshots, base)
-		case ok && suffix == tornSuffix && time.Since(e.ModTime) > tornKeptFor:
-			s.expired = append(s.expired, e.Name)
+		case ok && suffix == tornSuffix:
+			s.torn = append(s.torn, e)
 		}
 	}
 	slices.Sort(s.segments)
@@ -126,7 +126,7 @@ func (s *dirListing) leftover(name string) bool {
 	switch {
 	case name == ManifestFile, name == firstSnapshotFile:
 		return false
-	case strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tempSuffix), slices.Contains(s.expired, name):
+	case strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tempSuffix):
 		return true
 	case !ok:
 		return false

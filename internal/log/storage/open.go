@@ -109,6 +109,9 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 		return r.failed("clear up "+l.dir, err)
 	}
 	r.found.LeftoversRemoved = found.removed
+	for _, file := range found.torn {
+		l.registerTorn(filepath.Join(l.dir, file.Name), file.ModTime)
+	}
 	if r.accepting {
 		r.forgetExpectation()
 	}

@@ -10,8 +10,12 @@ import (
 )
 
 // A power loss can leave valid batches behind a torn one. They were never acknowledged, unless the hole is damage that looks the
-// same. So recovery keeps them in a file <offset>.torn, which the first start after tornKeptFor removes.
-const tornKeptFor = 7 * 24 * time.Hour
+// same. So recovery keeps them in a file <offset>.torn, until that expires.
+
+// registerTorn registers such a file.
+func (l *Log) registerTorn(path string, written time.Time) {
+	l.disk.addAside(Aside{Path: path, Kind: AsideTorn, Of: l.tp, Expires: written.Add(asideKeptFor)})
+}
 
 // keepTail copies what is about to be cut off a segment, from the scan's position up to end. A full disk has to start without that.
 func (r *recovery) keepTail(s *logSegment, scan *segment.Scanner, end int64) error {
@@ -23,6 +27,7 @@ func (r *recovery) keepTail(s *logSegment, scan *segment.Scanner, end int64) err
 		err = removeIfExists(l.fs, path)
 	case err == nil:
 		l.logger.Warn("valid batches follow a torn one; they are set aside", "tp", l.tp.String(), "file", path)
+		l.registerTorn(path, time.Now())
 		err = l.fs.SyncDir(l.dir)
 	}
 	if err != nil {
@@ -40,6 +45,7 @@ func (r *recovery) keepSegment(s *logSegment) error {
 	if err := r.log.fs.Rename(s.logPath, s.path+tornSuffix); err != nil {
 		return r.failed("rename "+s.logPath, err)
 	}
+	r.log.registerTorn(s.path+tornSuffix, time.Now())
 	return nil
 }
 

@@ -6,90 +6,15 @@ import (
 	"io"
 	"math"
 	"path/filepath"
-	"strconv"
-	"strings"
-	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// Records that leave a log without a deletion are set aside in a directory beside it, whose name says why (ADR 39):
-//
-//	<topic>-<partition>.<uuid>-damaged             a whole replica that another has replaced
-//	<topic>-<partition>.<uuid>-diverged            committed records that the leader lacks, for no recorded reason
-//	<topic>-<partition>.<uuid>-<expiry>-truncated  what an election has cut; expiry is in Unix seconds
-//	<topic>-<partition>.<uuid>-<range>-unconfirmed evicted records that left the log while the object store was down
-//	.journal.<uuid>-unreplayed-damaged             what is left of a journal that was needed after a power loss
-const (
-	damagedDirSuffix     = "-damaged"
-	divergedDirSuffix    = "-diverged"
-	truncatedDirSuffix   = "-truncated"
-	unconfirmedDirSuffix = "-unconfirmed"
-	unreplayedDirSuffix  = "-unreplayed" + damagedDirSuffix
-)
-
-// AsideKind says why records were set aside.
-type AsideKind uint8
-
-// The kinds, as listed above.
-const (
-	AsideDamaged AsideKind = iota + 1
-	AsideDiverged
-	AsideTruncated
-	AsideUnconfirmed
-	AsideUnreplayed
-)
-
-// Aside is a directory with records that were set aside.
-type Aside struct {
-	Path string
-	Kind AsideKind
-	// Of is the zero value for a journal, and for a name that had to be shortened.
-	Of model.TopicPartition
-	// Expires is set for AsideTruncated, and Evicted for AsideUnconfirmed. The others stay until an operator removes them.
-	Expires time.Time
-	Evicted Evicted
-}
-
-// FindAside returns what an entry of the disk's directory holds, if it was set aside.
-func (d *Disk) FindAside(name string) (Aside, bool) {
-	a := Aside{Path: filepath.Join(d.dir, name)}
-	dot := strings.LastIndexByte(name, '.')
-	switch {
-	case dot < 0:
-		return a, false
-	case strings.HasSuffix(name, unreplayedDirSuffix):
-		a.Kind = AsideUnreplayed
-	case strings.HasSuffix(name, damagedDirSuffix):
-		a.Kind = AsideDamaged
-	case strings.HasSuffix(name, divergedDirSuffix):
-		a.Kind = AsideDiverged
-	case strings.HasSuffix(name, truncatedDirSuffix):
-		rest := strings.TrimSuffix(name, truncatedDirSuffix)
-		seconds, err := strconv.ParseInt(rest[strings.LastIndexByte(rest, '-')+1:], 10, 64)
-		if err != nil {
-			return a, false
-		}
-		a.Kind, a.Expires = AsideTruncated, time.Unix(seconds, 0)
-	default:
-		e, ok := parseEvicted(name[dot+1:])
-		if !ok {
-			return a, false
-		}
-		a.Kind, a.Evicted = AsideUnconfirmed, e
-	}
-	if tp, ok := ParsePartitionDir(name[:dot]); ok && name[:dot] != MetadataLogDir {
-		a.Of = tp
-	}
-	return a, true
-}
-
-// SetDamagedAside durably renames the directory of a partition whose log is not open.
-func (d *Disk) SetDamagedAside(tp model.TopicPartition) (Aside, error) {
-	a := Aside{Path: filepath.Join(d.dir, uniqueName(tp, damagedDirSuffix)), Kind: AsideDamaged, Of: tp}
-	err := d.fs.Rename(filepath.Join(d.dir, tp.String()), a.Path)
-	if err != nil && !isNotExist(err) {
-		return a, d.fail("set the damaged "+tp.String()+" aside", err)
+// SetAside durably renames the directory of a partition whose log is not open.
+func (d *Disk) SetAside(tp model.TopicPartition, kind AsideKind) (Aside, error) {
+	a := d.NewAside(tp, kind)
+	if err := d.fs.Rename(filepath.Join(d.dir, tp.String()), a.Path); err != nil && !isNotExist(err) {
+		return a, fmt.Errorf("set %s aside: %w", tp, err)
 	}
 	if err := d.fs.SyncDir(d.dir); err != nil {
 		return a, d.fail("sync "+d.dir, err)
@@ -97,21 +22,30 @@ func (d *Disk) SetDamagedAside(tp model.TopicPartition) (Aside, error) {
 	return a, nil
 }
 
-// CopyAside durably copies the batches from an offset on into a new directory, as .log files, before the caller truncates them. They
-// expire at the given time, or never if that is zero. ok is false if there is nothing to copy.
+// DeleteClosed is Delete for a partition whose log is not open.
+func (d *Disk) DeleteClosed(tp model.TopicPartition) error {
+	away := filepath.Join(d.dir, uniqueName(tp, deletedDirSuffix))
+	if err := d.fs.Rename(filepath.Join(d.dir, tp.String()), away); err != nil && !isNotExist(err) {
+		return fmt.Errorf("delete %s: %w", tp, err)
+	}
+	if err := d.fs.SyncDir(d.dir); err != nil {
+		return d.fail("sync "+d.dir, err)
+	}
+	d.remover.schedule(away, 0)
+	return nil
+}
+
+// CopyAside durably copies the batches from an offset on into a new directory, as .log files, before the caller truncates them.
+// ok is false if there is nothing to copy.
 //
 // A crash leaves a part of the copy, and the whole log. The truncation is then repeated with a new copy.
-func (l *Log) CopyAside(from model.Offset, expires time.Time) (a Aside, ok bool, err error) {
-	return l.CopyRangeAside(max(from, l.StartOffset()), math.MaxInt64, expires)
+func (l *Log) CopyAside(from model.Offset, kind AsideKind) (a Aside, ok bool, err error) {
+	return l.CopyRangeAside(max(from, l.StartOffset()), math.MaxInt64, kind)
 }
 
 // CopyRangeAside is CopyAside without the segments that begin at or after to. from may be below the start.
-func (l *Log) CopyRangeAside(from, to model.Offset, expires time.Time) (a Aside, ok bool, err error) {
-	suffix := divergedDirSuffix
-	if !expires.IsZero() {
-		suffix = "-" + strconv.FormatInt(expires.Unix(), 10) + truncatedDirSuffix
-	}
-	return l.copyAside(from, to, suffix)
+func (l *Log) CopyRangeAside(from, to model.Offset, kind AsideKind) (a Aside, ok bool, err error) {
+	return l.copyAside(from, to, kind.newSuffix())
 }
 
 func (l *Log) copyAside(from, to model.Offset, suffix string) (a Aside, ok bool, err error) {
@@ -122,7 +56,7 @@ func (l *Log) copyAside(from, to model.Offset, suffix string) (a Aside, ok bool,
 	if from >= min(to, l.EndOffset()) {
 		return a, false, nil
 	}
-	a, _ = l.disk.FindAside(uniqueName(l.tp, suffix))
+	a, _ = l.disk.RegisterAside(uniqueName(l.tp, suffix))
 	err = l.fs.MkdirAll(a.Path)
 	for i := segmentFor(v.segments, from); err == nil && i < len(v.segments) && v.segments[i].base < to; i++ {
 		err = l.copySegmentAside(&v, i, from, a.Path)

@@ -43,13 +43,17 @@ func (l *Log) CopyUnconfirmedAside(e Evicted) (a Aside, ok bool, err error) {
 }
 
 // KeepForEver durably turns an AsideUnconfirmed into an AsideDiverged.
-func (a Aside) KeepForEver(fsys vfs.FS) (Aside, error) {
-	kept := Aside{Path: strings.TrimSuffix(a.Path, a.Evicted.suffix()) + divergedDirSuffix, Kind: AsideDiverged, Of: a.Of}
-	if err := fsys.Rename(a.Path, kept.Path); err != nil {
+func (a Aside) KeepForEver() (Aside, error) {
+	d := a.disk
+	kept, _ := d.RegisterAside(strings.TrimSuffix(filepath.Base(a.Path), a.Evicted.suffix()) + divergedDirSuffix)
+	if err := d.fs.Rename(a.Path, kept.Path); err != nil {
 		return kept, err
 	}
-	return kept, fsys.SyncDir(filepath.Dir(a.Path))
+	return kept, d.fs.SyncDir(d.dir)
 }
+
+// Open is OpenAside for a directory of the register.
+func (a Aside) Open() *AsideReader { return OpenAside(a.disk.fs, a.Path) }
 
 // AsideReader reads ascending ranges of a directory that was set aside.
 type AsideReader struct {

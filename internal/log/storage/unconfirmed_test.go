@@ -16,7 +16,7 @@ func TestUnconfirmedRecordsReadLikeTheLog(t *testing.T) {
 	e := Evicted{Topic: model.NewUUID(), Partition: 7, To: b.log.EndOffset()}
 	a, _, err := b.log.CopyUnconfirmedAside(e)
 	b.must(err)
-	if found, ok := b.log.disk.FindAside(filepath.Base(a.Path)); !ok || found.Kind != AsideUnconfirmed || found.Evicted != e {
+	if found, ok := b.log.disk.RegisterAside(filepath.Base(a.Path)); !ok || found.Kind != AsideUnconfirmed || found.Evicted != e {
 		t.Fatalf("%s is taken for %+v", a.Path, found)
 	}
 	r := OpenAside(b.log.fs, a.Path)

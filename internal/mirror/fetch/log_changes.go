@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -19,7 +20,7 @@ const (
 	changesPerCommand = 2000
 	// SavedDir is the folder in the data directory where truncated records are saved, by topic id, partition and leader
 	// epoch.
-	SavedDir = "mirror.truncated"
+	SavedDir = storage.MirroredAsideDir
 )
 
 // logChange is a change to the metadata of a task's partition, such as a new source epoch, a truncation or a halt.

@@ -254,7 +254,7 @@ func isBrokerEntry(e vfs.Info) bool {
 	name := strings.TrimSuffix(e.Name, ".tmp")
 	switch name {
 	case datadir.CleanFile, "bootstrap.checkpoint", "remote-log-index-cache", ".ballast", ".boot-id", ".damaged", journal.Dir,
-		inventory.Dir, quorum.SpareDir, diskwatch.ProbeFile, ".scrub", ".repair", ".restore", "left-out", "mirror.truncated",
+		inventory.Dir, quorum.SpareDir, diskwatch.ProbeFile, ".scrub", ".repair", ".restore", "left-out",
 		datadir.PossibleLossFile:
 		return true
 	}
@@ -265,8 +265,8 @@ func isBrokerEntry(e vfs.Info) bool {
 	if isPartition || strings.HasPrefix(name, datadir.MetadataLog) { // the prefix also matches renamed metadata logs
 		return true
 	}
-	return slices.ContainsFunc([]string{"-delete", "-stray", futureSuffix, "-damaged", "-diverged", "-truncated", "-unconfirmed", "-kept"},
-		func(suffix string) bool { return strings.HasSuffix(name, suffix) })
+	return storage.IsAsideName(name) ||
+		slices.ContainsFunc([]string{"-delete", futureSuffix, "-kept"}, func(suffix string) bool { return strings.HasSuffix(name, suffix) })
 }
 
 // futureSuffix ends the name of a replica that is being moved from another log directory.

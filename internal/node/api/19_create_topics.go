@@ -31,7 +31,7 @@ func (h *Handler) createTopics(ctx context.Context, c call, r *kmsg.CreateTopics
 	}
 	m := mutationQuota{call: c, strict: r.Version >= 6, validateOnly: r.ValidateOnly}
 	defer m.chargeDone()
-	checkName := h.Partitions.NewTopicCheck(c.image)
+	checkName := h.TopicNames.NewTopicCheck(c.image)
 	check := func(t controller.CreateTopic) error {
 		if err := c.check(acl.Topic, t.Name); err != nil {
 			return err

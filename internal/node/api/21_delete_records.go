@@ -47,7 +47,7 @@ func (h *Handler) deleteRecords(ctx context.Context, c call, r *kmsg.DeleteRecor
 		}
 		resp.Topics[i] = topic
 	}
-	h.Partitions.DeleteRecords(ctx, deletions)
+	h.Retention.DeleteRecords(ctx, deletions)
 	for i, d := range deletions {
 		answers[i].ErrorCode = wireCode(d.Err)
 		if d.Err == nil {

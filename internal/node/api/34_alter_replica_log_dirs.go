@@ -44,5 +44,5 @@ func (c call) alterDirectory(name model.TopicPartition, dir string) int16 {
 	if err := c.checkPartitionExists(name); err != nil {
 		return wireCode(err)
 	}
-	return wireCode(c.h.Partitions.AlterDirectory(name, dir))
+	return wireCode(c.h.Moves.AlterDirectory(name, dir))
 }

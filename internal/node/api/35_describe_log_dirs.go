@@ -60,7 +60,7 @@ func (h *Handler) logDirTopics(r *kmsg.DescribeLogDirsRequest) map[string]dirTop
 		out.Partition, out.Size = int32(name.Partition), p.SizeBytes()
 		dirs[p.Directory()] = dirs[p.Directory()].with(name.Topic, out)
 	}
-	for _, m := range h.Partitions.Moves() {
+	for _, m := range h.Moves.All() {
 		name := m.Partition.Name()
 		if r.Topics != nil && !wanted[name] {
 			continue

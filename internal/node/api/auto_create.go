@@ -43,7 +43,7 @@ func (h *Handler) autoCreate(ctx context.Context, c call, r *kmsg.MetadataReques
 			continue
 		}
 		if checkName == nil {
-			checkName = h.Partitions.NewTopicCheck(c.image)
+			checkName = h.TopicNames.NewTopicCheck(c.image)
 		}
 		if err := checkName(*t.Topic); err != nil {
 			failed[*t.Topic] = err

@@ -159,7 +159,7 @@ func TestFetchSessionLearnsWhatAFullFetchDoes(t *testing.T) {
 			c.conn = stranger
 		case 6:
 			all := partition.Deletion{Partition: h.Partitions.Get(topicPartition("b", p)), Before: model.NoOffset}
-			h.Partitions.DeleteRecords(t.Context(), []partition.Deletion{all})
+			h.Retention.DeleteRecords(t.Context(), []partition.Deletion{all})
 		case 7:
 			apply(&meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "b"}, Name: "retention.ms", Value: "-1"})
 		default:

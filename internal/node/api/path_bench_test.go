@@ -62,7 +62,8 @@ func handlerWith(b testing.TB, fs vfs.FS, partitions int32, lease partition.Leas
 	require.NoError(b, err)
 	set.Apply(meta.Diff(nil, image), image)
 	return New(Services{
-		Node: 1, Image: func() *meta.Image { return image }, Partitions: set, FetchBytesMax: 50 << 20, FetchSessionsMax: 10,
+		Node: 1, Image: func() *meta.Image { return image }, Partitions: set, TopicNames: set.Dirs, Retention: set.Retention, Moves: set.Moves,
+		FetchBytesMax: 50 << 20, FetchSessionsMax: 10,
 	})
 }
 

@@ -50,6 +50,9 @@ type Services struct {
 	Quorum       func(ctx context.Context) quorum.Status
 	ControllerID func() model.NodeID
 	Partitions   Partitions
+	TopicNames   TopicNames
+	Retention    Retention
+	Moves        Moves
 	Groups       Groups
 	Transactions Transactions
 	Producers    *storage.ProducerBudget
@@ -120,8 +123,6 @@ type Members interface {
 
 // Partitions are the partitions that this node holds.
 type Partitions interface {
-	// NewTopicCheck returns a function that refuses names of new topics that the node's disks cannot store.
-	NewTopicCheck(*meta.Image) func(name string) error
 	// Get returns nil if the node has no replica of the partition, or cannot open it.
 	Get(name model.TopicPartition) *partition.Partition
 	// Offline returns why this node's replica cannot be opened, or nil.
@@ -130,12 +131,26 @@ type Partitions interface {
 	Serving() bool
 	// All yields every open partition, in no particular order.
 	All() func(yield func(*partition.Partition) bool)
+}
+
+// TopicNames knows which names the node's disks take.
+type TopicNames interface {
+	// NewTopicCheck returns a function that refuses names of new topics that the node's disks cannot store.
+	NewTopicCheck(*meta.Image) func(name string) error
+}
+
+// Retention deletes records.
+type Retention interface {
 	// DeleteRecords advances the log start offsets of partitions that the node leads, and sets the result of each.
 	DeleteRecords(ctx context.Context, all []partition.Deletion)
+}
+
+// Moves moves replicas between the node's log directories.
+type Moves interface {
 	// AlterDirectory starts to move a replica to another log directory.
 	AlterDirectory(name model.TopicPartition, dir string) error
-	// Moves lists the moves between log directories that are in progress.
-	Moves() []partition.Move
+	// All lists the moves that are in progress.
+	All() []partition.Move
 }
 
 // LogDir is a log directory.

@@ -71,7 +71,8 @@ func TestStatsOfRequests(t *testing.T) {
 func TestStatsOfRefusedProduce(t *testing.T) {
 	image := topics(t, 1)
 	h := New(Services{
-		Image: func() *meta.Image { return image }, Partitions: noPartitions{},
+		Image: func() *meta.Image { return image }, Partitions: noPartitions{}, TopicNames: noPartitions{},
+		Retention: noPartitions{}, Moves: noMoves{},
 		CatchUp: func(context.Context) *meta.Image { return image },
 	})
 	r := kmsg.NewPtrProduceRequest()
@@ -96,15 +97,16 @@ func TestStatsOfRefusedProduce(t *testing.T) {
 
 type noPartitions struct{}
 
-func (noPartitions) Serving() bool                                 { return true }
-func (noPartitions) Get(model.TopicPartition) *partition.Partition { return nil }
-func (noPartitions) Offline(model.TopicPartition) error            { return nil }
-func (noPartitions) AlterDirectory(model.TopicPartition, string) error {
-	return partition.ErrNoLocalReplica
-}
+func (noPartitions) Serving() bool                                       { return true }
+func (noPartitions) Get(model.TopicPartition) *partition.Partition       { return nil }
+func (noPartitions) Offline(model.TopicPartition) error                  { return nil }
 func (noPartitions) DeleteRecords(context.Context, []partition.Deletion) {}
-func (noPartitions) Moves() []partition.Move                             { return nil }
 func (noPartitions) All() func(yield func(*partition.Partition) bool)    { return nil }
+
+type noMoves struct{}
+
+func (noMoves) AlterDirectory(model.TopicPartition, string) error { return partition.ErrNoLocalReplica }
+func (noMoves) All() []partition.Move                             { return nil }
 
 func TestProduceCountsWhatIsNew(t *testing.T) {
 	counts := &topicCounts{}

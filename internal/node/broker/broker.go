@@ -318,6 +318,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	b.startTiering(running) // if configured: copier, restore points
 	running.start("mirrors", b.mirrors.Run)
 	running.start("purge", b.purgeSoftDeleted)
+	running.start("offline logs", b.retryOffline)
 	running.start("queues", b.shares.queues.Run)
 	b.startSecurity(running) // if configured: audit, sasl, tokens
 	running.start("server", b.server.Run)
@@ -397,7 +398,7 @@ func (b *Broker) registration() controller.RegisterBroker {
 		Node: b.config.NodeID, ClusterID: b.dir.ClusterID(), Incarnation: b.incarnation, Directory: b.dir.ID(),
 		Endpoints: b.endpoints, Rack: b.config.Rack, Unclean: b.dir.Rebooted,
 		Relaxed:  settings.Layers{Static: b.config.Static}.FlushRelaxed(false),
-		Supports: meta.Supported, IgnoresCase: b.partitions.IgnoresCase(), UserReplicasMax: b.replicasMax(),
+		Supports: meta.Supported, IgnoresCase: b.partitions.Dirs.IgnoresCase(), UserReplicasMax: b.replicasMax(),
 	}
 }
 

@@ -44,7 +44,7 @@ func (b *Broker) prepareAdmission(own config.Dynamic) (replacement, error) {
 
 func (b *Broker) prepareCleaner(own config.Dynamic) (replacement, error) {
 	s, err := b.config.DynamicCleaner(own)
-	return replacement{apply: func() { b.partitions.SetCleaner(s.CompactionBackoff, int(s.CompactionKeyMemoryMax)) }}, err
+	return replacement{apply: func() { b.partitions.Cleaner.Configure(s.CompactionBackoff, int(s.CompactionKeyMemoryMax)) }}, err
 }
 
 func (b *Broker) prepareTLS(l *config.Listener, own config.Dynamic) (replacement, error) {

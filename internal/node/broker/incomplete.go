@@ -30,7 +30,7 @@ func (b *Broker) reportIncomplete(ctx context.Context) error {
 	if err != nil || !incomplete {
 		return err
 	}
-	err = b.partitions.MarkAllLost(ctx)
+	err = b.partitions.Losses.MarkAllLost(ctx)
 	if errors.Is(err, partition.ErrControllerTooOld) {
 		// Such a controller marks the replicas of a node that registers with a new directory id.
 		if err := b.dir.RenewID(); err != nil {

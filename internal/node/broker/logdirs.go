@@ -145,10 +145,10 @@ func (b *Broker) logDirUsages() []metrics.LogDir {
 		all = append(all, metrics.LogDir{
 			Path: dir.Absolute(), Full: b.diskOf(dir).Full,
 			Usage:            func() (vfs.Usage, error) { return b.fs.Usage(dir.Path) },
-			SoftDeletedBytes: func() int64 { return b.partitions.SoftDeletedBytes(dir.Absolute()) },
+			SoftDeletedBytes: func() int64 { return b.partitions.Dirs.SoftDeletedBytes(dir.Absolute()) },
 			KafkaFiles:       dir.KeepsKafkaFiles,
 			ColdReads:        b.diskOf(dir).ColdReadStats,
-			Scrubbed:         func() storage.ScrubStats { return b.partitions.ScrubStats(dir.Absolute()) },
+			Scrubbed:         func() storage.ScrubStats { return b.partitions.Dirs.ScrubStats(dir.Absolute()) },
 		})
 	}
 	return all

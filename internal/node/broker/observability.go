@@ -112,7 +112,7 @@ func (b *Broker) describePartitions(yield func(*metrics.Partition) bool) {
 			Leader: state.Leader, LeaderEpoch: state.LeaderEpoch, Replicas: state.Replicas, ISR: state.ISR, MinInsync: state.MinInsync,
 			LacksSecondRack: state.LacksSecondRack,
 			LogStart:        o.Start, HighWatermark: o.HighWatermark, LogEnd: o.End, Size: p.SizeBytes(),
-			Directory: p.Directory(), Uncleanable: b.partitions.Uncleanable(p) != nil, Remote: b.reportRemote(p),
+			Directory: p.Directory(), Uncleanable: b.partitions.Cleaner.Uncleanable(p) != nil, Remote: b.reportRemote(p),
 			Followers: d.Followers[:0],
 		}
 		if open = p.OpenTransactions(open[:0]); len(open) > 0 {

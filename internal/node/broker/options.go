@@ -152,6 +152,7 @@ func (b *Broker) apiServices() api.Services {
 		Node: c.NodeID, Logger: b.logger, Stopping: b.stopping, Image: b.quorum.Image, AwaitImage: b.quorum.Await,
 		CatchUp:    b.router.CatchUp,
 		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
+		TopicNames: b.partitions.Dirs, Retention: b.partitions.Retention, Moves: b.partitions.Moves,
 		Partitions: b.partitions, Producers: b.producers, Groups: b.groups,
 		Transactions: b.transactions, ShareStates: b.shares.states, Shares: b.shares.queues, BucketJobs: b.restores,
 		MirrorJobs:     b.mirrors,

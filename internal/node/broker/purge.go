@@ -51,7 +51,7 @@ func (b *Broker) purgeSoftDeleted(ctx context.Context) error {
 		}
 		if at, ok := controller.NextPurge(image); ok {
 			wait := min(time.Until(at.Time()), misdatedWait)
-			if topic := b.partitions.OldestSoftDeletedOnFullDisk(image); topic != nil || wait <= 0 {
+			if topic := b.partitions.Dirs.OldestSoftDeletedOnFullDisk(image); topic != nil || wait <= 0 {
 				if wait <= 0 || !b.evictCopied(ctx) { // the disk may have become low only just now
 					b.purge(ctx, topic, "a disk of this node needs the space")
 				}

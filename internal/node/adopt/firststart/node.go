@@ -166,7 +166,7 @@ func (n *Node) applyPlan(o *Options) error {
 		m = new(plan.Member)
 	}
 	for _, stray := range m.Strays {
-		if err := o.Partitions.SetAside(stray.Name, stray.Topic, "Kafka had deleted the topic, or moved the replica"); err != nil {
+		if err := o.Partitions.Dirs.SetAside(stray.Name, stray.Topic, "Kafka had deleted the topic, or moved the replica"); err != nil {
 			return err
 		}
 	}
@@ -188,7 +188,7 @@ func (n *Node) applyPlan(o *Options) error {
 }
 
 func (n *Node) appendMarkers(partitions *partition.Set, a *plan.Append) error {
-	err := partitions.ChangeLog(a.Name, a.Topic, func(l *storage.Log) error { return txnrecovery.Append(l, a.Epoch, a.Markers, a.End) })
+	err := partitions.Dirs.ChangeLog(a.Name, a.Topic, func(l *storage.Log) error { return txnrecovery.Append(l, a.Epoch, a.Markers, a.End) })
 	if err != nil {
 		return fmt.Errorf("complete the transactions of %s: %w", a.Name, err)
 	}

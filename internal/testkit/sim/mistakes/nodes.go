@@ -27,7 +27,7 @@ func nodes() []Mistake {
 			Edit{partitionDir + "/retention.go", `:= state.Start, state.Leading`, `:= state.Start, true`},
 		),
 		modelled("start-not-committed", "acknowledges DeleteRecords when only the leader has the new log start offset", "start-back",
-			Edit{partitionDir + "/log_start.go", `if !s.startsInMetadata.Load() {`, `if true {`},
+			Edit{partitionDir + "/log_start.go", `if !r.startsInMetadata.Load() {`, `if true {`},
 		),
 		modelled("delete-by-stale-mark", "answers DeleteRecords on a new leader from a stale high watermark", "delete-answer",
 			Edit{partitionDir + "/log_start.go",

@@ -11,7 +11,7 @@ import (
 
 func TestABrokersChangeReachesOnlyThePartitionsThatItConcerns(t *testing.T) {
 	id := model.TopicID{1}
-	s := &Set{node: 1, byTopic: map[partitionID]*Partition{{id, 0}: {}, {id, 1}: {}, {id, 3}: {}, {id, 4}: {}}}
+	s := &host{node: 1, table: table{byID: map[partitionID]*Partition{{id, 0}: {}, {id, 1}: {}, {id, 3}: {}, {id, 4}: {}}}}
 	records := []meta.Record{&meta.TopicRecord{ID: id, Name: "t"}}
 	for node := range model.NodeID(4) {
 		records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: node, Epoch: 1}})

@@ -38,7 +38,7 @@ func (n *node) restartWith(t *testing.T, image *meta.Image) *node {
 	require.NoError(t, n.set.Close())
 	n.stop()
 	next := newNode(t, n.fs)
-	require.NoError(t, next.set.loadNormalEpochs())
+	require.NoError(t, next.set.normalEpochs.load(next.set.Dirs.heldPartitions))
 	next.image = image
 	next.set.Apply(meta.Diff(nil, image), image)
 	next.startDisk()
@@ -61,8 +61,8 @@ func TestANodeThatHasMissedTheEndOfACopyUsesNoneOfItsRecords(t *testing.T) {
 				}
 				wantEnd := func(want model.Offset) {
 					t.Helper()
-					if end := n.partition().log().EndOffset(); end != want || len(n.set.softDeleted) > 0 {
-						t.Fatalf("the log ends at %d, want %d; soft-deleted: %v", end, want, n.set.softDeleted)
+					if end := n.partition().log().EndOffset(); end != want || len(n.set.Dirs.softDeleted.byTopic) > 0 {
+						t.Fatalf("the log ends at %d, want %d; soft-deleted: %v", end, want, n.set.Dirs.softDeleted.byTopic)
 					}
 				}
 				n = n.restartWith(t, n.image)
