@@ -56,7 +56,11 @@ func (m *Member) Ask(from model.NodeID, q controller.Question) {
 	m.answers.mu.asker = from
 	m.answers.mu.Unlock()
 	for _, item := range q.Items {
-		if p := m.o.Partitions.Find(item.Topic, item.Partition); p != nil {
+		switch p := m.o.Partitions.Find(item.Topic, item.Partition); {
+		case p == nil:
+		case item.CatchUp:
+			partition.CatchUp(p, item.LeaderEpoch, item.Successor)
+		default:
 			p.Ask(item.LeaderEpoch)
 		}
 	}
@@ -86,6 +90,7 @@ func (m *Member) Answer(topic model.TopicID, number model.Partition, a replica.A
 	m.answers.mu.items = append(m.answers.mu.items, controller.AnswerItem{
 		Topic: topic, Partition: number, LeaderEpoch: a.LeaderEpoch,
 		NormalEpoch: a.NormalEpoch, LogEnd: a.End, HighWatermark: a.HighWatermark, LastEpoch: a.LastEpoch, Unconfirmed: a.Unconfirmed,
+		LedEpoch: a.LedEpoch, Acknowledged: a.Acknowledged,
 	})
 	m.answers.mu.Unlock()
 	signal(m.answers.wake)

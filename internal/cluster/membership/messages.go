@@ -49,6 +49,7 @@ const (
 	KindStoreProbe                            // since Protocol5: package tiering
 	KindRepair                                // since Protocol5: package tiering
 	KindProducerRoom                          // message, which nodes before Protocol5 drop: storage.ProducerRoom or null
+	KindSettle                                // from a node that stops: its applied index in 8 bytes → empty; earlier releases refuse it
 )
 
 // commandResponse is the response to a forwarded command.

@@ -111,12 +111,17 @@ func (p *Partition) replicate(
 	pending = Pending{Appended: appended, partition: p, acks: acks}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !appended.Duplicate && p.mu.failed == nil {
-		if hasReaders := len(state.Replicas) > 1 || p.mu.watches != nil; hasReaders && !appended.Rewritten {
-			p.mu.recent.add(&p.set.recent, batches, appended.BaseOffset, appended.EndOffset)
-		}
+	if p.mu.failed == nil {
 		now := time.Now()
-		p.mu.replica.Appended(now)
+		if !appended.Duplicate {
+			if hasReaders := len(state.Replicas) > 1 || p.mu.watches != nil; hasReaders && !appended.Rewritten {
+				p.mu.recent.add(&p.set.recent, batches, appended.BaseOffset, appended.EndOffset)
+			}
+			p.mu.replica.Appended(now)
+		}
+		if acks != AcksAll {
+			p.mu.replica.RequestAck(appended.EndOffset, now)
+		}
 		p.applyInMemoryLocked(CallerSends, now)
 		followers = state.Replicas
 	}
@@ -158,7 +163,7 @@ func (p *Partition) awaitLocked(end model.Offset, acks Acks) (*waiter, error) {
 	case AcksNone:
 		return nil, nil
 	case AcksLeader:
-		mark, queue = p.mu.durableEnd, &p.mu.durable
+		mark, queue = p.mu.replica.Acknowledgeable(), &p.mu.durable
 	case AcksAll:
 	}
 	if mark >= end {

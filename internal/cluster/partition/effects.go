@@ -57,6 +57,7 @@ func (p *Partition) applyLocked(payload []byte, sender Sender, now time.Time) er
 		p.deferredEffects = append(p.deferredEffects, p.mu.replica.Take()...)
 		effects = p.deferredEffects
 	}
+	p.mu.durable.reached(p.mu.replica.Acknowledgeable()) // after the watches, if the high watermark has moved too
 	p.wakeFollowersLocked(sender)
 	p.scheduleTickLocked(now)
 	return nil

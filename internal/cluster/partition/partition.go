@@ -71,7 +71,7 @@ type Partition struct {
 		// durableEnd is the end of what this node has on disk.
 		durableEnd model.Offset
 		committed  waiters // wait for the high watermark
-		durable    waiters // wait for durableEnd
+		durable    waiters // wait for replica.Acknowledgeable
 		watches    map[*Watch]struct{}
 		failed     error // final: the disk failed or the partition is closed
 		// pausedUntil is the time until which this follower ignores its leader, after data that it could not append.
@@ -266,7 +266,6 @@ func (p *Partition) durableTo(model.Offset) {
 	}
 	end := p.log().DurableEnd()
 	p.mu.durableEnd = end
-	defer p.mu.durable.reached(end) // after the watches, if the high watermark moves too
 	now := time.Now()
 	p.mu.replica.Synced(end, now)
 	_, leads := p.mu.replica.Leads()

@@ -127,6 +127,9 @@ func TestRecordsWrittenBeforeFlushMessagesIsTakenBackAreSynced(t *testing.T) {
 func TestHighWatermarkWaitsForTheQuorum(t *testing.T) {
 	n := newNode(t, vfs.NewMem())
 	n.startDisk()
+	for _, id := range []model.NodeID{self, 2} { // acks=1 would wait for a follower that is down to leave the ISR
+		n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+	}
 	p := n.create(self, 2)
 	n.produce(p, AcksLeader, "v")
 	if mark := p.Offsets().HighWatermark; mark != 0 {

@@ -268,6 +268,9 @@ func TestCorruptBatchesAreNotRead(t *testing.T) {
 	mem := vfs.NewMem()
 	n := newNode(t, mem)
 	n.startDisk()
+	for _, id := range []model.NodeID{self, 2} { // acks=1 would wait for a follower that is down to leave the ISR
+		n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+	}
 	p := n.create(self, 2)
 	n.produce(p, AcksLeader, "a")
 	f, err := mem.OpenReadWrite("data/t-0/00000000000000000000.log")

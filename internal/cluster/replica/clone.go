@@ -46,7 +46,8 @@ func (r *Replica) AppendState(b []byte, now time.Time) []byte {
 		w.num(int64(r.early[i].from))
 		w.message(&r.early[i].m)
 	}
-	w.num(int64(r.question))
+	w.num(int64(r.question), int64(r.acks.requested), int64(r.acks.granted), int64(r.acks.epoch), int64(r.acks.inherited))
+	w.deadline(r.stopBy)
 	w.flags(r.hasQuestion, r.unconfirmed)
 	if r.unconfirmed {
 		w.num(int64(r.follow.confirmAt))
@@ -92,6 +93,12 @@ func (w *stateWriter) flags(values ...bool) {
 
 func (w *stateWriter) age(t time.Time) { w.num(int64(min(max(w.now.Sub(t), 0), w.lagMax))) }
 
+func (w *stateWriter) deadline(t time.Time) {
+	if w.flags(t.IsZero()); !t.IsZero() {
+		w.num(int64(max(t.Sub(w.now), 0)))
+	}
+}
+
 func (w *stateWriter) stream(s Stream) { w.num(int64(s.BrokerEpoch), int64(s.Number)) }
 
 func (w *stateWriter) view(v *View) {
@@ -127,11 +134,13 @@ func (w *stateWriter) change(c *Change) {
 
 func (w *stateWriter) leading(l *leaderState, compacted bool) {
 	w.num(int64(l.electedEnd), int64(l.end), int64(len(l.progress)))
-	w.flags(l.saving)
+	w.flags(l.saving, l.catchUp.asked, l.catchUp.reported)
+	w.num(int64(l.catchUp.successor))
+	w.deadline(l.catchUp.until)
 	for i := range l.progress {
 		p := &l.progress[i]
 		w.stream(p.stream)
-		w.flags(p.agreed, p.ready, p.normal)
+		w.flags(p.agreed, p.ready, p.normal, p.measured, p.stops)
 		w.num(p.removals)
 		if compacted { // otherwise it decides nothing
 			w.flags(p.continues)

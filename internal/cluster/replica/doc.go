@@ -28,6 +28,8 @@
 //     a View.
 //  7. A producer's batch is appended only while Leads is true, with no Apply in between: a log end that was reported
 //     to an election must not move any more.
+//  8. A batch with acks=0 or acks=1 is reported with RequestAck, and is not acknowledged beyond Acknowledgeable. A node
+//     that stops calls Stop, and waits for Settled before it hands over.
 //
 // Effects may point to memory of the replica. It is valid until the next event.
 //

@@ -74,4 +74,8 @@ type Answer struct {
 	LastEpoch     model.LeaderEpoch
 	// Unconfirmed is set if the replica has neither led nor caught up with a leader since a crash.
 	Unconfirmed bool
+	// Acknowledged is the offset below which records may have been acknowledged without a commit, when this replica led in LedEpoch.
+	// Both are 0 unless it is the last leader that it knows of.
+	LedEpoch     model.LeaderEpoch
+	Acknowledged model.Offset
 }

@@ -30,7 +30,7 @@ type followerState struct {
 }
 
 func (r *Replica) becomeFollower(now time.Time) {
-	r.lead = leaderState{}
+	r.lead, r.acks = leaderState{}, leaderAcks{}
 	r.follow.leader, r.follow.epoch = r.view.Leader, r.view.LeaderEpoch
 	r.follow.saving, r.follow.leaderHighWatermark = false, 0
 	if r.role == truncating {

@@ -21,6 +21,10 @@ type pendingISR struct {
 // meanwhile.
 const proposalTimeout = 500 * time.Millisecond
 
+// joinLagMax is how long ago a follower must have had all of the leader's records, to join the ISR while a producer with acks=1 keeps
+// the leader ahead of it.
+const joinLagMax = time.Second
+
 // maybeCommitted returns the offset up to which records may have been committed, by this leader or, without its knowledge, by
 // an earlier one. A follower must have reached it to join the ISR, and so must a majority of the remaining members
 // before one is dropped.
@@ -46,8 +50,13 @@ func (r *Replica) NextTick(now time.Time) (at time.Time, ok bool) {
 		return time.Time{}, false
 	case leader:
 	}
+	at = r.nextHandoverTick(now)
+	ok = !at.IsZero()
 	if p := &r.lead.pending; p.open {
-		return p.proposed.Add(proposalTimeout), true
+		if again := p.proposed.Add(proposalTimeout); !ok || again.Before(at) {
+			at = again
+		}
+		return at, true
 	}
 	end := r.log.EndOffset()
 	for i := range r.lead.progress {
@@ -62,8 +71,9 @@ func (r *Replica) NextTick(now time.Time) (at time.Time, ok bool) {
 	return at, ok
 }
 
-// checkISR proposes a new ISR if one is due. Only one proposal is pending at a time.
+// checkISR ends each event of a leader. It proposes a new ISR if one is due. Only one proposal is pending at a time.
 func (r *Replica) checkISR(now time.Time) {
+	r.advanceHandover(now)
 	if r.lead.pending.open {
 		r.maybeProposeAgain(now)
 		return
@@ -77,12 +87,12 @@ func (r *Replica) checkISR(now time.Time) {
 		if r.belongsInISR(i, now) {
 			next.add(i)
 		}
-		readmits = readmits || r.readmits(i)
+		readmits = readmits || r.readmits(i, now)
 	}
 	if next != current {
-		next |= r.lastFollower(next)
+		next |= r.lastFollower(next, now)
 	}
-	if drops := current &^ next; drops != 0 && !(r.safeToShrink(next) && r.keepsSecondRack(next)) {
+	if drops := current &^ next; drops != 0 && !(r.safeToShrink(next) && r.keepsSecondRack(next) && r.keepsAcknowledged(next)) {
 		next |= current // followers may still join, but the lagging ones have to stay
 	}
 	if next != current || readmits {
@@ -90,17 +100,18 @@ func (r *Replica) checkISR(now time.Time) {
 	}
 }
 
-// lastFollower returns a follower that stays in the ISR although its broker is down, if next has no other and dropping it would
-// commit nothing. Without it, stopping all nodes would leave only the last one in the ISR, and the partition would depend on that
-// one disk although another has every committed record (ADR 39).
-func (r *Replica) lastFollower(next members) (last members) {
+// lastFollower returns a follower that stays in the ISR although its broker is down, if next has no other, dropping it would commit
+// nothing, and it has every acknowledged record. Without it, stopping all nodes would leave only the last one in the ISR, and the
+// partition would depend on that one disk although another has all that clients were promised (ADR 39).
+func (r *Replica) lastFollower(next members, now time.Time) (last members) {
 	if next.count() > 1 || r.awaitsSmallerISR() {
 		return 0
 	}
 	best := -1
 	for i := range r.view.Members {
 		m := &r.view.Members[i]
-		if i != r.self && m.Down && !m.Removing && r.trusted(i) && (best < 0 || r.hasCommitted(i) && !r.hasCommitted(best)) {
+		mayStay := i != r.self && m.Down && !m.Removing && r.trusted(i) && !r.lacksAcknowledged(i, now)
+		if mayStay && (best < 0 || r.lead.progress[i].counted() > r.lead.progress[best].counted()) {
 			best = i
 		}
 	}
@@ -113,7 +124,7 @@ func (r *Replica) lastFollower(next members) (last members) {
 // awaitsSmallerISR reports whether a record waits that this leader could commit if it were alone in the ISR. A leader that is
 // stopping leaves that to the next one.
 func (r *Replica) awaitsSmallerISR() bool {
-	commitsAlone := r.view.MinInsync <= 1 && !r.view.Members[r.self].Down
+	commitsAlone := r.view.MinInsync <= 1 && !r.stopping()
 	return commitsAlone && r.hw < r.log.EndOffset()
 }
 
@@ -128,7 +139,7 @@ func (r *Replica) maybeProposeAgain(now time.Time) {
 
 // belongsInISR reports whether member i should be in the ISR.
 func (r *Replica) belongsInISR(i int, now time.Time) bool {
-	m, p := &r.view.Members[i], &r.lead.progress[i]
+	m := &r.view.Members[i]
 	switch {
 	case i == r.self:
 		return true
@@ -137,8 +148,24 @@ func (r *Replica) belongsInISR(i int, now time.Time) bool {
 	case m.InSync:
 		return !m.Down && now.Sub(r.caughtUp(i, now)) < r.lagMax
 	default:
-		return !m.Down && r.hasCommitted(i) && p.stream.BrokerEpoch == m.BrokerEpoch
+		return r.mayJoin(i, now)
 	}
+}
+
+// mayJoin reports whether follower i has caught up, so that it may join the ISR or is no longer lost.
+func (r *Replica) mayJoin(i int, now time.Time) bool {
+	m, p := &r.view.Members[i], &r.lead.progress[i]
+	return !m.Down && p.stream.BrokerEpoch == m.BrokerEpoch && r.hasCommitted(i) && r.keepsUp(i, now)
+}
+
+// keepsUp reports whether follower i has the records that were acknowledged without a commit. The high watermark does not show that:
+// it stands still while the ISR is below min.insync.replicas. Unless a change of leader is near, it may lack those of the last moment.
+func (r *Replica) keepsUp(i int, now time.Time) bool {
+	p := &r.lead.progress[i]
+	if p.acked >= r.acks.granted {
+		return true
+	}
+	return p.measured && now.Sub(p.caughtUp) < min(joinLagMax, r.lagMax) && !r.needsMajority() && r.lead.catchUp.until.IsZero()
 }
 
 // caughtUp returns the last time that member i had all of the leader's records, which is now if it still has.
@@ -157,15 +184,14 @@ func (r *Replica) hasCommitted(i int) bool {
 }
 
 // readmits reports whether member i is marked as Lost and has every record again, so that the mark can be removed.
-func (r *Replica) readmits(i int) bool {
-	m, p := &r.view.Members[i], &r.lead.progress[i]
-	if !m.Lost || m.Down {
+func (r *Replica) readmits(i int, now time.Time) bool {
+	if m := &r.view.Members[i]; !m.Lost || m.Down {
 		return false
 	}
 	if i == r.self {
 		return r.durable >= r.maybeCommitted()
 	}
-	return r.hasCommitted(i) && p.stream.BrokerEpoch == m.BrokerEpoch
+	return r.mayJoin(i, now)
 }
 
 // safeToShrink reports whether a majority of the smaller ISR next has every record that may be committed. With {1,2,3}
@@ -183,18 +209,19 @@ func (r *Replica) commitsMeanwhile(next members) bool {
 }
 
 func (r *Replica) propose(next members, now time.Time) {
-	change := Change{LeaderEpoch: r.view.LeaderEpoch, PartitionEpoch: r.view.PartitionEpoch, Urgent: !r.commitsMeanwhile(next)}
+	urgent := !r.commitsMeanwhile(next) || !r.Settled()
+	change := Change{LeaderEpoch: r.view.LeaderEpoch, PartitionEpoch: r.view.PartitionEpoch, Urgent: urgent}
 	for i := range r.view.Members {
 		if !next.has(i) {
 			continue
 		}
 		m := &r.view.Members[i]
 		epoch := m.BrokerEpoch
-		if i != r.self && (!m.InSync || r.readmits(i)) {
+		if i != r.self && (!m.InSync || r.readmits(i, now)) {
 			epoch = r.lead.progress[i].stream.BrokerEpoch
 		}
 		change.ISR = append(change.ISR, ChangeMember{Node: m.Node, BrokerEpoch: epoch})
-		if m.Lost && !r.readmits(i) {
+		if m.Lost && !r.readmits(i, now) {
 			change.Lost = append(change.Lost, m.Node)
 		}
 	}

@@ -18,6 +18,7 @@ type leaderState struct {
 	// progress has an entry for each of View.Members, in the same order.
 	progress []progress
 	pending  pendingISR
+	catchUp  catchUp
 }
 
 // earlyPosition is a Position for a leader epoch that this node has not applied yet.
@@ -52,6 +53,10 @@ type progress struct {
 	// mark: once the follower acknowledges markEnd, it counts as caught up as of mark.
 	caughtUp, mark time.Time
 	markEnd        model.Offset
+	// measured is set once caughtUp comes from this stream: the follower has reached a mark.
+	measured bool
+	// stops is set by FollowerStops, until the follower's next run begins a stream.
+	stops bool
 	// caughtUpBeforeDown is caughtUp as of when the follower's broker went down; zero while the broker is up. It is only reported
 	// to operators.
 	caughtUpBeforeDown time.Time
@@ -76,6 +81,8 @@ func (r *Replica) becomeLeader(now time.Time) {
 		r.lead.progress[i].caughtUp, r.lead.progress[i].mark = now, now
 	}
 	epoch := r.view.LeaderEpoch
+	granted := min(r.acks.granted, r.lead.electedEnd) // not 0 if this replica succeeds itself
+	r.acks = leaderAcks{requested: granted, granted: granted, epoch: epoch, inherited: r.lead.electedEnd}
 	r.emit(Effect{Kind: StartEpoch, Epoch: epoch})
 	r.maybeSaveNormal()
 	early := r.early
@@ -200,6 +207,7 @@ func (r *Replica) receiveAck(from model.NodeID, m Message, now time.Time) {
 	}
 	p.acked, p.normal, p.ready = max(p.acked, m.End), p.normal || m.Normal, true
 	end := r.log.EndOffset()
+	p.measured = p.measured || p.acked >= p.markEnd
 	switch {
 	case p.acked >= end:
 		p.caughtUp, p.mark, p.markEnd = now, now, end

@@ -22,7 +22,7 @@ func (r *Replica) receivePosition(from model.NodeID, m Message, now time.Time) {
 	wasComplete := p.ready || p.continues
 	*p = progress{
 		stream: m.Stream, caughtUp: r.caughtUp(r.view.index(from), now), mark: now, markEnd: r.log.EndOffset(),
-		hwSent: -1, startSent: -1,
+		hwSent: -1, startSent: -1, stops: p.stops && sameLog,
 		removals: removals, continues: sameLog && wasComplete && p.removals == removals, advanced: p.advanced,
 	}
 	reply := Message{

@@ -81,6 +81,10 @@ type Replica struct {
 	// the disk has kept what the earlier process acknowledged.
 	unconfirmed bool
 
+	acks leaderAcks
+	// stopBy is the deadline of Stop, or zero.
+	stopBy time.Time
+
 	lead   leaderState
 	follow followerState
 	// early has the positions of followers that have applied a leader epoch before this node.
@@ -225,9 +229,13 @@ func (r *Replica) maybeReply() {
 		return
 	}
 	r.hasQuestion = false
+	r.reply(r.question)
+}
+
+func (r *Replica) reply(epoch model.LeaderEpoch) {
 	r.emit(Effect{Kind: Reply, Answer: Answer{
-		LeaderEpoch: r.question, NormalEpoch: r.normal, End: r.log.EndOffset(), HighWatermark: r.hw, LastEpoch: r.log.LastEpoch(),
-		Unconfirmed: r.unconfirmed,
+		LeaderEpoch: epoch, NormalEpoch: r.normal, End: r.log.EndOffset(), HighWatermark: r.hw, LastEpoch: r.log.LastEpoch(),
+		Unconfirmed: r.unconfirmed, LedEpoch: r.acks.epoch, Acknowledged: min(r.acks.end(), r.log.EndOffset()),
 	}})
 }
 

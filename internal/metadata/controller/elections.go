@@ -25,6 +25,9 @@ type QuestionItem struct {
 	Topic       model.TopicID
 	Partition   model.Partition
 	LeaderEpoch model.LeaderEpoch
+	// CatchUp makes it a question to the leader of LeaderEpoch, which answers once Successor has caught up; see handover.go.
+	CatchUp   bool         `json:",omitzero"`
+	Successor model.NodeID `json:",omitzero"`
 }
 
 // Answer is a broker's answer to a Question, or to part of one.
@@ -49,6 +52,10 @@ type AnswerItem struct {
 	LastEpoch model.LeaderEpoch
 	// Unconfirmed is set if the replica has not caught up with a leader since its node crashed; see unconfirmed.go.
 	Unconfirmed bool `json:",omitzero"`
+	// Acknowledged is the offset below which records may have been acknowledged without a commit, when the replica led in LedEpoch.
+	// Only the former leader sets them, and none of an earlier release; see handover.go.
+	LedEpoch     model.LeaderEpoch `json:",omitzero"`
+	Acknowledged model.Offset      `json:",omitzero"`
 }
 
 // election is the state of a leader election: one leaderless partition in one leader epoch.
