@@ -108,7 +108,7 @@ func (p *Partition) Trusts(node model.NodeID) bool {
 	return slices.Contains(p.ISR, node) && !slices.Contains(p.Lost, node)
 }
 
-// ActiveISR returns the ISR as clients and metrics see it. If all of a leader's followers are down, it may keep them in the ISR so
+// ActiveISR returns the ISR as metrics and producers see it. If all of a leader's followers are down, it may keep them in the ISR so
 // that they can still be elected. They are left out here, since they could not acknowledge a record.
 func (p *Partition) ActiveISR(brokers Brokers) []model.NodeID {
 	leader := slices.Index(p.ISR, p.Leader)
@@ -124,6 +124,15 @@ func (p *Partition) ActiveISR(brokers Brokers) []model.NodeID {
 		}
 	}
 	return p.ISR[leader : leader+1 : leader+1]
+}
+
+// CaughtUpISR returns the ISR as clients see it: ActiveISR without the lost members, which have yet to catch up.
+func (p *Partition) CaughtUpISR(brokers Brokers) []model.NodeID {
+	active := p.ActiveISR(brokers)
+	if len(p.Lost) == 0 {
+		return active
+	}
+	return slices.DeleteFunc(slices.Clone(active), func(n model.NodeID) bool { return slices.Contains(p.Lost, n) })
 }
 
 // Reassigning reports whether a reassignment is in progress.

@@ -176,7 +176,7 @@ func (v *metadataView) describeTopic(topic *meta.Topic) kmsg.MetadataResponseTop
 		p := &topic.Partitions[i]
 		part := kmsg.NewMetadataResponseTopicPartition()
 		part.Partition, part.Leader, part.LeaderEpoch = int32(i), int32(p.Leader), int32(p.LeaderEpoch)
-		part.Replicas, part.ISR = fromNodeIDs(p.Replicas), fromNodeIDs(p.ActiveISR(v.image.Brokers))
+		part.Replicas, part.ISR = fromNodeIDs(p.Replicas), fromNodeIDs(p.CaughtUpISR(v.image.Brokers))
 		part.OfflineReplicas = fromNodeIDs(offlineReplicas(v.image, p))
 		if !v.serving[p.Leader] {
 			part.Leader, part.ErrorCode = int32(model.NoNode), v.noLeaderCode(p.Leader)

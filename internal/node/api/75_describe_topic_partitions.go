@@ -101,7 +101,7 @@ func (c call) describePartitions(topic *meta.Topic, first, end int) kmsg.Describ
 		p := &topic.Partitions[i]
 		part := kmsg.NewDescribeTopicPartitionsResponseTopicPartition()
 		part.Partition, part.LeaderID, part.LeaderEpoch = int32(i), int32(p.Leader), int32(p.LeaderEpoch)
-		part.Replicas, part.ISR = fromNodeIDs(p.Replicas), fromNodeIDs(p.ActiveISR(c.image.Brokers))
+		part.Replicas, part.ISR = fromNodeIDs(p.Replicas), fromNodeIDs(p.CaughtUpISR(c.image.Brokers))
 		part.EligibleLeaderReplicas, part.LastKnownELR = []int32{}, []int32{}
 		part.OfflineReplicas = fromNodeIDs(offlineReplicas(c.image, p))
 		out.Partitions = append(out.Partitions, part)

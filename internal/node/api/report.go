@@ -127,7 +127,7 @@ func (c call) reportLayout(q nodeinfo.Request, limited bool) *nodeinfo.Layout {
 // isShort reports whether a replica of the topic is out of sync or lost.
 func isShort(t *meta.Topic, brokers meta.Brokers) bool {
 	for i := range t.Partitions {
-		if p := &t.Partitions[i]; len(p.ActiveISR(brokers))-len(p.Lost) < len(p.Replicas) {
+		if p := &t.Partitions[i]; len(p.CaughtUpISR(brokers)) < len(p.Replicas) {
 			return true
 		}
 	}
@@ -164,8 +164,7 @@ func (c call) reportTopic(t *meta.Topic, limited bool) nodeinfo.Topic {
 	for i := range t.Partitions {
 		p, to := &t.Partitions[i], &out.Partitions[i]
 		to.Leader, to.Replicas, to.Marks = int32(p.Leader), fromNodeIDs(p.Replicas), c.h.Report.Timeline.Partition(t.ID, model.Partition(i))
-		to.ISR = slices.DeleteFunc(fromNodeIDs(p.ActiveISR(c.image.Brokers)),
-			func(id int32) bool { return slices.Contains(p.Lost, model.NodeID(id)) })
+		to.ISR = fromNodeIDs(p.CaughtUpISR(c.image.Brokers))
 		to.Lost = fromNodeIDs(p.Lost)
 		out.Tiered = out.Tiered || t.RemoteOf(model.Partition(i)).Exists()
 		out.WasTiered = out.WasTiered || t.RemoteOf(model.Partition(i)).Generation > 0
