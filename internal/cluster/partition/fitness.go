@@ -1,17 +1,20 @@
 package partition
 
-import "github.com/chronik/chronik/internal/metadata/controller"
+import (
+	"github.com/chronik/chronik/internal/cluster/lifecycle"
+	"github.com/chronik/chronik/internal/metadata/controller"
+)
 
 // AddUnfit adds to a report the replicas of a Set that cannot do all of a leader's work (ADR 40). It does not touch the disk, and looks
 // at the open partitions only while some of the log directories are full.
 func AddUnfit(report *controller.Fitness, s *Set) {
 	full := 0
-	for _, d := range s.directories {
+	for _, d := range s.Dirs.all {
 		if d.Disk.Full() != nil {
 			full++
 		}
 	}
-	if full == len(s.directories) {
+	if full == len(s.Dirs.all) {
 		report.Grade = max(report.Grade, controller.Unwritable)
 	} else if full > 0 {
 		for p := range s.All() {
@@ -20,17 +23,12 @@ func AddUnfit(report *controller.Fitness, s *Set) {
 			}
 		}
 	}
-	for name := range s.EachOffline {
-		if t := s.image.Load().Topics.ByName(name.Topic); t != nil {
-			report.Add(controller.PartitionRef{Topic: t.ID, Partition: name.Partition}, controller.Stuck)
-		}
-	}
-	for name, l := range s.losses.snapshot() {
-		switch ref := (controller.PartitionRef{Topic: l.topic, Partition: name.Partition}); {
-		case l.kind == partlyUnreadable:
-			report.Add(ref, controller.Unreadable)
-		case l.kind == unusable && s.Offline(name) == nil: // it has failed, and is not closed yet
+	for name, e := range s.table.troubled() {
+		switch ref := (controller.PartitionRef{Topic: e.topic, Partition: name.Partition}); {
+		case e.offline != nil:
 			report.Add(ref, controller.Stuck)
+		case e.loss.kind == lifecycle.PartlyUnreadable:
+			report.Add(ref, controller.Unreadable)
 		}
 	}
 }
