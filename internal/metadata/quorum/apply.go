@@ -28,7 +28,7 @@ func (m *Machine) Advance(rd *Ready) ([]Reply, error) {
 	}
 	m.currentReady = nil
 	m.node.Advance(rd.raft)
-	m.caughtUp = m.caughtUp || m.applied >= m.catchUp
+	m.caughtUp = m.caughtUp || m.applied >= m.catchUp && (!m.awaitsLeader || m.leader != 0)
 	return append(replies, m.confirm(rd.raft.ReadStates)...), nil
 }
 

@@ -81,6 +81,12 @@ func (q *Quorum) Copy(ctx context.Context) ([]byte, error) {
 	if _, err := q.queue(r); err != nil {
 		return nil, err
 	}
+	return q.CopyApplied(ctx)
+}
+
+// CopyApplied is Copy without the barrier. It is only for a quorum that has no leader, and can elect none: the caller must know that
+// no voter has applied more than this node.
+func (q *Quorum) CopyApplied(ctx context.Context) ([]byte, error) {
 	var snap snapshot
 	var image *meta.Image
 	taken := newRequest(ctx)

@@ -24,6 +24,7 @@ type savedSnapshot struct {
 // participate drives the machine until ctx ends.
 func (q *Quorum) participate(ctx context.Context, g *errgroup.Group) (err error) {
 	defer q.clock.stop()
+	defer q.appliedFile.close()
 	defer func() {
 		// Raft panics if reading its storage fails.
 		if p := recover(); p != nil {
@@ -99,6 +100,8 @@ func (q *Quorum) wait(ctx context.Context) error {
 		q.tick()
 	case s := <-q.saved:
 		return q.finishSnapshot(s)
+	case <-q.appliedFile.syncDue:
+		return q.appliedFile.sync()
 	}
 	return nil
 }
@@ -148,6 +151,7 @@ func (q *Quorum) processReadies(ctx context.Context, g *errgroup.Group) error {
 		if err != nil {
 			return err
 		}
+		q.noteApplied()
 		q.counter.advanced(q.machine, rd.raft.Entries, began)
 		if q.machine.CaughtUp() {
 			q.offer(replies)
@@ -161,6 +165,15 @@ func (q *Quorum) processReadies(ctx context.Context, g *errgroup.Group) error {
 	q.heartbeatWaiters.note(q.machine.Leads() && !q.machine.Alone(), &NotLeaderError{Leader: q.machine.Leader()})
 	q.noteStatus()
 	return nil
+}
+
+// noteApplied writes the file last-applied, before anybody sees the entry. No leader can replace an entry of the only member.
+func (q *Quorum) noteApplied() {
+	if m := q.machine; m.caughtUp && !m.Alone() {
+		if err := q.appliedFile.write(logEnd{m.appliedTerm, m.applied}); err != nil {
+			q.logger.Debug("the last applied entry was not noted", "error", err)
+		}
+	}
 }
 
 // noteLead announces leadership once the image has everything that was committed before it, and announces its loss.

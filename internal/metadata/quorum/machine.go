@@ -61,6 +61,7 @@ type Machine struct {
 	confirms confirms
 
 	unconfirmed *unconfirmed // nil unless the node has crashed, and still waits for other voters
+	termsToSkip uint64       // see Quorum.SkipTerms
 
 	ticked         int    // ticks since the last resetTicks
 	tickGeneration uint64 // calls of resetTicks
@@ -69,6 +70,8 @@ type Machine struct {
 	// applied, the image may lack what this node knew before, and is not published.
 	catchUp  uint64
 	caughtUp bool
+	// awaitsLeader is set if only MachineOptions.applied shows the last entry to be committed. The image then still waits for a leader.
+	awaitsLeader bool
 
 	// What has been applied since the latest snapshot was started.
 	appliedBytes   int
@@ -104,6 +107,8 @@ type MachineOptions struct {
 	Logger  *slog.Logger
 	// Crashed is set if the storage is that of an earlier process which did not stop cleanly.
 	Crashed bool
+
+	applied logEnd // the last entry that an earlier process is known to have applied, or zero
 }
 
 // NewMachine returns a machine that resumes from its storage.
@@ -132,6 +137,11 @@ func NewMachine(o MachineOptions) (*Machine, error) {
 	}
 	if m.state, err = m.stateAtStart(state, last); err != nil {
 		return nil, err
+	}
+	if before := o.applied; before.index > max(m.state.GetCommit(), applied) && before.index <= last {
+		if term, err := o.Storage.Term(before.index); err == nil && term == before.term {
+			m.state, m.awaitsLeader = hardState(m.state.GetTerm(), m.state.GetVote(), before.index), true
+		}
 	}
 	m.node, err = raft.NewRawNode(&raft.Config{
 		ID: m.id, Storage: raftStorage{o.Storage, m}, Applied: applied,
@@ -173,6 +183,10 @@ func (m *Machine) Step(message *Message) error {
 	err := cmp.Or(m.checkRemembers(message), m.checkFollowerRemembers(message), m.checkSameHistory(message), m.checkConfirmed(message))
 	if err != nil {
 		return err
+	}
+	if m.skipsBeforeElection(message) {
+		m.skipAndCampaign()
+		return nil
 	}
 	err = m.node.Step(message)
 	if err == nil {

@@ -119,6 +119,7 @@ type Quorum struct {
 	leading          uint64             // the term last announced to Lead, or 0
 	saved            chan savedSnapshot // capacity 1
 	clock            clock
+	appliedFile      appliedFile
 	heartbeatWaiters heartbeatWaiters
 	snapshot         SnapshotLimits
 }
@@ -193,11 +194,14 @@ func (q *Quorum) open(voters []model.NodeID, clean bool) error {
 	if err != nil {
 		return err
 	}
-	m, err := NewMachine(MachineOptions{Node: o.Node, Storage: st, Image: image, Logger: o.Logger, Crashed: !clean && q.member()})
+	applied := readApplied(o.FS, st.dir)
+	m, err := NewMachine(MachineOptions{
+		Node: o.Node, Storage: st, Image: image, Logger: o.Logger, Crashed: !clean && q.member(), applied: applied,
+	})
 	if err != nil {
 		return errors.Join(err, st.log.log.Close())
 	}
-	q.store, q.machine = st, m
+	q.store, q.machine, q.appliedFile = st, m, appliedFile{fs: o.FS, dir: st.dir, written: applied}
 	q.noteMachine()
 	return nil
 }
@@ -373,7 +377,7 @@ func (q *Quorum) Members() Members { return *q.members.Load() }
 func (q *Quorum) Image() *meta.Image { return q.publisher.image.Load() }
 
 // Applied returns the newest committed image, published or not. Once Recovered is closed it has what this node knew
-// before it restarted, except perhaps the log's last entry, while Image may still be waiting for a leader. It is for
+// before it restarted, except perhaps the log's last entry after a power loss, while Image may still be waiting for a leader. It is for
 // callers that must not wait. Partition roles follow Image.
 func (q *Quorum) Applied() *meta.Image { return q.applied.Load() }
 

@@ -20,6 +20,8 @@ type Status struct {
 	// These fields are for this node's metrics, and are not sent to other nodes.
 	Vote   model.NodeID `json:"-"` // the node that it voted for in Term, or NoNode
 	Counts Counts       `json:"-"`
+
+	applied logEnd
 }
 
 // Replica describes one replica of the metadata log, as far as this node knows: the leader hears from all nodes, and
@@ -72,7 +74,7 @@ func (q *Quorum) noteStatus() {
 	q.contacts.await(m.awaited())
 	before := q.status.Swap(&Status{
 		Leader: m.Leader(), Term: basic.GetTerm(), Commit: basic.GetCommit(), Vote: NodeOf(basic.GetVote()),
-		Voters: replicas(m.conf.GetVoters()), Learners: replicas(m.conf.GetLearners()),
+		Voters: replicas(m.conf.GetVoters()), Learners: replicas(m.conf.GetLearners()), applied: logEnd{m.appliedTerm, m.applied},
 	})
 	if before != nil && before.Leader != m.Leader() {
 		q.o.LeaderChanged()

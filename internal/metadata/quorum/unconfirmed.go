@@ -3,7 +3,6 @@ package quorum
 import (
 	"cmp"
 	"errors"
-	"fmt"
 
 	"go.etcd.io/raft/v3/raftpb"
 )
@@ -12,17 +11,13 @@ import (
 // has, which looks exactly like the crash itself (ADR 39). Together with a voter that lags, it could then elect a leader that lacks
 // committed entries.
 //
-// So an unconfirmed voter supports a candidate, itself included, only when it knows where the logs of a majority of the voters end,
-// without its own, and none is ahead of the candidate. It learns that from their requests for votes. This only drops messages, so
-// Raft's guarantees are not affected.
+// So an unconfirmed voter supports a candidate, itself included, only when it knows where the logs of all other voters end, and none is
+// ahead of the candidate. A majority would do for one bad disk, but not for snapshots of all disks. It learns the ends from their
+// requests for votes. This only drops messages, so Raft's guarantees are not affected.
 
 // unconfirmedTicks is how long an unconfirmed voter waits for further voters after it has heard from the first. It is more than two
 // election timeouts, within which every voter without a leader asks for votes.
 const unconfirmedTicks = 30
-
-// forgottenTermsMax is how many terms a voter skips when it has waited in vain. The absent voters may have entries of terms that
-// this one has forgotten, and checkSameHistory tells entries apart by their terms.
-const forgottenTermsMax = 1000
 
 // logEnd is the term and the index of a log's last entry.
 type logEnd struct{ term, index uint64 }
@@ -64,7 +59,7 @@ func (m *Machine) checkConfirmed(message *Message) error {
 	default:
 		return nil
 	}
-	if voters := len(m.conf.GetVoters()); len(u.ends) < min(voters/2+1, voters-1) {
+	if len(u.ends) < len(m.conf.GetVoters())-1 {
 		return errUnconfirmed
 	}
 	for _, end := range u.ends {
@@ -86,34 +81,5 @@ func (m *Machine) tickUnconfirmed() {
 		return
 	}
 	m.unconfirmed = nil
-	// Raft has no call to raise its term, but adopts that of any response.
-	term := m.node.BasicStatus().GetTerm() + forgottenTermsMax
-	if err := m.node.Step(&Message{Type: raftpb.MsgAppResp.Enum(), From: new(m.id), To: new(m.id), Term: new(term)}); err != nil {
-		m.logger.Debug("no terms were skipped", "error", err)
-	}
-}
-
-// errDiverged stops a node that has returned too late for such an election. It cannot follow: the cluster may have used the leader
-// epochs and producer ids of the lost entries again, for other records than this node has.
-var errDiverged = errors.New("the cluster has lost committed metadata that this node has, as when another voter was started on a " +
-	"snapshot of its disk while this one was down: keep this data directory, which may have records that the cluster lacks, " +
-	"and replace it like a lost disk")
-
-// checkSameHistory returns errDiverged if a leader has another entry in the place of one that this node has applied. Raft does not
-// compare committed entries, and would go on with both histories.
-func (m *Machine) checkSameHistory(message *Message) error {
-	if message.GetType() != raftpb.MsgApp || message.GetIndex() > m.applied || message.GetTerm() < m.node.BasicStatus().GetTerm() {
-		return nil
-	}
-	theirs := logEnd{message.GetLogTerm(), message.GetIndex()}
-	for _, e := range message.GetEntries() {
-		if e.GetIndex() <= m.applied {
-			theirs = logEnd{e.GetTerm(), e.GetIndex()}
-		}
-	}
-	if term, err := m.storage.Term(theirs.index); err == nil && term != theirs.term {
-		return fmt.Errorf("entry %d has term %d here, and term %d on node %d: %w",
-			theirs.index, term, theirs.term, NodeOf(message.GetFrom()), errDiverged)
-	}
-	return nil
+	m.skipTerms(forgottenTermsMax)
 }

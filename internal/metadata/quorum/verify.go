@@ -39,7 +39,7 @@ func checkPresent(fs vfs.FS, dir string) error {
 		if err != nil {
 			return err
 		}
-		return &CorruptError{Path: dir, Reason: "an earlier run has found it outdated"}
+		return fmt.Errorf("%w: %w", &CorruptError{Path: dir, Reason: "an earlier run has found it outdated"}, ErrForgotten)
 	}
 	return nil
 }

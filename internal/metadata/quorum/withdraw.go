@@ -19,15 +19,16 @@ import (
 type Repair struct {
 	// Member is set if the node has had its cluster's metadata in an earlier run.
 	Member bool
-	// Fetch returns the result of a call of Copy on the leader that began after the call of Fetch. It keeps trying,
-	// and fails only when ctx ends.
+	// Fetch returns the result of a call of Copy on the leader, or of CopyApplied, that began after the call of Fetch. It keeps
+	// trying, and fails only when ctx ends.
 	Fetch func(ctx context.Context) ([]byte, error)
 	// Distrust durably records that the node's other files may be outdated too. It is called before the evidence for
 	// that is replaced. oldCopy is set if the metadata is known to be outdated, and not merely damaged.
 	Distrust func(oldCopy bool) error
 }
 
-// Withdrawn returns why this node takes no part in the quorum until it has a copy of the metadata, or nil.
+// Withdrawn returns why this node takes no part in the quorum until it has a copy of the metadata, or nil. It wraps ErrForgotten if
+// the metadata is outdated, and not damaged.
 func (q *Quorum) Withdrawn() error {
 	if why := q.withdrawn.Load(); why != nil {
 		return *why
