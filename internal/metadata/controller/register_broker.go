@@ -84,7 +84,14 @@ func (c RegisterBroker) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 		// logs, which its unfencing shows.
 		next.UnsyncedSince, next.RelaxedBefore = old.UnsyncedSince, old.Relaxed || old.RelaxedBefore
 	}
-	records := []meta.Record{&meta.RegisterBrokerRecord{Broker: next}}
+	records := c.forgetAddresses(image, env)
+	if len(records) > 0 {
+		var err error
+		if image, err = image.After(records, env.Index); err != nil {
+			return nil, nil, wire.Errorf(kerr.UnknownServerError, "forget the addresses from before the move: %s", err)
+		}
+	}
+	records = append(records, &meta.RegisterBrokerRecord{Broker: next})
 	records = append(records, c.partitionChanges(image, old)...)
 	return records, RegisteredBroker{Epoch: epoch, ClusterID: image.ClusterID}, nil
 }

@@ -91,6 +91,9 @@ func (s *Supervisor) chooseUncleanly(now time.Time, e *election, candidates []mo
 		}
 	}
 	deadline := e.unclean.askedAt.Add(s.timing.Retry)
+	if p := e.state(); len(p.Lost) == len(p.ISR) { // the logs may be far apart, so a late answer is worth more
+		deadline = deadline.Add(s.timing.Restart)
+	}
 	if len(answered) < len(candidates) && now.Before(deadline) {
 		s.retryBy(deadline)
 		return nil

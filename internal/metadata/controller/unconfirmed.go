@@ -44,21 +44,22 @@ func (s *Supervisor) chooseAfterCrash(now time.Time, e *election, answered []*me
 	return best(answered)
 }
 
-// awaitedMembers returns the members of the ISR that have not answered, if one bad disk could make the present answers elect an
-// incomplete log. Lost members count on neither side.
+// awaitedMembers returns the members of the ISR that have not answered, unless the confirmed answers suffice: all disks may be
+// snapshots. Lost members count on neither side.
 func (s *Supervisor) awaitedMembers(e *election) (awaited []*member) {
-	answers, unconfirmed := 0, false
+	confirmed, unconfirmed := 0, false
 	for i := range e.inSync() {
 		switch m := &e.members[i]; {
 		case !e.state().Trusts(m.node):
+		case m.answered && isUnconfirmed(m):
+			unconfirmed = true
 		case m.answered:
-			answers++
-			unconfirmed = unconfirmed || isUnconfirmed(m)
+			confirmed++
 		default:
 			awaited = append(awaited, m)
 		}
 	}
-	if !unconfirmed || answers > s.answersNeeded(e) {
+	if !unconfirmed || confirmed >= s.answersNeeded(e) {
 		return nil
 	}
 	return awaited

@@ -55,3 +55,17 @@ func TestAnElectionThatWaitsInVainIsRecordedAsDoubtful(t *testing.T) {
 	st.wantDoubtful(2)
 	st.wantISR("a", 0, 1, 2)
 }
+
+// With snapshots of five disks, four answers may all lack what the fifth has.
+func TestAnElectionWaitsForAllIfAllHaveCrashed(t *testing.T) {
+	st := newElectionScenario(t, 5, "a 0 1 2 3 4")
+	st.s.timing.Restart = restartWait
+	for node := model.NodeID(1); node < 5; node++ {
+		answer := st.answer(node, "a 0 5")
+		answer.Items[0].Unconfirmed = true
+		st.s.Answer(st.now, answer)
+	}
+	st.expectWithin(restartWait-time.Second, "", 1, 2, 3, 4)
+	st.expectWithin(time.Second, "elect a=1", 1, 2, 3, 4)
+	st.wantDoubtful(2)
+}
