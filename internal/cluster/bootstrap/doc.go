@@ -15,6 +15,9 @@
 // lost, PlanRecovery makes a cluster of the nodes that are left (recover.go), and the others are refused from then on (era.go).
 // A node that returns asks about a recovery before it takes part in the quorum (fence.go).
 //
+// If all nodes start, their disks may be copies from different moments. They compare their metadata first, and go on with the newest
+// (survey.go decides, whole_start.go acts). A copy at new addresses never dials the original (addresses.go).
+//
 // # Founding by agreement
 //
 // The invariant (ADR 22): while one disk remains of a cluster that has served, no other cluster of the same voters

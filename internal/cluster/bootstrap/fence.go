@@ -9,7 +9,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/peer"
@@ -38,8 +37,9 @@ const (
 type contacts struct {
 	changed chan struct{} // capacity 1; see MembersChanged
 
-	turn  chan struct{} // capacity 1; held during a check, and guards asked
-	asked time.Time     // when the last check began
+	turn   chan struct{} // capacity 1; held during a check, and guards the next two
+	asked  time.Time     // when the last check began
+	barred bool          // by the last check
 
 	mu     sync.Mutex
 	led    time.Time // the last contact with any node while there was a leader
@@ -61,20 +61,33 @@ func (c *contacts) note(node model.NodeID, led bool) {
 	}
 }
 
+func (c *contacts) forget() {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.led = time.Time{}
+	clear(c.latest)
+}
+
 // MayHear reports whether the quorum may be given a node's message. At the first contact after a start, or after a time without a
-// leader, it waits until all other nodes were asked about a recovery. That takes seconds if one is silent.
+// leader, it waits until all other nodes were asked about a recovery, and about their metadata (mayTakePart). That takes seconds if one
+// is absent.
 func (n *Node) MayHear(from model.NodeID) bool {
 	c := &n.contacts
+	if n.quorum.Withdrawn() != nil {
+		return false
+	}
 	if arrived := time.Now(); !c.recent(from) {
 		c.turn <- struct{}{}
 		defer func() { <-c.turn }()
 		if !c.recent(from) && c.asked.Before(arrived) { // a check from before may have found the network still broken
 			c.asked = time.Now()
-			if !n.askNodes(n.o.Stopping, true) {
+			answers, all := n.askNodes(n.o.Stopping, true)
+			if !all {
 				n.compareWithStore(n.o.Stopping)
 			}
+			c.barred = !n.leftOut.Load() && !n.mayTakePart(n.o.Stopping, answers)
 		}
-		if n.o.Stopping.Err() != nil { // the check may have been cut short
+		if c.barred || n.o.Stopping.Err() != nil { // the check may have been cut short
 			return false
 		}
 	}
@@ -94,8 +107,11 @@ func (n *Node) WatchForRecovery(ctx context.Context) error {
 		for b := range image.Brokers.All() {
 			incomplete = incomplete || b.Fenced
 		}
-		unanswered := (incomplete || era > 0) && !n.askNodes(ctx, leaderless)
-		if incomplete && unanswered || uint32(era) > n.storedEra.Load() {
+		answered := true
+		if incomplete || era > 0 {
+			_, answered = n.askNodes(ctx, leaderless)
+		}
+		if incomplete && !answered || uint32(era) > n.storedEra.Load() {
 			n.compareWithStore(ctx)
 		}
 		if !incomplete && era == 0 {
@@ -115,14 +131,15 @@ func (n *Node) MembersChanged() {
 	}
 }
 
-// askNodes stops this node if another says that it was left out, and reports whether all have answered. Unless all is set, it
-// skips the brokers that are known to be up.
-func (n *Node) askNodes(ctx context.Context, all bool) bool {
+// askNodes stops this node if another says that it was left out. It returns the answers, and whether all nodes could tell. Unless all is
+// set, it skips the brokers that are known to be up.
+func (n *Node) askNodes(ctx context.Context, all bool) (answers map[model.NodeID]peer.Hello, complete bool) {
+	answers, complete = make(map[model.NodeID]peer.Hello), true
 	if n.clusterID() == "" || len(n.voters()) == 0 { // it has no vote from any era
-		return true
+		return answers, complete
 	}
 	var asking sync.WaitGroup
-	var unanswered atomic.Bool
+	var mu sync.Mutex
 	for node := range n.Others() {
 		b := n.quorum.Applied().Brokers.ByID(node)
 		for _, address := range n.Addresses(node) {
@@ -130,30 +147,45 @@ func (n *Node) askNodes(ctx context.Context, all bool) bool {
 				continue
 			}
 			asking.Go(func() {
-				err := n.network.Check(ctx, node, address)
-				if r, rejected := errors.AsType[*peer.Rejection](err); rejected {
-					n.StopIfLeftOut(node, r)
-				}
-				if err != nil {
-					unanswered.Store(true)
+				h, err := n.askNode(ctx, node, address)
+				mu.Lock()
+				defer mu.Unlock()
+				if complete = complete && err == nil && len(h.Voters) > 0; err == nil {
+					answers[node] = h
 				}
 			})
 		}
 	}
 	asking.Wait()
-	return !unanswered.Load()
+	return answers, complete
 }
 
-// answerCheck is CheckPeer for the handshake of askNodes, once checkEra has passed. A node that cannot know of a recovery refuses.
-func (n *Node) answerCheck(h peer.Hello) *peer.Rejection {
-	if h.ClusterID != n.clusterID() || len(n.voters()) == 0 {
+func (n *Node) askNode(ctx context.Context, node model.NodeID, address string) (peer.Hello, error) {
+	h, err := n.network.Check(ctx, node, address)
+	switch r, rejected := errors.AsType[*peer.Rejection](err); {
+	case err == nil:
+		n.noteAddress(h)
+	case rejected && !n.StopIfLeftOut(node, r) && isOutdated(r) && !n.registered.Load():
+		n.Rejected(node, r)
+	}
+	return h, err
+}
+
+// answerCheck is CheckPeer for the handshake of askNodes, once checkEra has passed. term is as in rejectOutdated.
+//
+// A node without metadata cannot know of a recovery. Earlier releases take any answer for "none", so it refuses those.
+func (n *Node) answerCheck(h peer.Hello, term uint64) *peer.Rejection {
+	if h.ClusterID != n.clusterID() || len(n.voters()) == 0 && h.State == peer.StateUnknown {
 		return &peer.Rejection{Reason: fmt.Sprintf("node %d has no metadata of cluster %s", n.o.Node, h.ClusterID)}
 	}
 	if quorum.Era(h.Era) > quorum.EraOf(n.quorum.Applied().Index) {
 		n.learnAddress(h)
 	}
 	go n.MayHear(h.Node) // so that two returning nodes wait for a silent one at the same time
-	return nil
+	if h.State != peer.StateStarting {
+		return nil
+	}
+	return rejectOutdated(h, n.quorum.Applied().Brokers.ByID(h.Node), term)
 }
 
 // encodeNotice returns the object <folder>/recovered, which reaches old nodes that share only the object store with the cluster. It is

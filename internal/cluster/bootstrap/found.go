@@ -29,8 +29,8 @@ type foundRequest struct {
 	Image  []byte         `json:"image,omitempty"`
 }
 
-// state returns what this node reports to the other voters.
-func (n *Node) state() voterState {
+// voterState returns what this node reports to the other voters.
+func (n *Node) voterState() voterState {
 	voters := n.voters()
 	s := voterState{New: len(voters) == 0, Registration: n.o.Registration()}
 	switch {
@@ -74,7 +74,7 @@ func (n *Node) found(ctx context.Context) {
 // tryToFound asks the other voters for their states, and founds the cluster if that is up to this node. It returns
 // the states, which the next attempt takes as earlier.
 func (n *Node) tryToFound(ctx context.Context, earlier map[model.NodeID]voterState) map[model.NodeID]voterState {
-	own := n.state()
+	own := n.voterState()
 	states := n.askVoters(ctx, own.Voters, foundRequest{})
 	image, blocked, err := initialImage(own, earlier, states, newClusterID(n.o.ClusterID))
 	n.blockers.Store(&blocked)
@@ -133,7 +133,7 @@ func (n *Node) HandleFound(ctx context.Context, body []byte) ([]byte, error) {
 		if err != nil {
 			return nil, err
 		}
-		err = checkInitialImage(n.state(), request.Voters, image)
+		err = checkInitialImage(n.voterState(), request.Voters, image)
 		if err == nil {
 			n.logger.Info("Another voter has founded the cluster", "cluster", image.ClusterID, "voters", request.Voters)
 			err = n.quorum.Begin(ctx, request.Voters, image)
@@ -142,5 +142,5 @@ func (n *Node) HandleFound(ctx context.Context, body []byte) ([]byte, error) {
 			return nil, err
 		}
 	}
-	return json.Marshal(n.state())
+	return json.Marshal(n.voterState())
 }

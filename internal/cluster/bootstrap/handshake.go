@@ -24,9 +24,10 @@ func (n *Node) knownCluster() (cluster string, voters []model.NodeID) {
 // Hello returns what this node says about itself in a handshake.
 func (n *Node) Hello() peer.Hello {
 	cluster, voters := n.knownCluster()
+	applied, term := n.quorum.LastApplied()
 	return peer.Hello{
 		ClusterID: cluster, Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: voters,
-		Logged: n.logged(), Address: n.o.Registration().ClusterAddress,
+		Logged: n.logged(), Address: n.o.Address(), State: n.state(), Applied: applied, AppliedTerm: term,
 		Era: uint32(quorum.EraOf(n.quorum.Applied().Index)), // last, so that it is as new as the rest
 	}
 }
@@ -39,20 +40,18 @@ func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
 		voters: voters, brokers: n.quorum.Applied().Brokers,
 		liveness: func(node model.NodeID) liveness { return n.duplicates.liveness(node, n.ping) },
 	}
+	_, v.term = n.quorum.LastApplied()
 	if r := checkEra(n.quorum.Applied(), h, v.confirmed); r != nil {
 		return r
 	}
+	n.noteAddress(h)
 	if h.Purpose == peer.PurposeCheck {
-		return n.answerCheck(h)
+		return n.answerCheck(h, v.term)
 	}
 	if n.o.AutoJoin {
 		v.demote = n.demoteLater
 	}
-	r := v.check(h)
-	if r == nil && n.quorum.Withdrawn() != nil {
-		n.learnAddress(h)
-	}
-	return r
+	return v.check(h)
 }
 
 // localView is what this node knows about its cluster from its own disk. It decides which nodes may connect, from
@@ -63,6 +62,7 @@ type localView struct {
 	confirmed bool   // this node has heard from a majority of the voters
 	voters    []model.NodeID
 	brokers   meta.Brokers
+	term      uint64 // of the last applied entry
 	// liveness reports whether an unfenced voter is alive; nil counts as dead.
 	liveness func(model.NodeID) liveness
 	// demote, if not nil, has the quorum demote a voter that has lost its data.
@@ -102,7 +102,7 @@ func (v localView) check(h peer.Hello) *peer.Rejection {
 	case v.cluster == "" && len(v.voters) > 0 && len(h.Voters) > 0 && !slices.Equal(h.Voters, v.voters):
 		return reject("the nodes %v begin a cluster, and node %d was given %v: correct --node-id or --peers", v.voters, h.Node, h.Voters)
 	}
-	return rejectOutdated(h, before)
+	return rejectOutdated(h, before, v.term)
 }
 
 // rejectEmptyVoter rejects a voter that has lost its data. If the real voter still answers, the connecting node is

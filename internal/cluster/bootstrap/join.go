@@ -94,7 +94,9 @@ func (n *Node) askToJoin(ctx context.Context, node model.NodeID) error {
 	if err != nil {
 		return err
 	}
-	n.learned.Store(&joined.Addresses)
+	if !n.addressBook().movedAway() { // a voter is admitted without a registration, and may get the addresses from before the move
+		n.learned.Store(&joined.Addresses)
+	}
 	if joined.Outdated && len(n.voters()) == 0 {
 		return n.quorum.Outdated(ctx, "it has none, and the cluster has this data directory as a voter's")
 	}

@@ -3,8 +3,6 @@ package bootstrap
 import (
 	"cmp"
 	"context"
-	"fmt"
-	"iter"
 	"log/slog"
 	"maps"
 	"net"
@@ -49,6 +47,8 @@ type Options struct {
 	Dial func(ctx context.Context, address string) (net.Conn, error)
 	// Store returns the node's object store, or nil. It is not called before the network runs.
 	Store func() objstore.Store
+	// Address returns the advertised address of this node's cluster port. Open does not call it.
+	Address func() string
 	// Registration returns this node's registration. It is not called before Attach.
 	Registration func() controller.RegisterBroker
 	// Stopping ends when the node begins to stop.
@@ -110,6 +110,7 @@ type Node struct {
 	registered    atomic.Bool
 	leftOut       atomic.Bool
 	contacts      contacts
+	start         wholeStart
 	storedEra     atomic.Uint32 // the object store has the notice of this era, or of a later one
 	copies        membership.Copies
 	cannotCopy    atomic.Pointer[[]model.NodeID] // the nodes that were too old to give a copy, when last asked
@@ -118,7 +119,8 @@ type Node struct {
 // Register founds or joins a cluster if necessary, and returns once member has registered the node. The network
 // and the quorum must be running.
 func (n *Node) Register(ctx context.Context, member *membership.Member) error {
-	if slices.Equal(n.voters(), []model.NodeID{n.o.Node}) && !n.MayHear(n.o.Node) { // its quorum needs no messages
+	only := slices.Equal(n.voters(), []model.NodeID{n.o.Node}) // its quorum needs no messages
+	if only && !n.MayHear(n.o.Node) && (n.leftOut.Load() || n.o.Stopping.Err() != nil) {
 		<-ctx.Done() // the node stops
 		return ctx.Err()
 	}
@@ -171,40 +173,3 @@ func (n *Node) voters() []model.NodeID {
 // clusterID returns the id of this node's cluster, or "" if it has none yet. The data directory gets the id a
 // moment after the metadata.
 func (n *Node) clusterID() string { return cmp.Or(n.o.Dir.ClusterID(), n.quorum.Applied().ClusterID) }
-
-// Addresses returns the known addresses of a node's cluster port: the registered one, the one from a join
-// response, and the configured one, in this order. It is peer.Options.Addresses.
-func (n *Node) Addresses(node model.NodeID) []string {
-	var registered string
-	if b := n.quorum.Applied().Brokers.ByID(node); b != nil {
-		registered = b.ClusterAddress
-	}
-	var all []string
-	for _, address := range [...]string{registered, (*n.learned.Load())[node], n.o.Peers[node]} {
-		if address != "" && !slices.Contains(all, address) {
-			all = append(all, address)
-		}
-	}
-	return all
-}
-
-// Others returns the other nodes that this one knows of, in no particular order.
-func (n *Node) Others() iter.Seq[model.NodeID] {
-	all := make(map[model.NodeID]string)
-	maps.Copy(all, n.o.Peers)
-	maps.Copy(all, *n.learned.Load())
-	for other := range n.quorum.Applied().Brokers.All() {
-		all[other.ID] = other.ClusterAddress
-	}
-	delete(all, n.o.Node)
-	return maps.Keys(all)
-}
-
-// withAddresses formats nodes as id@address.
-func (n *Node) withAddresses(nodes ...model.NodeID) []string {
-	all := make([]string, 0, len(nodes))
-	for _, node := range nodes {
-		all = append(all, fmt.Sprintf("%d@%s", node, cmp.Or(append(n.Addresses(node), "?")...)))
-	}
-	return all
-}

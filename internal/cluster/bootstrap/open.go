@@ -178,7 +178,7 @@ func (n *Node) Attach(q *quorum.Quorum, network *peer.Network) error {
 }
 
 func (n *Node) standaloneError() error {
-	self := fmt.Sprintf("%d@%s", n.o.Node, n.o.Registration().ClusterAddress)
+	self := fmt.Sprintf("%d@%s", n.o.Node, n.o.Address())
 	const join = "data directory %s belongs to a standalone node: to have it join a cluster, empty the directory; to have others join it, "
 	if n.o.Syntax.Flags {
 		return fmt.Errorf(join+"start it without --peers, and them without --bootstrap and with --peers %s", n.o.Dir.Path, self)

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -63,9 +62,11 @@ func mustHaveLogged(registered *meta.Broker, starting model.Incarnation) uint64 
 
 // rejectOutdated rejects a node whose log ends before an entry that it has had, or returns nil. Any committed image
 // proves that, however old it is. So an old copy of a node and a node that lags never form a majority.
-func rejectOutdated(h peer.Hello, registered *meta.Broker) *peer.Rejection {
+//
+// term is that of this node's last applied entry. A shorter log with a later term is no old copy: it has gone on without this node.
+func rejectOutdated(h peer.Hello, registered *meta.Broker, term uint64) *peer.Rejection {
 	had := mustHaveLogged(registered, h.Incarnation)
-	if h.Logged == 0 || h.Logged >= had {
+	if h.Logged == 0 || h.Logged >= had || h.AppliedTerm > term {
 		return nil
 	}
 	return &peer.Rejection{Reason: fmt.Sprintf("node %d has had entry %d of the metadata log, and its log ends at %d: %s",
@@ -86,20 +87,6 @@ func (n *Node) checkCaughtUp() error {
 	return n.o.Dir.MarkOldCopy()
 }
 
-// learnAddress notes where a node of this cluster listens. A node without metadata may have no other way to find the
-// leader, which connects to it: its configured peers may be gone, or it may have none.
-func (n *Node) learnAddress(h peer.Hello) {
-	for h.Address != "" && h.ClusterID == n.clusterID() {
-		before := n.learned.Load()
-		next := map[model.NodeID]string{}
-		maps.Copy(next, *before)
-		next[h.Node] = h.Address
-		if n.learned.CompareAndSwap(before, &next) {
-			return
-		}
-	}
-}
-
 // fetchCopy is quorum.Repair.Fetch. It asks all nodes in turn, since this one does not know the leader.
 func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 	for {
@@ -107,6 +94,8 @@ func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 		for _, node := range slices.Sorted(n.Others()) {
 			file, err := membership.FetchCopy(ctx, n.network, node)
 			if err == nil {
+				n.contacts.forget() // the others have to be asked again, with the new metadata
+				n.start.copiesEnd.Store(0)
 				return file, nil
 			}
 			if _, old := errors.AsType[*peer.ProtocolError](err); old {
@@ -123,12 +112,22 @@ func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 
 // HandleCopy serves membership.KindCopy.
 func (n *Node) HandleCopy(ctx context.Context, from model.NodeID, body []byte) ([]byte, error) {
-	return n.copies.Handle(ctx, n.quorum, from, body)
+	return n.copies.Handle(from, body, func() ([]byte, error) {
+		switch leader := n.quorum.Leader(); {
+		case leader == n.o.Node:
+			return n.quorum.Copy(ctx)
+		case n.state() == peer.StateStarting:
+			return n.copyWithoutLeader(ctx)
+		default:
+			return nil, &quorum.NotLeaderError{Leader: leader}
+		}
+	})
 }
 
 // logWithdrawn logs why a node with damaged or outdated metadata has no copy yet.
 func (n *Node) logWithdrawn(why error) {
-	advice := "start the other voters; if most of the voters are damaged or gone for good, " + n.o.Syntax.recoverAdvice()
+	advice := "start the other voters, or all nodes if they come from copies; if most of the voters are damaged or gone for good, " +
+		n.o.Syntax.recoverAdvice()
 	if earlier := n.cannotCopy.Load(); earlier != nil && len(*earlier) > 0 {
 		advice = fmt.Sprintf("the nodes %v run a release before 0.5, which gives no copy: upgrade them", *earlier)
 	}

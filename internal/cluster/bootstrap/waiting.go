@@ -18,6 +18,10 @@ func (n *Node) LogWaiting() {
 	case len(voters) == 0:
 		n.logger.Info("Waiting to join the cluster of these nodes",
 			"nodes", n.withAddresses(slices.Sorted(n.Others())...), "advice", n.joinAdvice())
+	case leader == model.NoNode && n.addressBook().movedAway():
+		n.logger.Info("Waiting for other nodes: this node has a new address and so have its peers, so it dials only those",
+			"voters", voters, "nodes", n.withAddresses(slices.Sorted(n.Others())...),
+			"advice", "start them, or correct "+n.o.Syntax.Peers+"; if most of the voters are not coming, "+n.o.Syntax.recoverAdvice())
 	case leader == model.NoNode:
 		down := slices.DeleteFunc(n.voters(), func(v model.NodeID) bool { return v == n.o.Node || !n.network.Refused(v) })
 		n.logger.Info("Waiting for other nodes: a majority of the voters is needed", "voters", voters, "silent", n.withAddresses(down...),

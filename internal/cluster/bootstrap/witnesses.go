@@ -43,15 +43,13 @@ type Witness struct {
 // askWitnesses asks all other nodes that the image or the options name, at the same time. It uses only requests that every
 // release answers without a quorum.
 func askWitnesses(ctx context.Context, o Options, image *meta.Image, voters, gone []model.NodeID) []Witness {
+	book := addressBook{node: o.Node, address: o.Address(), brokers: image.Brokers, peers: o.Peers}
 	addresses := make(map[model.NodeID][]string)
-	for _, node := range voters {
-		addresses[node] = nil
+	for _, node := range slices.AppendSeq(slices.Clone(voters), maps.Keys(o.Peers)) {
+		addresses[node] = book.of(node)
 	}
 	for b := range image.Brokers.All() {
-		addresses[b.ID] = strings.Fields(b.ClusterAddress)
-	}
-	for node, address := range o.Peers {
-		addresses[node] = slices.Compact(append(addresses[node], address))
+		addresses[b.ID] = book.of(b.ID)
 	}
 	delete(addresses, o.Node)
 	self := image.Brokers.ByID(o.Node)

@@ -28,17 +28,14 @@ type Copies struct {
 	sending sync.Map // model.NodeID → the copy, until its last piece is sent or the node's connection ends
 }
 
-// Handle answers a request. Only the leader of the quorum makes copies.
-func (c *Copies) Handle(ctx context.Context, q *quorum.Quorum, from model.NodeID, body []byte) ([]byte, error) {
+// Handle answers a request. newCopy is called for the first piece.
+func (c *Copies) Handle(from model.NodeID, body []byte, newCopy func() ([]byte, error)) ([]byte, error) {
 	if len(body) != 8 {
 		return nil, fmt.Errorf("a request for a copy of the metadata has %d bytes", len(body))
 	}
 	offset := binary.BigEndian.Uint64(body)
 	if offset == 0 {
-		if leader := q.Leader(); leader != q.Node() {
-			return nil, &quorum.NotLeaderError{Leader: leader}
-		}
-		file, err := q.Copy(ctx)
+		file, err := newCopy()
 		if err != nil {
 			return nil, err
 		}

@@ -73,7 +73,7 @@ func (r *reconfigurer) Join(ctx context.Context, j JoinRequest) (joined *JoinRes
 		before := image.Brokers.ByID(j.Registration.Node)
 		ranBefore := before != nil && before.Incarnation != j.Registration.Incarnation
 		joined.Outdated = j.Empty && ranBefore && slices.Contains(r.quorum.Members().Voters, before.ID)
-		for b := range image.Brokers.All() {
+		for b := range r.quorum.Applied().Brokers.All() { // the registration may have ended addresses from before a move
 			if b.ClusterAddress != "" {
 				joined.Addresses[b.ID] = b.ClusterAddress
 			}

@@ -39,6 +39,8 @@ type machines struct {
 	// A node gets these when it starts.
 	settings map[string]any
 	store    *memstore.Store
+	// shifts has how far each node's ports are from the usual ones. The peers in its settings follow.
+	shifts map[int]int
 }
 
 // tiered gives a cluster an object store, and frequent restore points.
@@ -82,7 +84,7 @@ func withCluster(ids []int, test func(*machines), options ...func(*machines)) fu
 }
 
 func (c *machines) options(id int, fs vfs.FS) broker.Options {
-	config, err := inprocess.Configure(id, c.ids, c.settings)
+	config, err := inprocess.Configure(id, c.ids, c.settingsOf(id))
 	require.NoError(c.t, err)
 	return broker.Options{
 		Config: config, FS: fs, Store: c.store, DialSource: c.clients.Dial,
@@ -136,7 +138,7 @@ func (c *machines) awaitInSync(ids ...int) {
 }
 
 func (c *machines) withClient(use func(context.Context, *kgo.Client), options ...kgo.Opt) {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(inprocess.ClientAddress(1)), kgo.DisableClientMetrics(),
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.shifted(1, inprocess.ClientAddress(1))), kgo.DisableClientMetrics(),
 		kgo.Dialer(c.dial))...)
 	require.NoError(c.t, err)
 	defer client.Close()

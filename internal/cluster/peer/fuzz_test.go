@@ -78,6 +78,7 @@ func TestOffersSurviveTheirBytes(t *testing.T) {
 		full.Sightings = append(full.Sightings, Sighting{model.NodeID(i), ip})
 	}
 	checkOffer(t, full)
+	checkOffer(t, Hello{Purpose: PurposeCheck, State: StateStarting, Applied: 1 << 41, AppliedTerm: 7})
 	full.Voters = append(full.Voters, 1)
 	if full.check() == nil {
 		t.Error("too many voters can be sent")

@@ -22,6 +22,18 @@ const (
 	PurposeCheck Purpose = 3
 )
 
+// State says what a node can tell about the cluster's metadata.
+type State uint8
+
+// The states. The numbers are sent.
+const (
+	StateUnknown    State = iota // an earlier release
+	StateStarting                // it has metadata, and has had no leader since it started
+	StateRunning                 // it knows a leader, or has registered
+	StateOutdated                // it is on an old copy, and has withdrawn from the quorum
+	StateNoMetadata              // it is new, or its metadata is damaged
+)
+
 // Hello is how a node identifies itself in the handshake.
 type Hello struct {
 	Purpose     Purpose
@@ -38,6 +50,9 @@ type Hello struct {
 	Logged  uint64
 	Address string
 	Era     uint32
+	// State is StateUnknown if the sender does not send the following. Applied is the index of the last entry that it has applied.
+	State                State
+	Applied, AppliedTerm uint64
 	// Protocol is the version that the handshake has negotiated. It is not encoded in the Hello.
 	Protocol model.Protocol
 }
@@ -72,8 +87,9 @@ func (h *Hello) check() error {
 //	u16 n | n cluster id | u16 n | n × i32 voters
 //	u16 n | n × (i32 node | 16 IP address)
 //	u64 logged | u16 n | n address | u32 era
+//	u8 state | u64 applied | u64 its term
 //
-// The last two lines are left out, from the end, if they say nothing. Later versions may add fields behind them, which a
+// The last three lines are left out, from the end, if they say nothing. Later versions may add fields behind them, which a
 // reader skips.
 func (h *Hello) append(b []byte) []byte {
 	b = append(b, byte(h.Purpose))
@@ -87,7 +103,8 @@ func (h *Hello) append(b []byte) []byte {
 	for _, v := range h.Voters {
 		b = binary.BigEndian.AppendUint32(b, uint32(v))
 	}
-	extended := h.Logged > 0 || h.Address != "" || h.Era > 0
+	hasState := h.State != StateUnknown || h.Applied > 0 || h.AppliedTerm > 0
+	extended := h.Logged > 0 || h.Address != "" || h.Era > 0 || hasState
 	if len(h.Sightings) > 0 || extended {
 		b = binary.BigEndian.AppendUint16(b, uint16(len(h.Sightings)))
 	}
@@ -99,6 +116,9 @@ func (h *Hello) append(b []byte) []byte {
 		b = binary.BigEndian.AppendUint64(b, h.Logged)
 		b = binary.BigEndian.AppendUint16(b, uint16(len(h.Address)))
 		b = binary.BigEndian.AppendUint32(append(b, h.Address...), h.Era)
+	}
+	if hasState {
+		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(b, byte(h.State)), h.Applied), h.AppliedTerm)
 	}
 	return b
 }
@@ -134,6 +154,9 @@ func decodeHello(b []byte) (Hello, error) {
 		h.Logged = uint64(r.Int64())
 		h.Address = string(r.Span(int(r.Uint16())))
 		h.Era = r.Uint32()
+	}
+	if len(r.Src) > 0 {
+		h.State, h.Applied, h.AppliedTerm = State(r.Int8()), uint64(r.Int64()), uint64(r.Int64())
 	}
 	switch {
 	case len(h.Address) > addressMax:

@@ -50,22 +50,22 @@ func (n *Network) Probe(ctx context.Context, node model.NodeID) error {
 	}
 }
 
-// Check does a handshake at one address of a node, and disconnects. Unlike a link or a stream it replaces no other connection, and
-// it may be called before Run. If the node there rejects this one, the error is a *Rejection.
-func (n *Network) Check(ctx context.Context, node model.NodeID, address string) error {
+// Check does a handshake at one address of a node, and returns the node's Hello. Unlike a link or a stream it replaces no other
+// connection, and it may be called before Run. If the node there rejects this one, the error is a *Rejection.
+func (n *Network) Check(ctx context.Context, node model.NodeID, address string) (Hello, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	conn, err := n.dialTLS(ctx, node, address, address)
 	if err != nil {
-		return err
+		return Hello{}, err
 	}
 	context.AfterFunc(ctx, func() { closeConn(conn) })
 	h := n.hello(PurposeCheck, node)
-	_, err = sendHello(conn, &h, time.Time{})
+	theirs, err := sendHello(conn, &h, time.Time{})
 	if r, ok := errors.AsType[*Rejection](err); ok {
 		r.Address = address
 	}
-	return err
+	return theirs, err
 }
 
 // staysOpen reports whether a connection is still open after probeHold, and closes it. The other side waits longer

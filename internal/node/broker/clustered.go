@@ -96,6 +96,7 @@ func (b *clustered) bootstrapOptions(security *peer.TLS) bootstrap.Options {
 			Flags: c.Command, Peers: c.Option("peers"), QuorumVoters: c.PeersSetting != "peers", OneVoter: b.config.Alone != nil,
 		},
 		FS: b.fs, Dir: b.dir, TLS: security, Dial: b.dial, Store: b.ownStore,
+		Address:      func() string { return b.address },
 		Registration: b.registration, Stopping: b.stopping, Fail: b.fail, Logger: b.logger,
 	}
 }
@@ -128,6 +129,7 @@ func (b *clustered) quorumOptions(o *quorum.Options) {
 	o.Env = func() controller.Env {
 		env := b.controllerEnv()
 		env.Heard, env.Verdicts = b.controller.Supports, b.controller.Verdicts()
+		env.MovedFrom = b.bootstrap.MovedFrom()
 		return env
 	}
 }
@@ -215,6 +217,7 @@ func (b *clustered) registration() controller.RegisterBroker {
 func (b *clustered) serve(ctx context.Context, running *stages) error {
 	running.start("member", b.member.Run)
 	running.start("producer-room", b.reportProducerRoom)
+	running.start("elect after copy", func(ctx context.Context) error { return b.bootstrap.ElectAfterCopy(ctx, b.router) })
 	if b.config.Cluster.AutoJoin {
 		running.start("auto-join", func(ctx context.Context) error { return b.bootstrap.AutoJoin(ctx, b.router) })
 	}

@@ -45,13 +45,22 @@ func clusterAddress(c *config.Cluster, bound net.Listener, clients []meta.Endpoi
 	if err != nil {
 		return ""
 	}
-	if port == "0" {
+	if port == "0" && bound != nil {
 		_, port, _ = net.SplitHostPort(bound.Addr().String()) // a TCP address always splits
 	}
 	if ip := net.ParseIP(host); (host == "" || ip != nil && ip.IsUnspecified()) && len(clients) > 0 {
 		host = clients[0].Host
 	}
 	return net.JoinHostPort(host, port)
+}
+
+// unboundClusterAddress is clusterAddress for a node that opens no ports.
+func unboundClusterAddress(c *config.Config) string {
+	client := meta.Endpoint{Host: c.Listeners[0].AdvertisedHost}
+	if machine, _ := machineAddresses(); c.Listeners[0].AdvertiseAuto && len(machine) > 0 { // without any, the node could not start
+		client.Host = defaultHost(machine)
+	}
+	return clusterAddress(c.Cluster, nil, []meta.Endpoint{client})
 }
 
 // multiListener merges several listeners into one. It has a goroutine for each, which Close ends.

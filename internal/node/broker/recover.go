@@ -40,7 +40,8 @@ func (b *Broker) Recover(
 	if err := b.leaveAsFound(); err != nil {
 		return "", err
 	}
-	plan, err := bootstrap.PlanRecovery(ctx, (&clustered{Broker: b}).bootstrapOptions(security), remains, gone)
+	node := &clustered{Broker: b, address: unboundClusterAddress(b.config)}
+	plan, err := bootstrap.PlanRecovery(ctx, node.bootstrapOptions(security), remains, gone)
 	if err != nil {
 		return "", err
 	}
