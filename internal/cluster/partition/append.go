@@ -74,7 +74,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		if err := CheckWritable(p.set.image.Load(), p.name.Topic, p.topic, state.Mirror); err != nil && !ending {
 			return Pending{}, nil, err
 		}
-		shared = p.sharedIDs(state)
+		shared = p.Mirror().sharedIDs(state)
 	}
 	if err := p.checkAccepting(state, a.Acks); err != nil {
 		return Pending{}, nil, err

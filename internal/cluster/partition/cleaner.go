@@ -102,7 +102,7 @@ func (c *Cleaner) compactionCandidates(now time.Time) (all []compactionCandidate
 			c.markUncleanable(n, now, errRemoteOnly)
 			continue
 		}
-		dirty, err := p.log().Cleanable(model.TimestampOf(now), p.belowCheckpoint(n.stable))
+		dirty, err := p.log().Cleanable(model.TimestampOf(now), p.Mirror().belowCheckpoint(n.stable))
 		if err != nil {
 			c.markUncleanable(n, now, err)
 			continue
@@ -134,7 +134,7 @@ func needsCompaction(values *settings.TopicValues, c storage.Cleanable) (needed,
 // compact compacts a log once, and reports whether that changed it.
 func (c *Cleaner) compact(n compactionCandidate, now time.Time) bool {
 	p, began := n.partition, time.Now()
-	end, err := p.finalEnd(min(n.stable, p.Offsets().LastStable))
+	end, err := p.Mirror().finalEnd(min(n.stable, p.Offsets().LastStable))
 	if err != nil {
 		c.markUncleanable(n, now, err)
 		return false

@@ -34,7 +34,7 @@ func (p *Partition) Followers(to []Follower) []Follower {
 		if m.Node == p.set.node {
 			continue
 		}
-		f := Follower{Node: m.Node, Down: m.Down, Stalled: p.stalledSinceLocked(m.Node, now)}
+		f := Follower{Node: m.Node, Down: m.Down, Stalled: p.catchUps.stalledSinceLocked(m.Node, now)}
 		f.End, f.CaughtUp, f.Known = p.mu.replica.Known(m.Node, now)
 		to = append(to, f)
 	}
@@ -60,3 +60,9 @@ func (h *host) isrChanged(before *State, isr []model.NodeID) {
 func all(nodes []model.NodeID, holds func(model.NodeID) bool) bool {
 	return !slices.ContainsFunc(nodes, func(n model.NodeID) bool { return !holds(n) })
 }
+
+// Directory returns the partition's log directory, as clients are told.
+func (p *Partition) Directory() string { return p.dir.Load().Name }
+
+// SizeBytes returns the size of the log on disk.
+func (p *Partition) SizeBytes() int64 { return p.log().Size() }

@@ -200,7 +200,8 @@ func (l *LogDirs) create(all []*subject) {
 		for i, s := range some {
 			dirs[i] = storage.NewDir{Name: s.name.String(), Topic: s.id.topic}
 		}
-		if some[0].err = d.Disk.MakeDirs(dirs); some[0].err != nil && len(some) > 1 {
+		some[0].err = d.Disk.MakeDirs(dirs)
+		if some[0].err != nil && len(some) > 1 {
 			for i, s := range some { // find out which of them fail
 				s.err = d.Disk.MakeDirs(dirs[i : i+1])
 			}

@@ -109,7 +109,6 @@ func (p *Partition) applyOneToDiskLocked(e replica.Effect, payload []byte) error
 	now := time.Now()
 	switch e.Kind {
 	case replica.Truncate, replica.StartOver:
-		p.mu.durableEnd = p.log().DurableEnd()
 		p.mu.replica.Truncated(now)
 		p.notifyLocked()
 	case replica.Append:

@@ -15,7 +15,7 @@ import (
 
 // Holes returns the log's note of holes, or nil.
 func (r *Refill) Holes() *storage.Holes {
-	if h := r.Partition.holes.Load(); h != nil && h.From != openEnd {
+	if h := r.Partition.refiller.holes.Load(); h != nil && h.From != openEnd {
 		return h
 	}
 	return nil
@@ -23,14 +23,14 @@ func (r *Refill) Holes() *storage.Holes {
 
 // rememberRefill writes a note without a hole, unless a restart would find the reason for a refill again. An unclean
 // election below metadata.version 33 leaves no other trace.
-func (p *Partition) rememberRefill(to *placement) error {
-	normal := p.set.normalEpochs.of(p.id())
-	if normal == model.NoLeaderEpoch || to.view.Decisions.Unclean > normal || p.holes.Load() != nil {
+func (f *refiller) rememberRefill(to *placement) error {
+	normal := f.p.set.normalEpochs.of(f.p.id())
+	if normal == model.NoLeaderEpoch || to.view.Decisions.Unclean > normal || f.holes.Load() != nil {
 		return nil
 	}
 	note := &storage.Holes{From: openEnd}
-	p.holes.Store(note)
-	return note.Write(p.set.options.FS, p.path())
+	f.holes.Store(note)
+	return note.Write(f.p.set.options.FS, f.p.path())
 }
 
 // SaveRepaired copies a log with holes aside from an offset on, unless that is done.
@@ -49,7 +49,7 @@ func (r *Refill) SaveRepaired(from model.Offset) error {
 		if err := holes.Write(p.set.options.FS, p.path()); err != nil {
 			return err
 		}
-		p.holes.Store(&holes)
+		p.refiller.holes.Store(&holes)
 		return nil
 	})
 }
@@ -63,15 +63,15 @@ func (r *Refill) ReadRepaired(take func(record.Batch) error) error {
 }
 
 // forgetHoles removes the note of holes, if there is one. Its copy goes too if the log has those records again.
-func (p *Partition) forgetHoles(refilled bool) error {
-	h := p.holes.Swap(nil)
+func (f *refiller) forgetHoles(refilled bool) error {
+	h := f.holes.Swap(nil)
 	if h == nil {
 		return nil
 	}
-	if err := storage.RemoveHoles(p.set.options.FS, p.path()); err != nil || h.Aside == "" || !refilled {
+	if err := storage.RemoveHoles(f.p.set.options.FS, f.p.path()); err != nil || h.Aside == "" || !refilled {
 		return err
 	}
-	return p.set.options.FS.RemoveAll(p.pathBeside(h.Aside))
+	return f.p.set.options.FS.RemoveAll(f.p.pathBeside(h.Aside))
 }
 
 func (p *Partition) path() string { return p.dir.Load().dir(p.name) }

@@ -51,7 +51,8 @@ func (r *reconciler) isKeptEarlier(s *subject) bool {
 
 // markIncarnation writes the incarnation to a directory of a mirrored log that is in use. A failure, as on a full disk, does not
 // keep the log from being used; the next start tries again.
-func (p *Partition) markIncarnation(dir string) {
+func (m Mirror) markIncarnation(dir string) {
+	p := m.p
 	marked, known, err := storage.ReadIncarnation(p.set.options.FS, dir)
 	if err == nil && (!known || marked < p.incarnation) {
 		err = storage.WriteIncarnation(p.set.options.FS, dir, p.incarnation)

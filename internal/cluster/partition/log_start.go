@@ -142,8 +142,8 @@ func (p *Partition) advanceOwnStart(start model.Offset, epoch model.LeaderEpoch)
 func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
 	// The state comes first, so that a reader finds there whether what the log gives up is remote or deleted.
 	if state := p.state.Load(); state.Remote != to.remote || state.Start != to.start {
-		if to.remote.LocalStart > state.Remote.LocalStart && p.wasAway(state, to) {
-			p.MissEviction(to.remote.LocalStart)
+		if to.remote.LocalStart > state.Remote.LocalStart && p.Eviction.wasAway(state, to) {
+			p.Eviction.MissEviction(to.remote.LocalStart)
 		}
 		next := *state
 		next.Start, next.Remote = to.start, to.remote
@@ -161,7 +161,7 @@ func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
 				"partition", p.name, "from", log.EndOffset(), "to", plan.Start)
 		}
 		err := log.TruncateFullyAndStartAt(plan.Start)
-		if err == nil && p.State().LeaderEpoch == to.view.LeaderEpoch { // a mirror passes a gap within its epoch
+		if state := p.State(); err == nil && state.Leading && state.LeaderEpoch == to.view.LeaderEpoch { // a mirror passes a gap within its epoch
 			err = log.StartEpoch(to.view.LeaderEpoch)
 		}
 		return true, err

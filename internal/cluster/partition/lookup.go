@@ -28,32 +28,38 @@ func (o Offsets) Bound(i Isolation) model.Offset {
 	return o.HighWatermark
 }
 
+// Lookup finds a partition's offsets by position, time and leader epoch, in both tiers.
+type Lookup struct{ p *Partition }
+
+// Lookup returns the partition's Lookup.
+func (p *Partition) Lookup() Lookup { return Lookup{p} }
+
 // LatestOffset returns the offset that the next visible record will have.
-func (p *Partition) LatestOffset(known model.LeaderEpoch, i Isolation) (storage.TimestampOffset, error) {
-	o, err := p.Visible(known)
+func (k Lookup) LatestOffset(known model.LeaderEpoch, i Isolation) (storage.TimestampOffset, error) {
+	o, err := k.p.Visible(known)
 	if err != nil {
 		return storage.TimestampOffset{}, err
 	}
-	return storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: o.Bound(i), LeaderEpoch: p.State().LeaderEpoch}, nil
+	return storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: o.Bound(i), LeaderEpoch: k.p.State().LeaderEpoch}, nil
 }
 
 // EarliestOffset returns the offset of the first record.
-func (p *Partition) EarliestOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
-	if err := p.check(known); err != nil {
+func (k Lookup) EarliestOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
+	if err := k.p.check(known); err != nil {
 		return storage.TimestampOffset{}, err
 	}
-	return p.withEpoch(p.Offsets().Start), nil
+	return k.withEpoch(k.p.Offsets().Start), nil
 }
 
 // SegmentBoundaries returns the first offset of each segment with visible records, and then the high watermark. A
 // segment has the greatest timestamp up to its end, but none in the future, and the high watermark has the present time.
 // The first segment begins at the log's start, even if that is in the object store.
-func (p *Partition) SegmentBoundaries() ([]storage.TimestampOffset, error) {
-	o, err := p.Visible(model.NoLeaderEpoch)
+func (k Lookup) SegmentBoundaries() ([]storage.TimestampOffset, error) {
+	o, err := k.p.Visible(model.NoLeaderEpoch)
 	if err != nil {
 		return nil, err
 	}
-	spans, err := onLog(p, (*storage.Log).Spans)
+	spans, err := onLog(k.p, (*storage.Log).Spans)
 	if err != nil {
 		return nil, err
 	}
@@ -71,37 +77,37 @@ func (p *Partition) SegmentBoundaries() ([]storage.TimestampOffset, error) {
 
 // OffsetForTimestamp returns the first visible record with a timestamp of at least ts; false if there is none. ctx ends
 // the wait for the object store.
-func (p *Partition) OffsetForTimestamp(
+func (k Lookup) OffsetForTimestamp(
 	ctx context.Context, known model.LeaderEpoch, ts model.Timestamp, i Isolation,
 ) (storage.TimestampOffset, bool, error) {
-	o, err := p.Visible(known)
+	o, err := k.p.Visible(known)
 	if err != nil {
 		return storage.TimestampOffset{}, false, err
 	}
-	found, err := onLog(p, func(l *storage.Log) (f foundTime, err error) {
+	found, err := onLog(k.p, func(l *storage.Log) (f foundTime, err error) {
 		f.at, f.ok, err = l.OffsetForTimestamp(ts, o.Bound(i))
 		return f, err
 	})
 	if err == nil {
-		err = found.prefer(p.searchRemote(ts,
+		err = found.prefer(k.searchRemote(ts,
 			func(b *tier.Bucket, remote *model.RemoteLog, start, end model.Offset) (*storage.TimestampOffset, error) {
 				return b.FindTimestamp(ctx, remote, ts, start, end)
 			}))
 	}
 	if err != nil {
-		err = fmt.Errorf("look up time %d in %s: %w", ts, p.name, err)
+		err = fmt.Errorf("look up time %d in %s: %w", ts, k.p.name, err)
 	}
 	return found.at, found.ok, err
 }
 
 // MaxTimestamp returns the visible record with the greatest timestamp, the first of them (KIP-734); false if there is no
 // record. ctx ends the wait for the object store.
-func (p *Partition) MaxTimestamp(ctx context.Context, known model.LeaderEpoch, i Isolation) (storage.TimestampOffset, bool, error) {
-	o, err := p.Visible(known)
+func (k Lookup) MaxTimestamp(ctx context.Context, known model.LeaderEpoch, i Isolation) (storage.TimestampOffset, bool, error) {
+	o, err := k.p.Visible(known)
 	if err != nil {
 		return storage.TimestampOffset{}, false, err
 	}
-	found, err := onLog(p, func(l *storage.Log) (f foundTime, err error) {
+	found, err := onLog(k.p, func(l *storage.Log) (f foundTime, err error) {
 		f.at, f.ok, err = l.MaxTimestamp(o.Bound(i))
 		return f, err
 	})
@@ -110,13 +116,13 @@ func (p *Partition) MaxTimestamp(ctx context.Context, known model.LeaderEpoch, i
 		if found.ok {
 			least = found.at.Timestamp
 		}
-		err = found.prefer(p.searchRemote(least,
+		err = found.prefer(k.searchRemote(least,
 			func(b *tier.Bucket, remote *model.RemoteLog, start, end model.Offset) (*storage.TimestampOffset, error) {
 				return b.MaxTimestamp(ctx, remote, start, end)
 			}))
 	}
 	if err != nil {
-		err = fmt.Errorf("look up latest time in %s: %w", p.name, err)
+		err = fmt.Errorf("look up latest time in %s: %w", k.p.name, err)
 	}
 	return found.at, found.ok, err
 }
@@ -135,37 +141,10 @@ func (f *foundTime) prefer(remote *storage.TimestampOffset, err error) error {
 	return err
 }
 
-// Visible returns the partition's offsets, or ErrOffsetNotAvailable while a new leader's high watermark may still be
-// below its predecessor's (KIP-207).
-func (p *Partition) Visible(known model.LeaderEpoch) (Offsets, error) {
-	if err := p.check(known); err != nil {
-		return Offsets{}, err
-	}
-	o := p.Offsets()
-	if o.HighWatermark < p.State().EpochStart {
-		return Offsets{}, ErrOffsetNotAvailable
-	}
-	return o, nil
-}
-
 // EpochEnd returns where the newest leader epoch that is not newer than asked ends.
-func (p *Partition) EpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, error) {
-	if err := p.check(known); err != nil {
+func (k Lookup) EpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, error) {
+	if err := k.p.check(known); err != nil {
 		return storage.EpochEnd{}, err
 	}
-	return p.epochEnd(asked), nil
+	return k.epochEnd(asked), nil
 }
-
-// Producers lists the producers whose state the log keeps.
-func (p *Partition) Producers() ([]storage.ProducerState, error) {
-	if err := p.check(model.NoLeaderEpoch); err != nil {
-		return nil, err
-	}
-	return p.log().Producers(), nil
-}
-
-// Directory returns the partition's log directory, as clients are told.
-func (p *Partition) Directory() string { return p.dir.Load().Name }
-
-// SizeBytes returns the size of the log on disk.
-func (p *Partition) SizeBytes() int64 { return p.log().Size() }

@@ -46,16 +46,22 @@ func CheckWritable(image *meta.Image, topic string, id model.TopicID, m *meta.To
 // ReadOnly reports whether only a mirror may write to the partition.
 func (s *State) ReadOnly() bool { return s.Mirror != nil && s.Mirror.Phase != model.MirrorPromoted }
 
+// Mirror is what mirroring does to a partition, and what it keeps others from doing.
+type Mirror struct{ p *Partition }
+
+// Mirror returns the partition's Mirror.
+func (p *Partition) Mirror() Mirror { return Mirror{p} }
+
 // checkPhase checks the preconditions of a mirror's append: this node leads in the given epoch, the topic is in the
 // given phase, and enough replicas are in sync to commit.
-func (p *Partition) checkPhase(state *State, epoch model.LeaderEpoch, phase model.MirrorPhase) error {
+func (m Mirror) checkPhase(state *State, epoch model.LeaderEpoch, phase model.MirrorPhase) error {
 	if err := state.checkLeader(epoch); err != nil {
 		return err
 	}
 	if state.Mirror == nil || state.Mirror.Phase != phase {
-		return fmt.Errorf("%s is not %s: %w", p.name, phase, ErrWrongPhase)
+		return fmt.Errorf("%s is not %s: %w", m.p.name, phase, ErrWrongPhase)
 	}
-	return p.checkAccepting(state, AcksAll)
+	return m.p.checkAccepting(state, AcksAll)
 }
 
 // AppendMirrored appends complete batches from the source's log at their original offsets, and starts replicating them.
@@ -63,17 +69,18 @@ func (p *Partition) checkPhase(state *State, epoch model.LeaderEpoch, phase mode
 // the first batch contains its start offset.
 //
 // The caller may wait on the result until the batches are committed, but need not. push may be nil.
-func (p *Partition) AppendMirrored(batches []byte, epoch model.LeaderEpoch, push *Push) (Pending, error) {
-	pending, followers, err := p.appendMirrored(batches, epoch)
-	push.addOrSend(p.set, followers, len(batches))
+func (m Mirror) AppendMirrored(batches []byte, epoch model.LeaderEpoch, push *Push) (Pending, error) {
+	pending, followers, err := m.appendMirrored(batches, epoch)
+	push.addOrSend(m.p.set, followers, len(batches))
 	return pending, err
 }
 
-func (p *Partition) appendMirrored(batches []byte, epoch model.LeaderEpoch) (_ Pending, followers []model.NodeID, _ error) {
+func (m Mirror) appendMirrored(batches []byte, epoch model.LeaderEpoch) (_ Pending, followers []model.NodeID, _ error) {
+	p := m.p
 	p.role.RLock()
 	defer p.role.RUnlock()
 	state := p.state.Load()
-	if err := p.checkPhase(state, epoch, model.MirrorFollowing); err != nil {
+	if err := m.checkPhase(state, epoch, model.MirrorFollowing); err != nil {
 		return Pending{}, nil, err
 	}
 	if err := p.Full(); err != nil { // the disk's reserve is for metadata and offsets
@@ -91,20 +98,21 @@ func (p *Partition) appendMirrored(batches []byte, epoch model.LeaderEpoch) (_ P
 // the source cluster.
 //
 // The result's Wait returns once the whole log, up to EndOffset, is committed. The call is idempotent.
-func (p *Partition) EndMirroredTransactions(epoch model.LeaderEpoch, commit []model.ProducerID) (Pending, error) {
-	pending, followers, err := p.endMirroredTransactions(epoch, commit)
-	p.set.pushTo(followers)
+func (m Mirror) EndMirroredTransactions(epoch model.LeaderEpoch, commit []model.ProducerID) (Pending, error) {
+	pending, followers, err := m.endMirroredTransactions(epoch, commit)
+	m.p.set.pushTo(followers)
 	return pending, err
 }
 
-func (p *Partition) endMirroredTransactions(
+func (m Mirror) endMirroredTransactions(
 	epoch model.LeaderEpoch, commit []model.ProducerID,
 ) (_ Pending, followers []model.NodeID, _ error) {
+	p := m.p
 	p.role.Lock() // two calls must not end the same transaction
 	defer p.role.Unlock()
 	state := p.state.Load()
 	log := p.log()
-	if err := p.checkPhase(state, epoch, model.MirrorHeld); err != nil {
+	if err := m.checkPhase(state, epoch, model.MirrorHeld); err != nil {
 		return Pending{}, nil, err
 	}
 	now := model.TimestampOf(time.Now())
@@ -112,12 +120,12 @@ func (p *Partition) endMirroredTransactions(
 	var failed error
 	for _, t := range log.OpenTransactions(nil) {
 		// The coordinator epoch is 0. The source's would fence this cluster's coordinator, if that has the same producer id.
-		m := record.Marker{Type: record.ControlAbort, Timestamp: now, ProducerID: t.Producer, ProducerEpoch: t.Epoch}
+		marker := record.Marker{Type: record.ControlAbort, Timestamp: now, ProducerID: t.Producer, ProducerEpoch: t.Epoch}
 		if slices.Contains(commit, t.Producer) {
-			m.Type = record.ControlCommit
+			marker.Type = record.ControlCommit
 		}
 		how := storage.Append{LeaderEpoch: state.LeaderEpoch, Origin: storage.FromCoordinator, Now: now, Marker: storage.MarkerInfo{OfSource: true}}
-		if _, failed = log.Append(record.ControlBatch(m), how); failed != nil {
+		if _, failed = log.Append(record.ControlBatch(marker), how); failed != nil {
 			break
 		}
 	}
@@ -137,10 +145,11 @@ func (p *Partition) endMirroredTransactions(
 // transaction, which may then be aborted, although its record at 10 has already replaced older values.
 //
 // If the cleaner is compacting this log, CheckTruncation waits until that pass ends.
-func (p *Partition) CheckTruncation(offset model.Offset) error {
+func (m Mirror) CheckTruncation(offset model.Offset) error {
+	p := m.p
 	cleaned := p.log().CleanedTo()
 	if bound := p.log().CompactedAtCrash(); bound > cleaned {
-		unrecorded, err := p.finalEnd(bound)
+		unrecorded, err := m.finalEnd(bound)
 		if err != nil {
 			return err
 		}
@@ -175,21 +184,22 @@ func (p *Partition) CheckTruncation(offset model.Offset) error {
 // Besides the conditions for any truncation, no transaction that is open at the offset may begin below the log start.
 // Its records may have been deleted before they were copied. The promoted cluster then has no marker for the
 // transaction, which would stay open here for ever.
-func (p *Partition) CheckReversal(offset model.Offset) error {
-	if err := p.CheckTruncation(offset); err != nil {
+func (m Mirror) CheckReversal(offset model.Offset) error {
+	if err := m.CheckTruncation(offset); err != nil {
 		return err
 	}
-	stable, err := p.log().StableAt(offset)
-	if err == nil && stable < min(offset, p.Offsets().Start) {
+	stable, err := m.p.log().StableAt(offset)
+	if err == nil && stable < min(offset, m.p.Offsets().Start) {
 		return fmt.Errorf("%w: the transaction of %s from %d on is open at %d, and its first records are deleted, so the other "+
-			"cluster may never end it", ErrUnsafeTruncation, p.name, stable, offset)
+			"cluster may never end it", ErrUnsafeTruncation, m.p.name, stable, offset)
 	}
 	return err
 }
 
 // applyTruncation carries out a truncation that the metadata records (model.LogCut), if this node is the leader in the
 // new placement and still has the invalidated records. The caller holds p.role exclusively.
-func (p *Partition) applyTruncation(to *placement) error {
+func (m Mirror) applyTruncation(to *placement) error {
+	p := m.p
 	if !replica.PlanCut(p.set.node, &to.view, replicaLog{p}) {
 		return nil
 	}
@@ -201,7 +211,6 @@ func (p *Partition) applyTruncation(to *placement) error {
 	p.set.logger.Info("Truncated a mirrored log", "partition", p.name, "from", before, "to", log.EndOffset())
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.durableEnd = log.DurableEnd()
 	p.mu.replica.CutDone()
 	return nil
 }
@@ -226,17 +235,18 @@ func truncateMirrored(log *storage.Log, to model.Offset) error {
 // is returned unchanged.
 //
 // In a drill the cap is the log start. The drill's records would otherwise replace real ones, or push them out by size.
-func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
+func (m Mirror) belowCheckpoint(offset model.Offset) model.Offset {
+	p := m.p
 	state := p.State()
 	if state.Mirror == nil {
 		return offset
 	}
-	m := p.set.image.Load().Mirrors.ByName(state.Mirror.Name)
-	if m.Drills(p.topic) {
+	mirror := p.set.image.Load().Mirrors.ByName(state.Mirror.Name)
+	if mirror.Drills(p.topic) {
 		return min(offset, p.Offsets().Start)
 	}
-	if m != nil && state.ReadOnly() {
-		if _, end, ok := m.Checkpoint.Bounds(p.topic, p.name.Partition); ok {
+	if mirror != nil && state.ReadOnly() {
+		if _, end, ok := mirror.Checkpoint.Bounds(p.topic, p.name.Partition); ok {
 			return min(offset, end)
 		}
 	}
@@ -249,12 +259,12 @@ func (p *Partition) belowCheckpoint(offset model.Offset) model.Offset {
 //
 // Example: a transaction writes at 10 and commits at 30, and the checkpoint ends at 20. A failover would remove the
 // marker and may abort the transaction, so finalEnd is 10.
-func (p *Partition) finalEnd(stable model.Offset) (model.Offset, error) {
-	end := p.belowCheckpoint(openEnd)
+func (m Mirror) finalEnd(stable model.Offset) (model.Offset, error) {
+	end := m.belowCheckpoint(openEnd)
 	if end == openEnd {
 		return stable, nil
 	}
-	end, err := p.log().StableAt(end)
+	end, err := m.p.log().StableAt(end)
 	return min(stable, end), err
 }
 
@@ -270,14 +280,14 @@ func (h *host) notifyTieredMirrors() {
 
 // sharedIDs describes the producer ids that may stand for two producers in a promoted log: one of the source cluster,
 // and one that got the same id from this cluster before its first mirror.
-func (p *Partition) sharedIDs(state *State) storage.SharedIDs {
-	return storage.SharedIDs{Below: p.set.image.Load().Mirrors.Producers().Earlier, End: state.Mirrored.End}
+func (m Mirror) sharedIDs(state *State) storage.SharedIDs {
+	return storage.SharedIDs{Below: m.p.set.image.Load().Mirrors.Producers().Earlier, End: state.Mirrored.End}
 }
 
 // SettledBelow returns the highest offset up to end at which the log has no open transaction, or else the log start offset.
-func (p *Partition) SettledBelow(end model.Offset) (model.Offset, error) {
-	for start := p.Offsets().Start; end > start; {
-		stable, err := p.log().StableAt(end)
+func (m Mirror) SettledBelow(end model.Offset) (model.Offset, error) {
+	for start := m.p.Offsets().Start; end > start; {
+		stable, err := m.p.log().StableAt(end)
 		if err != nil || stable == end {
 			return end, err
 		}
@@ -288,11 +298,11 @@ func (p *Partition) SettledBelow(end model.Offset) (model.Offset, error) {
 
 // followsSourceStart reports whether only the source's log start deletes the partition's records. The copied retention
 // must not: it may be outdated, and while the partition is halted or the source is gone, this may be the last copy.
-func (p *Partition) followsSourceStart() bool {
-	state := p.State()
+func (m Mirror) followsSourceStart() bool {
+	state := m.p.State()
 	if !state.ReadOnly() || state.Mirror.Phase == model.MirrorClosed {
 		return false
 	}
-	m := p.set.image.Load().Mirrors.ByName(state.Mirror.Name)
-	return m == nil || !m.Spec.OwnRetention()
+	mirror := m.p.set.image.Load().Mirrors.ByName(state.Mirror.Name)
+	return mirror == nil || !mirror.Spec.OwnRetention()
 }

@@ -48,7 +48,7 @@ func sourceBatch(base model.Offset, records int, producer *record.Producer) []by
 
 func (n *node) mirror(p *Partition, batches ...[]byte) {
 	n.t.Helper()
-	pending, err := p.AppendMirrored(slices.Concat(batches...), p.State().LeaderEpoch, nil)
+	pending, err := p.Mirror().AppendMirrored(slices.Concat(batches...), p.State().LeaderEpoch, nil)
 	require.NoError(n.t, err)
 	require.NoError(n.t, n.wait(&pending))
 }
@@ -68,7 +68,7 @@ func TestThePhaseSaysWhoWrites(t *testing.T) {
 		end := p.Offsets().End
 		_, err := p.Append(batch("v"), Append{Epoch: model.NoLeaderEpoch})
 		wantError(t, "a client", err, client)
-		_, err = p.AppendMirrored(sourceBatch(end, 1, nil), 1000, nil)
+		_, err = p.Mirror().AppendMirrored(sourceBatch(end, 1, nil), 1000, nil)
 		wantError(t, "the mirror", err, mirror)
 		_, err = p.AppendMarker(Marker{Producer: 1, Epoch: model.NoLeaderEpoch}, 1)
 		wantError(t, "a coordinator", err, marker)
@@ -85,7 +85,7 @@ func TestAMirrorBeginsInsideABatchAndPassesAGap(t *testing.T) {
 	n, p := newMirrored(t)
 	for _, start := range []model.Offset{12, 52} {
 		n.apply(&meta.LogStartRecord{Topic: topicID, Start: start})
-		if end, err := p.EpochEnd(1000, 1000); err != nil || end.EndOffset != start {
+		if end, err := p.Lookup().EpochEnd(1000, 1000); err != nil || end.EndOffset != start {
 			t.Errorf("the epoch ends at %+v: %v", end, err)
 		}
 		n.mirror(p, sourceBatch(start-2, 5, nil))
@@ -105,7 +105,7 @@ func TestALeaderCutsOnceAndEndsTheTransactionsThatAreOpenThen(t *testing.T) {
 		t.Fatalf("after the cut: %+v", o)
 	}
 	for range 2 {
-		pending, err := p.EndMirroredTransactions(1001, []model.ProducerID{1})
+		pending, err := p.Mirror().EndMirroredTransactions(1001, []model.ProducerID{1})
 		require.NoError(t, err)
 		require.NoError(t, n.wait(&pending))
 	}
@@ -121,7 +121,7 @@ func TestAConsumerThatComesFromTheSourceKeepsItsPlace(t *testing.T) {
 	n, p := newMirrored(t)
 	f := func(asked, epoch model.LeaderEpoch, end model.Offset) {
 		t.Helper()
-		if got, err := p.ConsumerEpochEnd(model.NoLeaderEpoch, asked); err != nil || got != (storage.EpochEnd{Epoch: epoch, EndOffset: end}) {
+		if got, err := p.Lookup().ConsumerEpochEnd(model.NoLeaderEpoch, asked); err != nil || got != (storage.EpochEnd{Epoch: epoch, EndOffset: end}) {
 			t.Errorf("epoch %d: got %+v, %v", asked, got, err)
 		}
 	}
@@ -140,7 +140,7 @@ func TestAConsumerThatComesFromTheSourceKeepsItsPlace(t *testing.T) {
 		t.Errorf("a consumer that is ahead gets %+v, %v", read, err)
 	}
 	n.apply(phase(model.MirrorHeld))
-	_, err := p.ConsumerEpochEnd(model.NoLeaderEpoch, 5)
+	_, err := p.Lookup().ConsumerEpochEnd(model.NoLeaderEpoch, 5)
 	wantError(t, "while held", err, ErrOffsetNotAvailable)
 	log.End = 8
 	n.apply(phase(model.MirrorPromoted), mirrored(log))
@@ -162,7 +162,7 @@ func TestWhatCannotBeUndoneStaysBelowTheCheckpoint(t *testing.T) {
 	}})
 	f := func(copied, retained model.Offset) {
 		t.Helper()
-		if l, err := p.CopyState(1000, 1); err != nil || l.Stable != copied || l.Sealed > copied {
+		if l, err := p.Source().CopyState(1000, 1); err != nil || l.Stable != copied || l.Sealed > copied {
 			t.Errorf("the copier gets %+v, %v", l, err)
 		}
 		if start := p.retentionStart(model.TimestampOf(time.Now().Add(time.Hour)), nil); start != retained {
@@ -173,11 +173,11 @@ func TestWhatCannotBeUndoneStaysBelowTheCheckpoint(t *testing.T) {
 	f(3, model.NoOffset) // the source's log start decides
 	n.apply(&meta.MirrorRecord{Name: "m", Spec: model.MirrorSpec{Settings: map[string]string{"retention.ms": "1"}}})
 	f(3, 3)
-	require.NoError(t, p.CheckTruncation(3))
-	wantError(t, "a cut into what is compacted", p.CheckTruncation(2), ErrUnsafeTruncation)
+	require.NoError(t, p.Mirror().CheckTruncation(3))
+	wantError(t, "a cut into what is compacted", p.Mirror().CheckTruncation(2), ErrUnsafeTruncation)
 	n.apply(phase(model.MirrorPromoted))
 	f(6, 6)
-	wantError(t, "a cut after the promotion", p.CheckTruncation(3), ErrUnsafeTruncation)
+	wantError(t, "a cut after the promotion", p.Mirror().CheckTruncation(3), ErrUnsafeTruncation)
 }
 
 // The record at 2 would replace that at 1, but a failover cuts its commit marker off, and aborts it.
@@ -195,7 +195,7 @@ func TestATransactionThatIsOpenAtTheCheckpointIsNeitherCompactedNorCopied(t *tes
 		n.apply(&meta.MirrorCheckpointRecord{Mirror: "m", Checkpoint: &model.MirrorCheckpoint{
 			Topics: map[model.TopicID]model.CheckpointTopic{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{checkpoint}}},
 		}})
-		if l, err := p.CopyState(1000, 1); err != nil || l.Stable != final {
+		if l, err := p.Source().CopyState(1000, 1); err != nil || l.Stable != final {
 			t.Errorf("the copier gets %+v, %v", l, err)
 		}
 		n.set.Cleaner.compactRound(t.Context(), time.Now())
@@ -204,10 +204,10 @@ func TestATransactionThatIsOpenAtTheCheckpointIsNeitherCompactedNorCopied(t *tes
 		if b := record.Batch(read.Batches); (b.BaseOffset() == 1 && b.Count() == 1) != kept {
 			t.Errorf("the batch at %d has %d records", b.BaseOffset(), b.Count())
 		}
-		require.NoError(t, p.CheckTruncation(checkpoint))
+		require.NoError(t, p.Mirror().CheckTruncation(checkpoint))
 	}
 	f(3, 2, true)
 	f(4, 2, true)
 	f(5, 5, false)
-	wantError(t, "a cut inside the transaction", p.CheckTruncation(4), ErrUnsafeTruncation)
+	wantError(t, "a cut inside the transaction", p.Mirror().CheckTruncation(4), ErrUnsafeTruncation)
 }

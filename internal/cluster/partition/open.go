@@ -18,15 +18,17 @@ func (r *reconciler) serve(s *subject) {
 	}
 	p, to := s.partition, s.to
 	if p == nil {
-		if p, s.err = r.open(s); s.err != nil {
+		p, s.err = r.open(s)
+		if s.err != nil {
 			return
 		}
 	}
 	before := p.State()
 	if before.Mirror == nil && to.mirror != nil {
-		p.markIncarnation(p.path())
+		p.Mirror().markIncarnation(p.path())
 	}
-	if s.err = p.applyRole(to); s.err != nil {
+	s.err = p.applyRole(to)
+	if s.err != nil {
 		p.fail(ErrOffline)
 		r.detach(p)
 		p.moving.Lock()
@@ -64,7 +66,7 @@ func (r *reconciler) open(s *subject) (*Partition, error) {
 		if err != nil {
 			return nil, err
 		}
-		p.holes.Store(holes)
+		p.refiller.holes.Store(holes)
 	}
 	undeleted := s.facts.Unused // a soft-deleted log was closed without a checkpoint
 	log, recovered, err := storage.Open(storage.Options{
@@ -90,7 +92,6 @@ func (r *reconciler) open(s *subject) (*Partition, error) {
 	p.current.Store(log)
 	p.mu.Lock() // a sync may be reported already
 	defer p.mu.Unlock()
-	p.mu.durableEnd = log.DurableEnd()
 	p.mu.replica = replica.New(replica.Options{
 		Node: r.node, BrokerEpoch: to.brokerEpoch, Log: replicaLog{p}, DurableEnd: log.DurableEnd(),
 		NormalEpoch: r.normalEpochs.of(s.id), Committed: committed, LagMax: r.options.LagMax,

@@ -29,6 +29,11 @@ type Partition struct {
 	// values are the topic's settings in force.
 	values atomic.Pointer[settings.TopicValues]
 
+	// These parts have state of their own. Lookup, Mirror and Source return the others.
+	Eviction Eviction
+	refiller refiller
+	catchUps catchUps
+
 	// moving is held while the log moves to another directory, and while it is closed.
 	moving sync.Mutex
 
@@ -36,19 +41,9 @@ type Partition struct {
 	// exclusively, and may be read without it.
 	role  sync.RWMutex
 	state atomic.Pointer[State]
-	// refill is set while this node is elected, and waits for records from the object store. refillDue stays set if the
-	// epoch ends meanwhile. holes is the note of `chronik log repair`. They change with role held exclusively.
-	refill    atomic.Pointer[Refill]
-	refillDue bool
-	holes     atomic.Pointer[storage.Holes]
 	// recentLeaderUntil is the model.Timestamp until which the last leader change counts as recent; see
 	// noteLeaderChange.
 	recentLeaderUntil atomic.Int64
-
-	// released is the local start up to which this node may remove segments; see ReleaseBelow.
-	released atomic.Int64
-	// missed is the last local start that this node has not followed at once; see Unconfirmed.
-	missed atomic.Int64
 
 	// ackDue is set from when durableTo has queued an acknowledgement without waking the stream, until pushAck.
 	ackDue atomic.Bool
@@ -67,26 +62,19 @@ type Partition struct {
 	mu struct {
 		sync.Mutex
 		// replica decides; its events are called with mu held.
-		replica *replica.Replica
-		// durableEnd is the end of what this node has on disk.
-		durableEnd model.Offset
-		committed  waiters // wait for the high watermark
-		durable    waiters // wait for replica.Acknowledgeable
-		watches    map[*Watch]struct{}
-		failed     error // final: the disk failed or the partition is closed
+		replica   *replica.Replica
+		committed waiters // wait for the high watermark
+		durable   waiters // wait for replica.Acknowledgeable
+		watches   map[*Watch]struct{}
+		failed    error // final: the disk failed or the partition is closed
 		// pausedUntil is the time until which this follower ignores its leader, after data that it could not append.
 		pausedUntil time.Time
-		// unknownStart is a leader's log start that the metadata has lacked since unknownSince; see delayStartOverLocked.
-		unknownStart model.Offset
-		unknownSince time.Time
 		// startOvers has the replies to followers that still need a producer snapshot. It is not nil while the
 		// partition is in Set.startOvers.
 		startOvers map[model.NodeID]replica.Message
 		// tick is the replica's timer, and tickAt when it expires; zero if it is not set.
 		tick   *time.Timer
 		tickAt time.Time
-		// catchUps has the progress of the followers that are up and out of sync, if this node leads.
-		catchUps []followerProgress
 		// recent has the newest appends of this leader epoch, during which the log is not truncated.
 		recent recentAppends
 	}
@@ -122,6 +110,7 @@ type State struct {
 
 func newPartition(s *Set, name model.TopicPartition, topic model.TopicID) *Partition {
 	p := &Partition{name: name, topic: topic, set: s}
+	p.Eviction.p, p.refiller.p, p.catchUps.p = p, p, p
 	p.state.Store(&State{
 		Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch},
 		Remote:    new(model.RemoteLog), Mirrored: new(model.MirroredLog),
@@ -191,11 +180,11 @@ func (p *Partition) applyRole(to *placement) error {
 	// the log's settings when it takes over.
 	p.log().SetConfig(logConfig(*to.values))
 	p.values.Store(to.values)
-	to, refilled, err := p.holdForRefill(to)
+	to, refilled, err := p.refiller.holdForRefill(to)
 	if err != nil {
 		return err
 	}
-	if err := p.applyTruncation(to); err != nil {
+	if err := p.Mirror().applyTruncation(to); err != nil {
 		return err
 	}
 	startedOver, err := p.followStart(to)
@@ -209,10 +198,9 @@ func (p *Partition) applyRole(to *placement) error {
 	}
 	now := time.Now()
 	if startedOver {
-		p.mu.durableEnd = p.log().DurableEnd()
 		p.mu.replica.StartedOver()
 		if prev.Leading && to.next.LeaderEpoch == prev.LeaderEpoch { // a mirror has passed a gap
-			p.mu.committed.reached(p.mu.durableEnd)
+			p.mu.committed.reached(p.log().DurableEnd())
 		}
 	}
 	p.mu.replica.Apply(to.view, now)
@@ -220,7 +208,7 @@ func (p *Partition) applyRole(to *placement) error {
 	state := &State{
 		Partition: *to.next, Start: to.start, Remote: to.remote, Leading: leads, MinInsync: to.view.MinInsync,
 		EpochStart: p.mu.replica.ElectedEnd(), Mirror: to.mirror, Mirrored: to.mirrored,
-		Refilling: p.refill.Load() != nil, RefilledIn: prev.RefilledIn, LacksSecondRack: to.view.LacksSecondRack(),
+		Refilling: p.refiller.current.Load() != nil, RefilledIn: prev.RefilledIn, LacksSecondRack: to.view.LacksSecondRack(),
 	}
 	beforeElection := prev
 	if refilled != nil {
@@ -230,7 +218,7 @@ func (p *Partition) applyRole(to *placement) error {
 	}
 	state.ISR = to.activeISR
 	p.state.Store(state)
-	if leads && to.next.LeaderEpoch > max(prev.LeaderEpoch, 0) {
+	if leads && (to.next.LeaderEpoch > max(prev.LeaderEpoch, 0) || prev.Refilling) {
 		p.noteLeaderChange()
 	}
 	if leads && electedUncleanly(&beforeElection.Partition, to.next) {
@@ -240,7 +228,7 @@ func (p *Partition) applyRole(to *placement) error {
 		p.set.isrChanged(prev, state.ISR)
 	}
 	ended := prev.Leading && (!leads || to.next.LeaderEpoch != prev.LeaderEpoch)
-	p.trackCatchUpsLocked(ended, now)
+	p.catchUps.trackCatchUpsLocked(ended, now)
 	if ended {
 		p.mu.recent = recentAppends{}
 		p.set.options.Peers.Resigned(p) // before messages of its new role
@@ -265,7 +253,6 @@ func (p *Partition) durableTo(model.Offset) {
 		return
 	}
 	end := p.log().DurableEnd()
-	p.mu.durableEnd = end
 	now := time.Now()
 	p.mu.replica.Synced(end, now)
 	_, leads := p.mu.replica.Leads()
@@ -336,3 +323,6 @@ func (s *State) checkLeader(known model.LeaderEpoch) error {
 	}
 	return nil
 }
+
+// Values returns the topic's settings in force. They must not be changed.
+func (p *Partition) Values() *settings.TopicValues { return p.values.Load() }

@@ -189,7 +189,7 @@ func TestFailedSyncFailsWaitersAndEverythingAfter(t *testing.T) {
 	if _, err := p.Append(batch("v"), Append{Acks: AcksAll, Epoch: model.NoLeaderEpoch}); !errors.Is(err, storage.ErrFenced) {
 		t.Fatalf("an append afterwards: %v", err)
 	}
-	if _, err := p.LatestOffset(model.NoLeaderEpoch, ReadUncommitted); !errors.Is(err, storage.ErrFenced) {
+	if _, err := p.Lookup().LatestOffset(model.NoLeaderEpoch, ReadUncommitted); !errors.Is(err, storage.ErrFenced) {
 		t.Fatalf("LatestOffset afterwards: %v", err)
 	}
 }

@@ -1,6 +1,9 @@
 package partition
 
-import "github.com/chronik/chronik/internal/kafka/model"
+import (
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/storage"
+)
 
 // ReserveProducer makes room for a producer's state in this replica, or returns a storage.ErrProducersFull.
 func (p *Partition) ReserveProducer(user model.Principal, id model.ProducerID, now model.Timestamp) error {
@@ -9,3 +12,11 @@ func (p *Partition) ReserveProducer(user model.Principal, id model.ProducerID, n
 
 // ProducerCount returns how many producers the replica knows.
 func (p *Partition) ProducerCount() int { return p.log().ProducerCount() }
+
+// Producers lists the producers whose state the log keeps.
+func (p *Partition) Producers() ([]storage.ProducerState, error) {
+	if err := p.check(model.NoLeaderEpoch); err != nil {
+		return nil, err
+	}
+	return p.log().Producers(), nil
+}

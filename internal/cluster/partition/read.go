@@ -151,7 +151,7 @@ func (p *Partition) prepareRead(r Read) (result ReadResult, bound model.Offset, 
 	}
 	result = ReadResult{Offsets: p.Offsets()}
 	if r.LastEpoch != model.NoLeaderEpoch {
-		end, err := p.consumerEpochEnd(r.LastEpoch)
+		end, err := p.Lookup().consumerEpochEnd(r.LastEpoch)
 		if err != nil {
 			return result, r.From, err
 		}
@@ -219,4 +219,17 @@ func (p *Partition) failure() error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.mu.failed
+}
+
+// Visible returns the partition's offsets, or ErrOffsetNotAvailable while a new leader's high watermark may still be
+// below its predecessor's (KIP-207).
+func (p *Partition) Visible(known model.LeaderEpoch) (Offsets, error) {
+	if err := p.check(known); err != nil {
+		return Offsets{}, err
+	}
+	o := p.Offsets()
+	if o.HighWatermark < p.State().EpochStart {
+		return Offsets{}, ErrOffsetNotAvailable
+	}
+	return o, nil
 }

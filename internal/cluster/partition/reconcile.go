@@ -123,7 +123,8 @@ func (r *reconciler) carryOut(all []*subject) (again []*subject) {
 		if s.err == nil {
 			continue
 		}
-		if r.setOffline(s); s.takeLossFromOpening() {
+		r.setOffline(s)
+		if s.takeLossFromOpening() {
 			again = append(again, s)
 		}
 	}

@@ -110,7 +110,8 @@ func (r *reconciler) setAside(s *subject, kind storage.AsideKind, why string) er
 // leftName records the result of a step that renames the directories of some subjects.
 func (r *reconciler) leftName(d *directory, some []*subject, err error) {
 	for _, s := range some {
-		if s.err = err; err == nil {
+		s.err = err
+		if err == nil {
 			r.table.removeLocation(s.name, d)
 		}
 	}
@@ -159,7 +160,8 @@ func (r *reconciler) purge(all []*subject) {
 		}
 		err := d.Disk.Purge(logs)
 		for _, s := range some {
-			if s.err = err; err == nil {
+			s.err = err
+			if err == nil {
 				r.Dirs.softDeleted.remove(s.kept)
 			}
 		}
@@ -173,7 +175,8 @@ func (r *reconciler) undelete(all []*subject) {
 		taken := make(map[string]bool) // in lower case
 		for _, s := range some {
 			name := strings.ToLower(s.name.String())
-			if s.err = d.Disk.CheckNameFree(s.name); s.err == nil && taken[name] && r.Dirs.IgnoresCase() {
+			s.err = d.Disk.CheckNameFree(s.name)
+			if s.err == nil && taken[name] && r.Dirs.IgnoresCase() {
 				s.err = fmt.Errorf("%w by a topic whose name differs only in case; delete one of the two", storage.ErrNameTaken)
 			}
 			if s.err == nil {
@@ -185,7 +188,8 @@ func (r *reconciler) undelete(all []*subject) {
 		}
 		err := d.Disk.Undelete(logs)
 		for _, s := range some {
-			if s.err = cmp.Or(s.err, err); s.err == nil {
+			s.err = cmp.Or(s.err, err)
+			if s.err == nil {
 				s.at = d
 				r.Dirs.softDeleted.remove(s.kept)
 				r.table.addLocation(s.name, d)

@@ -21,7 +21,7 @@ import (
 // An elected replica may lack records that the object store has, after an unclean election or the loss of its log. It
 // then refills its log before it leads:
 //
-//  1. It applies the metadata as if the election were still going on. So it serves nobody, copies nothing, and answers
+//  1. Its replica enters the epoch as refilling, without a leader. So it serves nobody, copies nothing, and answers
 //     in no round of restore points, which keeps the remote log and the newest point as they are.
 //  2. Package restorepoint appends the store's records, and calls Finish.
 //  3. The same metadata is applied again, and the replica leads.
@@ -38,6 +38,16 @@ type Refill struct {
 	before   *State // from before the election
 	finished atomic.Bool
 	failure  atomic.Pointer[error]
+}
+
+// refiller has what a partition knows about refills. It changes with Partition.role held exclusively.
+type refiller struct {
+	p *Partition
+	// current is set while this node is elected, and waits for records from the object store. due stays set if the epoch ends meanwhile.
+	current atomic.Pointer[Refill]
+	due     bool
+	// holes is the note of `chronik log repair`.
+	holes atomic.Pointer[storage.Holes]
 }
 
 // StoredTails looks a partition up in a restore point.
@@ -64,7 +74,7 @@ func (f *Refills) Due() <-chan struct{} { return f.due }
 // All returns the refills that are not finished.
 func (f *Refills) All() (all []*Refill) {
 	for p := range f.table.all() {
-		if r := p.refill.Load(); r != nil && !r.finished.Load() {
+		if r := p.refiller.current.Load(); r != nil && !r.finished.Load() {
 			all = append(all, r)
 		}
 	}
@@ -93,7 +103,8 @@ func (f *Refills) addStoredTails(image *meta.Image, placements []placement) {
 func hasPoint(b *meta.Bucket) bool { return b.Newest.Key != "" || len(b.Sources) > 0 }
 
 // mayHaveLostEnd reports whether the disk itself suggests that a log which was just opened has lost committed records.
-func (p *Partition) mayHaveLostEnd(to *placement) bool {
+func (f *refiller) mayHaveLostEnd(to *placement) bool {
+	p := f.p
 	if p.log().EndOffset() < p.set.normalEpochs.committedBefore(p.id()) {
 		return true
 	}
@@ -104,41 +115,43 @@ func (p *Partition) mayHaveLostEnd(to *placement) bool {
 
 // holdForRefill returns the placement to apply: to itself, or one without a leader while the log has to be refilled. It
 // also returns the refill that has just ended, if any. The caller holds role exclusively.
-func (p *Partition) holdForRefill(to *placement) (_ *placement, finished *Refill, _ error) {
+func (f *refiller) holdForRefill(to *placement) (_ *placement, finished *Refill, _ error) {
+	p := f.p
 	if p.set.options.StoredTails == nil {
 		return to, nil, nil
 	}
-	prev, r := p.State(), p.refill.Load()
-	p.refillDue = p.refillDue || replica.LacksTail(p.log(), to.start, to.remote, to.tail) || to.tailUnknown && p.mayHaveLostEnd(to)
+	prev, r := p.State(), f.current.Load()
+	f.due = f.due || replica.LacksTail(p.log(), to.start, to.remote, to.tail) || to.tailUnknown && f.mayHaveLostEnd(to)
 	current := r != nil && r.Epoch == to.next.LeaderEpoch
 	switch {
 	case to.next.Leader == model.NoNode:
-		p.refill.Store(nil)
+		f.current.Store(nil)
 		return to, nil, nil
 	case current && !r.finished.Load():
-	case !current && lifecycle.NeedsRefill(p.election(prev, to)):
-		if err := p.rememberRefill(to); err != nil {
+	case !current && lifecycle.NeedsRefill(f.election(prev, to)):
+		if err := f.rememberRefill(to); err != nil {
 			return nil, nil, err
 		}
-		p.refillDue = true
-		p.refill.Store(&Refill{Partition: p, Epoch: to.next.LeaderEpoch, Since: time.Now(), before: prev})
+		f.due = true
+		f.current.Store(&Refill{Partition: p, Epoch: to.next.LeaderEpoch, Since: time.Now(), before: prev})
 		p.set.Refills.begun.Store(true)
 	default:
 		if current {
 			finished = r
 		}
-		p.refillDue = false
-		p.refill.Store(nil)
-		return to, finished, p.forgetHoles(current)
+		f.due = false
+		f.current.Store(nil)
+		return to, finished, f.forgetHoles(current)
 	}
 	held, next := *to, *to.next
-	next.Leader, next.LeaderEpoch = model.NoNode, next.LeaderEpoch-1
-	held.next, held.view.Leader, held.view.LeaderEpoch = &next, next.Leader, next.LeaderEpoch
+	next.Leader = model.NoNode
+	held.next, held.view.Leader, held.view.Refilling = &next, model.NoNode, true
 	return &held, nil, nil
 }
 
 // election describes the replica at the start of a leader epoch.
-func (p *Partition) election(prev *State, to *placement) lifecycle.Election {
+func (f *refiller) election(prev *State, to *placement) lifecycle.Election {
+	p := f.p
 	image := p.set.image.Load()
 	normal := p.set.normalEpochs.of(p.id())
 	if prev.Leading {
@@ -153,8 +166,8 @@ func (p *Partition) election(prev *State, to *placement) lifecycle.Election {
 	return lifecycle.Election{
 		Elected:    to.next.Leader == p.set.node && to.next.LeaderEpoch > 0,
 		HandedOver: prev.Leader != model.NoNode && to.next.LeaderEpoch <= prev.LeaderEpoch+1,
-		Unclean:    unclean, Alone: len(to.next.ISR) == 1, HasEpoch: normal != model.NoLeaderEpoch, HasHoles: p.holes.Load() != nil,
-		Due: p.refillDue, HasRemote: to.remote.Exists(), LacksRemote: replica.LacksRemote(p.log(), to.start, to.remote),
+		Unclean:    unclean, Alone: len(to.next.ISR) == 1, HasEpoch: normal != model.NoLeaderEpoch, HasHoles: f.holes.Load() != nil,
+		Due: f.due, HasRemote: to.remote.Exists(), LacksRemote: replica.LacksRemote(p.log(), to.start, to.remote),
 		HasTail: to.tiered && hasPoint(&image.Bucket) && !built,
 	}
 }
@@ -167,13 +180,12 @@ func (r *Refill) edit(change func(*storage.Log) error) error {
 	p := r.Partition
 	p.role.Lock()
 	defer p.role.Unlock()
-	if p.refill.Load() != r || p.failure() != nil {
+	if p.refiller.current.Load() != r || p.failure() != nil {
 		return ErrNotLeader
 	}
 	err := change(p.log())
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.mu.durableEnd = p.log().DurableEnd()
 	p.mu.replica.CutDone()
 	return err
 }
@@ -195,8 +207,8 @@ func (r *Refill) Cut(plan replica.StartPlan, keepFrom model.Offset) error {
 		if err := r.Partition.keepCut(replica.Effect{Kind: replica.Truncate, Offset: keepFrom, Keep: replica.KeepForAWhile}); err != nil {
 			return err
 		}
-		if from, to, ok := r.Partition.Unconfirmed(); ok && plan.StartOver {
-			if err := r.Partition.KeepUnreleased(from, to); err != nil {
+		if from, to, ok := r.Partition.Eviction.Unconfirmed(); ok && plan.StartOver {
+			if err := r.Partition.Eviction.KeepUnreleased(from, to); err != nil {
 				return err
 			}
 		}
@@ -210,7 +222,7 @@ func (r *Refill) Cut(plan replica.StartPlan, keepFrom model.Offset) error {
 // KeepAll sets all records of the log aside, until an operator removes them.
 func (r *Refill) KeepAll() error {
 	return r.edit(func(log *storage.Log) error {
-		return r.Partition.KeepUnreleased(max(r.Partition.State().Start, log.StartOffset()), log.EndOffset())
+		return r.Partition.Eviction.KeepUnreleased(max(r.Partition.State().Start, log.StartOffset()), log.EndOffset())
 	})
 }
 

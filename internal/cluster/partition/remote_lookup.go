@@ -18,44 +18,44 @@ func (p *Partition) HasRemoteOnly() bool {
 }
 
 // EarliestLocalOffset returns the local start: the first offset that is served from disk (KIP-405).
-func (p *Partition) EarliestLocalOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
-	if err := p.check(known); err != nil {
+func (k Lookup) EarliestLocalOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
+	if err := k.p.check(known); err != nil {
 		return storage.TimestampOffset{}, err
 	}
-	return p.withEpoch(p.Offsets().LocalStart), nil
+	return k.withEpoch(k.p.Offsets().LocalStart), nil
 }
 
 // LatestTieredOffset returns the last offset in the object store, or NoOffset (KIP-1005).
-func (p *Partition) LatestTieredOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
-	if err := p.check(known); err != nil {
+func (k Lookup) LatestTieredOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
+	if err := k.p.check(known); err != nil {
 		return storage.TimestampOffset{}, err
 	}
-	return p.withEpoch(p.State().Remote.End - 1), nil
+	return k.withEpoch(k.p.State().Remote.End - 1), nil
 }
 
 // EarliestPendingOffset returns the first offset that is not copied yet, or NoOffset if the partition is not tiered
 // (KIP-1023).
-func (p *Partition) EarliestPendingOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
-	if err := p.check(known); err != nil {
+func (k Lookup) EarliestPendingOffset(known model.LeaderEpoch) (storage.TimestampOffset, error) {
+	if err := k.p.check(known); err != nil {
 		return storage.TimestampOffset{}, err
 	}
-	remote := p.State().Remote
-	if !remote.Exists() && !p.tieringEnabled() {
-		return p.withEpoch(model.NoOffset), nil
+	remote := k.p.State().Remote
+	if !remote.Exists() && !k.tieringEnabled() {
+		return k.withEpoch(model.NoOffset), nil
 	}
-	return p.withEpoch(max(remote.End, p.Offsets().Start)), nil
+	return k.withEpoch(max(remote.End, k.p.Offsets().Start)), nil
 }
 
 // tieringEnabled reports whether this node has an object store, and the topic has remote.storage.enable.
-func (p *Partition) tieringEnabled() bool {
-	return p.set.options.Bucket != nil && p.values.Load().Remote.Enable
+func (k Lookup) tieringEnabled() bool {
+	return k.p.set.options.Bucket != nil && k.p.values.Load().Remote.Enable
 }
 
 // withEpoch pairs an offset with the leader epoch of its record, or with NoLeaderEpoch if the record is deleted.
-func (p *Partition) withEpoch(offset model.Offset) storage.TimestampOffset {
-	epoch, ok := p.log().EpochAt(offset)
-	if !ok && offset >= p.Offsets().Start {
-		epoch, _ = replica.RemoteEpochAt(p.State().Remote, offset)
+func (k Lookup) withEpoch(offset model.Offset) storage.TimestampOffset {
+	epoch, ok := k.p.log().EpochAt(offset)
+	if !ok && offset >= k.p.Offsets().Start {
+		epoch, _ = replica.RemoteEpochAt(k.p.State().Remote, offset)
 	}
 	return storage.TimestampOffset{Timestamp: model.NoTimestamp, Offset: offset, LeaderEpoch: epoch}
 }
@@ -65,16 +65,16 @@ func (p *Partition) withEpoch(offset model.Offset) storage.TimestampOffset {
 //
 // For example, the remote log has epoch 2 from offset 0 and epoch 5 from 300, and the local log starts at 400. The
 // result for epoch 3 is epoch 2 with the end offset 300.
-func (p *Partition) epochEnd(asked model.LeaderEpoch) storage.EpochEnd {
-	log := p.log()
+func (k Lookup) epochEnd(asked model.LeaderEpoch) storage.EpochEnd {
+	log := k.p.log()
 	end := log.EpochEnd(asked)
-	if !p.State().Remote.Exists() || asked < 0 {
+	if !k.p.State().Remote.Exists() || asked < 0 {
 		return end
 	}
 	kept, _ := log.EndOf(asked)
 	// Read last, to cover records that have left the disk during the lookups above.
-	start, local := p.starts(log.StartOffset())
-	remote := p.State().Remote
+	start, local := k.p.starts(log.StartOffset())
+	remote := k.p.State().Remote
 	epochs := remote.Epochs
 	if start == local || len(epochs) == 0 {
 		return end
@@ -96,10 +96,10 @@ type remoteSearch func(b *tier.Bucket, remote *model.RemoteLog, start, end model
 
 // searchRemote runs search on the records below the local start, and returns the result unless its timestamp is below
 // least. Call it after searching the local log, so that records which leave the disk in between are not missed.
-func (p *Partition) searchRemote(least model.Timestamp, search remoteSearch) (*storage.TimestampOffset, error) {
-	start, local := p.starts(p.log().StartOffset())
-	remote := p.State().Remote
-	bucket := p.set.options.Bucket
+func (k Lookup) searchRemote(least model.Timestamp, search remoteSearch) (*storage.TimestampOffset, error) {
+	start, local := k.p.starts(k.p.log().StartOffset())
+	remote := k.p.State().Remote
+	bucket := k.p.set.options.Bucket
 	start = max(start, remote.Start)
 	switch end := min(local, remote.End); {
 	case start >= end || remote.MaxTimestamp < least:

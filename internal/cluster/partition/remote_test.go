@@ -99,7 +99,7 @@ func TestADivergedFollowerStartsOverWhenItIsElected(t *testing.T) {
 	}
 	for asked, want := range []storage.EpochEnd{{EndOffset: 3}, {EndOffset: 3}, {Epoch: 2, EndOffset: 6}, {Epoch: 2, EndOffset: 6},
 		{Epoch: 4, EndOffset: 7}, {Epoch: -1, EndOffset: -1}} {
-		if got, err := p.EpochEnd(model.NoLeaderEpoch, model.LeaderEpoch(asked)); got != want || err != nil {
+		if got, err := p.Lookup().EpochEnd(model.NoLeaderEpoch, model.LeaderEpoch(asked)); got != want || err != nil {
 			t.Errorf("epoch %d: %+v, %v; want %+v", asked, got, err, want)
 		}
 	}
@@ -152,7 +152,7 @@ func TestAFollowerKeepsItsLogUntilTheMetadataHasTheLeadersStart(t *testing.T) {
 	n.expectBatchAt(p, 0, 0)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.delayStartOverLocked(5, p.mu.unknownSince.Add(unknownStartWait)) {
+	if p.Eviction.delayStartOverLocked(5, p.Eviction.unknownSince.Add(unknownStartWait)) {
 		t.Error("the follower waits without end")
 	}
 }

@@ -111,7 +111,7 @@ func (p *Partition) Receive(from model.NodeID, m replica.Message, payload []byte
 	if p.mu.failed != nil || now.Before(p.mu.pausedUntil) {
 		return
 	}
-	if m.StartOver && p.delayStartOverLocked(m.End, now) {
+	if m.StartOver && p.Eviction.delayStartOverLocked(m.End, now) {
 		p.pauseLocked(from, now)
 		return
 	}
@@ -170,7 +170,7 @@ func (p *Partition) receiveAsLeader(from model.NodeID, m replica.Message) {
 	}
 	now := time.Now()
 	p.mu.replica.Receive(from, m, now)
-	p.observeCatchUpLocked(from)
+	p.catchUps.observeCatchUpLocked(from)
 	p.applyInMemoryLocked(StreamSends, now)
 }
 
@@ -241,7 +241,7 @@ func (p *Partition) Next(n NextFor) (o Outgoing, ok bool, err error) {
 	}
 	if p.mu.replica.Sent(n.Follower, o.Message, o.End) {
 		o.More = o.End < end
-		p.observeCatchUpLocked(n.Follower)
+		p.catchUps.observeCatchUpLocked(n.Follower)
 		return o, true, nil
 	}
 	if o.File != nil {

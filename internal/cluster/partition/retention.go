@@ -111,10 +111,10 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 		// A follower with a full disk does not listen to its leader, and would never get room.
 		decided, decides = log.StartOffset(), decides || log.Full() != nil
 	}
-	if !decides || p.followsSourceStart() {
+	if !decides || p.Mirror().followsSourceStart() {
 		return model.NoOffset
 	}
-	start, err := log.RetentionStart(now, p.belowCheckpoint(p.Offsets().HighWatermark))
+	start, err := log.RetentionStart(now, p.Mirror().belowCheckpoint(p.Offsets().HighWatermark))
 	// Checked afterwards: if the log has given up records that are only remote, its result would delete them.
 	if p.HasRemoteOnly() || policy.HasFuture(state.Remote, now) {
 		start, err = p.tieredRetentionStart(now, objects)
@@ -127,7 +127,7 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 }
 
 func (p *Partition) tieredRetentionStart(now model.Timestamp, objects RemoteObjects) (model.Offset, error) {
-	tiers, err := p.Tiers()
+	tiers, err := p.Source().Tiers()
 	if err != nil {
 		return 0, err
 	}
@@ -141,39 +141,8 @@ func (p *Partition) tieredRetentionStart(now model.Timestamp, objects RemoteObje
 func (r *Retention) removeBelowStarts(ctx context.Context) {
 	for p := range r.table.all() {
 		if ctx.Err() == nil {
-			p.RemoveBelowStart()
+			p.Eviction.RemoveBelowStart()
 		}
-	}
-}
-
-// AwaitsRelease reports whether the local start has passed records that are neither deleted nor released.
-func (p *Partition) AwaitsRelease() bool {
-	state := p.State()
-	return state.Remote.LocalStart > max(state.Start, model.Offset(p.released.Load()))
-}
-
-// StartOverAwaitsRelease reports whether the log ends below the local start, and has records that are not released. Such
-// a replica cannot follow its leader without removing them.
-func (p *Partition) StartOverAwaitsRelease() bool {
-	state, log := p.State(), p.log()
-	end := log.EndOffset()
-	return end < state.Remote.LocalStart && end > max(state.Start, log.SegmentBase(0), model.Offset(p.released.Load()))
-}
-
-// ReleaseBelow allows the removal of the segments below a local start. This node must have confirmed its object store.
-func (p *Partition) ReleaseBelow(localStart model.Offset) { p.released.Store(int64(localStart)) }
-
-// RemoveBelowStart removes the segments whose records are all deleted, or below the local start. It does nothing while
-// the partition AwaitsRelease.
-func (p *Partition) RemoveBelowStart() {
-	if p.AwaitsRelease() {
-		return
-	}
-	removed, err := p.log().RemoveBelowStart()
-	p.logRetentionFailure(err)
-	if err == nil && removed.Segments > 0 {
-		p.set.logger.Info("Deleted old segments", "partition", p.name, "segments", removed.Segments,
-			"bytes", removed.Bytes, "start", removed.StartOffset)
 	}
 }
 

@@ -198,7 +198,7 @@ func TestScrubRaisesNoFalseAlarm(t *testing.T) {
 	})
 	f("tiering", tiered, func(c *compacting, p *Partition) {
 		c.apply(c.uploadBatches(2, stamped(0, 0, "v", "v")))
-		p.ReleaseBelow(p.State().Remote.LocalStart)
+		p.Eviction.ReleaseBelow(p.State().Remote.LocalStart)
 		c.set.Retention.removeBelowStarts(c.t.Context())
 	})
 }

@@ -16,19 +16,19 @@ import (
 const openEnd = model.Offset(math.MaxInt64)
 
 // ConsumerEpochEnd is EpochEnd for consumers, who may name an epoch of the topic's source.
-func (p *Partition) ConsumerEpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, error) {
-	if err := p.check(known); err != nil {
+func (k Lookup) ConsumerEpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, error) {
+	if err := k.p.check(known); err != nil {
 		return storage.EpochEnd{}, err
 	}
-	return p.consumerEpochEnd(asked)
+	return k.consumerEpochEnd(asked)
 }
 
-func (p *Partition) consumerEpochEnd(asked model.LeaderEpoch) (storage.EpochEnd, error) {
-	state, own := p.State(), p.epochEnd(asked)
+func (k Lookup) consumerEpochEnd(asked model.LeaderEpoch) (storage.EpochEnd, error) {
+	state, own := k.p.State(), k.epochEnd(asked)
 	if state.Mirror == nil {
 		return own, nil
 	}
-	kept, _ := p.log().EndOf(asked)
+	kept, _ := k.p.log().EndOf(asked)
 	remote := state.Remote.Epochs
 	beforeOurs := kept == model.NoLeaderEpoch && (len(remote) == 0 || asked < remote[0].Epoch)
 	// A log that was the source itself before a reversal has older epochs of its own, and a gap where the other side's are.

@@ -80,16 +80,22 @@ func (c *followerProgress) awaitsTurn(leaderEnd model.Offset) bool {
 	return c.last.known && !c.last.inFlight && c.end < leaderEnd && c.tries < triesMax
 }
 
+// catchUps has the progress of the followers that are up and out of sync, if this node leads. Partition.mu guards it.
+type catchUps struct {
+	p         *Partition
+	followers []followerProgress
+}
+
 // trackCatchUpsLocked keeps a followerProgress for each follower that should join the ISR, after a
 // change of the metadata. A new leader epoch, and a follower's new run, begin a new record.
-func (p *Partition) trackCatchUpsLocked(newEpoch bool, now time.Time) {
-	before := p.mu.catchUps
-	p.mu.catchUps = nil
-	if _, leads := p.mu.replica.Leads(); !leads {
+func (u *catchUps) trackCatchUpsLocked(newEpoch bool, now time.Time) {
+	before := u.followers
+	u.followers = nil
+	if _, leads := u.p.mu.replica.Leads(); !leads {
 		return
 	}
-	for _, m := range p.mu.replica.View().Members {
-		if m.Node == p.set.node || m.Down || m.Removing || m.InSync && !m.Lost {
+	for _, m := range u.p.mu.replica.View().Members {
+		if m.Node == u.p.set.node || m.Down || m.Removing || m.InSync && !m.Lost {
 			continue
 		}
 		c := followerProgress{node: m.Node, brokerEpoch: m.BrokerEpoch, since: now}
@@ -97,31 +103,31 @@ func (p *Partition) trackCatchUpsLocked(newEpoch bool, now time.Time) {
 		if i >= 0 && !newEpoch {
 			c = before[i]
 		}
-		p.mu.catchUps = append(p.mu.catchUps, c)
-		p.observeCatchUpLocked(m.Node)
+		u.followers = append(u.followers, c)
+		u.observeCatchUpLocked(m.Node)
 	}
 }
 
 // observeCatchUpLocked is called after a message from or to a follower. It does nothing for one in sync.
-func (p *Partition) observeCatchUpLocked(follower model.NodeID) {
-	c := p.catchUpLocked(follower)
+func (u *catchUps) observeCatchUpLocked(follower model.NodeID) {
+	c := u.catchUpLocked(follower)
 	if c == nil {
 		return
 	}
 	now := time.Now()
 	var s followerState
-	if end, _, known := p.mu.replica.Known(follower, now); known {
-		s = followerState{known: true, end: end, start: p.log().StartOffset(), inFlight: p.mu.replica.Unacknowledged(follower) > 0}
+	if end, _, known := u.p.mu.replica.Known(follower, now); known {
+		s = followerState{known: true, end: end, start: u.p.log().StartOffset(), inFlight: u.p.mu.replica.Unacknowledged(follower) > 0}
 	}
 	traffic := c.observe(s, now)
 	if traffic {
-		p.set.catchUpTraffic.Store(now.UnixNano())
+		u.p.set.catchUpTraffic.Store(now.UnixNano())
 	}
 }
 
-func (p *Partition) catchUpLocked(follower model.NodeID) *followerProgress {
-	for i := range p.mu.catchUps {
-		if c := &p.mu.catchUps[i]; c.node == follower {
+func (u *catchUps) catchUpLocked(follower model.NodeID) *followerProgress {
+	for i := range u.followers {
+		if c := &u.followers[i]; c.node == follower {
 			return c
 		}
 	}
@@ -130,12 +136,12 @@ func (p *Partition) catchUpLocked(follower model.NodeID) *followerProgress {
 
 // stalledSinceLocked returns since when a follower that is up and out of sync has made no progress,
 // if that is replica.lag.time.max.ms or longer. Otherwise it returns the zero time.
-func (p *Partition) stalledSinceLocked(follower model.NodeID, now time.Time) time.Time {
-	c := p.catchUpLocked(follower)
-	if c == nil || now.Sub(c.since) < p.set.options.LagMax {
+func (u *catchUps) stalledSinceLocked(follower model.NodeID, now time.Time) time.Time {
+	c := u.catchUpLocked(follower)
+	if c == nil || now.Sub(c.since) < u.p.set.options.LagMax {
 		return time.Time{}
 	}
-	if c.awaitsTurn(p.log().EndOffset()) && now.Sub(time.Unix(0, p.set.catchUpTraffic.Load())) < turnWaitMax {
+	if c.awaitsTurn(u.p.log().EndOffset()) && now.Sub(time.Unix(0, u.p.set.catchUpTraffic.Load())) < turnWaitMax {
 		return time.Time{}
 	}
 	return c.since

@@ -76,7 +76,8 @@ func (r *reconciler) survey(all []*subject, name model.TopicPartition, to *place
 			continue
 		}
 		r.describeReleased(s)
-		if s.facts.NameWanted = wanted != nil && wanted.facts.Log < lifecycle.Closed; s.facts.NameWanted {
+		s.facts.NameWanted = wanted != nil && wanted.facts.Log < lifecycle.Closed
+		if s.facts.NameWanted {
 			wanted.inTheWay = append(wanted.inTheWay, s)
 		}
 	}
@@ -142,7 +143,8 @@ func (r *reconciler) describeAssigned(s *subject) {
 	f.Undeleted, f.Unused = to.undeleted > 0, to.undeleted > 0 && normal < to.undeleted
 	f.OnlyWithRemote = to.next.ReplicaCount() == 1 && to.remote.Exists()
 	f.HasEpoch, f.DiskLost = normal != model.NoLeaderEpoch, r.options.DiskLost
-	if f.Loss = s.loss.kind; f.Loss == lifecycle.NoLoss {
+	f.Loss = s.loss.kind
+	if f.Loss == lifecycle.NoLoss {
 		s.loss.epoch = model.NoLeaderEpoch
 	}
 	f.LossEpochOver = to.next.LeaderEpoch > s.loss.epoch

@@ -8,7 +8,7 @@ import (
 
 // receivePosition answers a follower that begins a stream.
 func (r *Replica) receivePosition(from model.NodeID, m Message, now time.Time) {
-	if m.Epoch > r.view.LeaderEpoch {
+	if m.Epoch > r.view.LeaderEpoch || r.view.Refilling {
 		r.noteEarly(from, m)
 		return
 	}

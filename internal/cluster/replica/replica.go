@@ -130,7 +130,7 @@ func (r *Replica) emit(e Effect) { r.out = append(r.out, e) }
 
 // Apply applies a newer version of the metadata. Versions may be skipped.
 func (r *Replica) Apply(v View, now time.Time) {
-	newEpoch := v.LeaderEpoch != r.view.LeaderEpoch
+	newEpoch := v.LeaderEpoch != r.view.LeaderEpoch || v.Refilling != r.view.Refilling
 	old := r.view
 	r.view, r.self = v, v.index(r.node)
 	switch {

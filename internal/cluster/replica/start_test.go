@@ -50,3 +50,14 @@ func TestWhereALogBegins(t *testing.T) {
 	remote.Compacted, remote.LocalStart = true, 0
 	f(alone, "111", 0, 0, false)
 }
+
+func TestARefillingReplicaLeadsLaterInTheSameEpoch(t *testing.T) {
+	s := newScenario(t, newTestLog(0), 0)
+	held := view(model.NoNode, 2, 3, "i", "i")
+	held.Refilling = true
+	s.apply(held)
+	s.r.Receive(other, Message{Kind: Position, Stream: stream(other, 1), Epoch: 2, End: 1, LastEpoch: 0}, s.now)
+	s.wantEffects("")
+	s.apply(view(self, 2, 3, "i", "i"))
+	s.wantEffects("start epoch 2 · save normal 2 · 1 agreed at 1")
+}

@@ -24,6 +24,9 @@ type View struct {
 	Cut model.LogCut
 	// Decisions is left to the caller too. Without it a follower takes its log start from the leader.
 	Decisions Decisions
+	// Refilling is set by the caller, with no Leader, while this replica is elected but gets records back from the object store. It
+	// stays idle and holds its followers' positions, until a View of the same epoch names it as the leader.
+	Refilling bool
 
 	// otherRacks has the replicas outside the leader's rack if commits need two racks, and is empty otherwise.
 	otherRacks members

@@ -102,11 +102,11 @@ func survey(p *partition.Partition, t *task) (offsetReport, error) {
 	if err != nil {
 		return m, err
 	}
-	m.diverged = t.tailEpoch != model.NoLeaderEpoch && p.LocalEpochAt(t.from-1) != t.tailEpoch
+	m.diverged = t.tailEpoch != model.NoLeaderEpoch && p.Source().LocalEpochAt(t.from-1) != t.tailEpoch
 	if t.to == model.NoOffset && t.from < m.offset {
 		var backlog int64
-		backlog, err = p.BytesFrom(t.from)
-		m.behind = backlog > backlogBytesMax || p.LacksTombstonesFrom(t.from)
+		backlog, err = p.Source().BytesFrom(t.from)
+		m.behind = backlog > backlogBytesMax || p.Source().LacksTombstonesFrom(t.from)
 	}
 	return m, err
 }

@@ -42,7 +42,7 @@ func (f *logRefill) confirm(ctx context.Context, from model.Offset) error {
 	// The objects must go neither into another cluster's folder, nor into an empty mount point.
 	if owner := f.service.Owner; owner.Confirm(ctx) == nil {
 		left := reader.PutBack(ctx, f.remote, tier.Repair{
-			Damage: damage, Start: f.start, Disk: f.Partition.ReadUnreleased, DiskStart: f.Partition.FirstSegment(),
+			Damage: damage, Start: f.start, Disk: f.Partition.Eviction.ReadUnreleased, DiskStart: f.Partition.Eviction.FirstSegment(),
 			Folders: f.image.Bucket.Folders(),
 		})
 		if len(left) < len(damage) && owner.CheckMarker(ctx) == nil {

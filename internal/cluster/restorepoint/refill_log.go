@@ -171,7 +171,7 @@ func (f *logRefill) prepare(ctx context.Context) error {
 	plan := replica.StartPlan{Start: max(view.EndOffset(), f.start), StartOver: view.EndOffset() < f.start}
 	f.agreed = max(f.start, f.remote.End)
 	if replica.LacksRemote(view, f.start, f.remote) {
-		if from, to, unconfirmed := f.Partition.Unconfirmed(); unconfirmed && !f.overdue {
+		if from, to, unconfirmed := f.Partition.Eviction.Unconfirmed(); unconfirmed && !f.overdue {
 			return fmt.Errorf("the copy of offsets %d to %d, which this disk still has, is not confirmed yet", from, to-1)
 		}
 		plan, keepFrom = replica.PlanRefill(view, f.start, f.remote), replica.AgreedEnd(view, f.remote)

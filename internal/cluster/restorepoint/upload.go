@@ -132,12 +132,12 @@ func (u *uploader) read(ctx context.Context, t *task) (piece point.Piece, epoch 
 		// Compaction has left gaps in the piece. Check that the removed records are not needed.
 		switch {
 		case t.kept: // its end never moves, so it loses them as the remote log does
-		case p.SealedEnd() > t.to:
+		case p.Source().SealedEnd() > t.to:
 			return errCleanedPastCut
-		case p.LacksTombstonesFrom(t.from):
+		case p.Source().LacksTombstonesFrom(t.from):
 			return errTombstonesGone
 		}
-		epoch = max(p.LocalEpochAt(piece.End-1), epoch, 0) // compaction may have removed the last batch
+		epoch = max(p.Source().LocalEpochAt(piece.End-1), epoch, 0) // compaction may have removed the last batch
 		return nil
 	})
 	return piece, epoch, err

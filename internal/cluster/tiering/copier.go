@@ -221,7 +221,7 @@ func (c *Copier) checkPartition(ctx context.Context, p *partition.Partition, run
 		return
 	}
 	p.Watch(c.watch)
-	removed := p.RemovedTombstones()
+	removed := p.Source().RemovedTombstones()
 	s, log, err := c.policyInputs(l)
 	if err != nil {
 		if !leadershipEnded(err) {
@@ -338,7 +338,7 @@ func (c *Copier) policyInputs(l *leadership) (policy.Settings, policy.Log, error
 	if !c.isOpen(l.partition) {
 		return s, policy.Log{}, partition.ErrClosed
 	}
-	log, err := l.partition.CopyState(l.epoch, s.ObjectBytes)
+	log, err := l.partition.Source().CopyState(l.epoch, s.ObjectBytes)
 	if err == nil {
 		log.Due = model.Offset(l.due.Load())
 		log.Uploaded = l.uploadGeneration.Load() > log.Remote.Generation

@@ -180,8 +180,8 @@ func (c *Copier) EvictCopied(ctx context.Context) int {
 		}
 		for p := range wanted {
 			start := p.State().Remote.LocalStart
-			if _, _, unconfirmed := p.Unconfirmed(); !unconfirmed {
-				p.ReleaseBelow(start)
+			if _, _, unconfirmed := p.Eviction.Unconfirmed(); !unconfirmed {
+				p.Eviction.ReleaseBelow(start)
 			}
 		}
 	})

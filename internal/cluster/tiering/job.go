@@ -211,7 +211,7 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 			j.bytes += bytes
 		}
 		if j.plan.Action == policy.Rewrite {
-			j.partition.NoteCopied(j.uploadedTo)
+			j.partition.Source().NoteCopied(j.uploadedTo)
 		}
 	}
 	if j.needsObject() {
@@ -222,7 +222,7 @@ func (c *Copier) upload(ctx context.Context, j *job) error {
 		err = c.options.Folder.CheckMarker(ctx)
 	}
 	if err == nil {
-		next := j.plan.Next(j.base, written, j.partition.Epochs())
+		next := j.plan.Next(j.base, written, j.partition.Source().Epochs())
 		j.next = &next
 	}
 	return err
@@ -237,7 +237,7 @@ func (c *Copier) beginEdit(ctx context.Context, j *job) error {
 	from := j.base
 	if j.plan.Action == policy.Rewrite {
 		from = new(model.RemoteLog)
-		j.removed = j.partition.RemovedTombstones()
+		j.removed = j.partition.Source().RemovedTombstones()
 	}
 	j.uploadGeneration.Store(name.Generation)
 	j.edit, err = c.options.Bucket.Edit(ctx, from, name)
@@ -258,13 +258,13 @@ func (c *Copier) nextName(ctx context.Context, j *job) (tier.Name, error) {
 func (c *Copier) source(ctx context.Context, j *job) tier.Source {
 	p := j.partition
 	return func(from, to model.Offset, maxBytes int, buf []byte) ([]byte, []storage.Aborted, model.Offset, error) {
-		batches, aborted, next, err := p.ReadLocal(from, to, maxBytes, buf)
+		batches, aborted, next, err := p.Source().ReadLocal(from, to, maxBytes, buf)
 		if err != nil {
 			return nil, nil, from, err
 		}
 		// If the cleaner has removed tombstones or markers that the job has not read yet, the copy could keep a record
 		// and lack the tombstone that deletes it.
-		if removed := p.RemovedTombstones(); j.plan.Compacted && removed != j.removed && removed.End > from {
+		if removed := p.Source().RemovedTombstones(); j.plan.Compacted && removed != j.removed && removed.End > from {
 			return nil, nil, from, errObsolete
 		}
 		return batches, aborted, next, c.quota.Wait(ctx, len(batches))

@@ -21,7 +21,7 @@ func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
 	for failures := int64(0); queue.wait(ctx); {
 		held := make(partition.Evictions)
 		for _, p := range queue.take() {
-			if p.AwaitsRelease() && c.isOpen(p) {
+			if p.Eviction.AwaitsRelease() && c.isOpen(p) {
 				held[p] = p.State().Remote.LocalStart
 			}
 		}
@@ -35,12 +35,12 @@ func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
 		for p, start := range held {
 			group.Go(func() error {
 				if err := errors.Join(c.releasable(ctx, p, folderErr, down), ctx.Err()); err != nil {
-					p.MissEviction(start)
+					p.Eviction.MissEviction(start)
 					queue.add(p)
 					return err
 				}
-				p.ReleaseBelow(start)
-				p.RemoveBelowStart()
+				p.Eviction.ReleaseBelow(start)
+				p.Eviction.RemoveBelowStart()
 				return nil
 			})
 		}
@@ -60,7 +60,8 @@ func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
 // confirmForRelease confirms the folder. A follower that has to start over stays out of the ISR meanwhile, so it does not
 // wait for requests that hang: after responseAgeMax the store counts as down.
 func (c *Copier) confirmForRelease(ctx context.Context, held partition.Evictions) error {
-	if slices.ContainsFunc(slices.Collect(maps.Keys(held)), (*partition.Partition).StartOverAwaitsRelease) {
+	awaits := func(p *partition.Partition) bool { return p.Eviction.StartOverAwaitsRelease() }
+	if slices.ContainsFunc(slices.Collect(maps.Keys(held)), awaits) {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, responseAgeMax)
 		defer cancel()
@@ -72,7 +73,7 @@ func (c *Copier) confirmForRelease(ctx context.Context, held partition.Evictions
 // check. A follower that has to start over stays out of the ISR until then, so it waits neither for other nodes nor for
 // the store: what the store does not confirm within responseAgeMax, it sets aside for asideLoop.
 func (c *Copier) releasable(ctx context.Context, p *partition.Partition, folderErr error, down bool) error {
-	startsOver, hasLeader := p.StartOverAwaitsRelease(), p.State().Leader != model.NoNode
+	startsOver, hasLeader := p.Eviction.StartOverAwaitsRelease(), p.State().Leader != model.NoNode
 	wrongStore := func() bool { return c.options.Folder.found().own() != nil }
 	if folderErr != nil && (!startsOver || wrongStore() || down && !hasLeader) {
 		return folderErr
@@ -88,13 +89,13 @@ func (c *Copier) releasable(ctx context.Context, p *partition.Partition, folderE
 		}
 	}
 	defer signal(c.newAside)
-	return p.SetUnconfirmedAside()
+	return p.Eviction.SetUnconfirmedAside()
 }
 
 // saveUnconfirmed looks for a partition's unconfirmed records in the store. It writes lost objects again if this disk has
 // their exact bytes, which needs no leader and no commit. It sets the records of the others aside.
 func (c *Copier) saveUnconfirmed(ctx context.Context, p *partition.Partition) error {
-	from, to, ok := p.Unconfirmed()
+	from, to, ok := p.Eviction.Unconfirmed()
 	if !ok {
 		return nil
 	}
@@ -103,8 +104,8 @@ func (c *Copier) saveUnconfirmed(ctx context.Context, p *partition.Partition) er
 			state := p.State()
 			return state.Remote, state.Start
 		},
-		open:  func() (tier.Source, func()) { return p.ReadUnreleased, func() {} },
-		start: p.FirstSegment(),
+		open:  func() (tier.Source, func()) { return p.Eviction.ReadUnreleased, func() {} },
+		start: p.Eviction.FirstSegment(),
 	})
 	if len(found) > 0 {
 		c.suspect(p, RangesOf(found...)...)
@@ -112,7 +113,7 @@ func (c *Copier) saveUnconfirmed(ctx context.Context, p *partition.Partition) er
 	if err != nil || len(left) == 0 {
 		return err
 	}
-	return p.KeepUnreleased(left[0].Start, left[len(left)-1].End)
+	return p.Eviction.KeepUnreleased(left[0].Start, left[len(left)-1].End)
 }
 
 // oldRecords is a replica's copy of evicted records.

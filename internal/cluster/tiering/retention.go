@@ -31,10 +31,10 @@ func (c *Copier) localRetentionLoop(ctx context.Context) {
 		case <-c.retentionQueue.wake:
 			for _, p := range c.retentionQueue.take() {
 				toEvict.add(p)
-				if p.AwaitsRelease() {
+				if p.Eviction.AwaitsRelease() {
 					toRelease.add(p)
 				} else if ctx.Err() == nil {
-					p.RemoveBelowStart()
+					p.Eviction.RemoveBelowStart()
 				}
 			}
 		case <-ticker.C:
@@ -47,7 +47,7 @@ func (c *Copier) localRetentionLoop(ctx context.Context) {
 				}
 			}
 			for p := range c.options.Partitions.All() {
-				if p.AwaitsRelease() { // as for a replica that was reopened without a change of the metadata
+				if p.Eviction.AwaitsRelease() { // as for a replica that was reopened without a change of the metadata
 					toRelease.add(p)
 				}
 			}
@@ -60,7 +60,7 @@ func (c *Copier) localRetentionLoop(ctx context.Context) {
 // localStart returns the results of policy.LocalStart, or zeros if the log cannot be read.
 func (c *Copier) localStart(l *leadership) (start, due model.Offset) {
 	s := c.settingsOf(l)
-	tiers, err := l.partition.Tiers()
+	tiers, err := l.partition.Source().Tiers()
 	if err != nil {
 		if !leadershipEnded(err) {
 			c.options.Logger.Warn("Applying local retention to a log failed; it is retried later", "partition",

@@ -26,6 +26,21 @@ type Log interface {
 	Read(partition.Read) (partition.ReadResult, error)
 }
 
+// PartitionLog is the Log of a partition.
+type PartitionLog struct{ *partition.Partition }
+
+// EpochEnd implements Log.
+func (l PartitionLog) EpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, error) {
+	return l.Lookup().EpochEnd(known, asked)
+}
+
+// OffsetForTimestamp implements Log.
+func (l PartitionLog) OffsetForTimestamp(
+	ctx context.Context, known model.LeaderEpoch, ts model.Timestamp, i partition.Isolation,
+) (storage.TimestampOffset, bool, error) {
+	return l.Lookup().OffsetForTimestamp(ctx, known, ts, i)
+}
+
 // epochEndsMax is how many earlier leader epochs are sent with a read of the state.
 const epochEndsMax = 16
 

@@ -186,7 +186,7 @@ func (f *fetcher) appendAll(ctx context.Context, appends []pendingAppend) {
 			t.err = raiseErr
 		}
 		if t.err == nil {
-			_, t.err = t.partition.AppendMirrored(p.Batches, t.epoch, &push)
+			_, t.err = t.partition.Mirror().AppendMirrored(p.Batches, t.epoch, &push)
 		}
 		if t.err == nil {
 			f.uncommitted = append(f.uncommitted, uncommittedAppend{t, p.Next, len(p.Batches)})

@@ -134,7 +134,7 @@ func (f *fetcher) checkProbe(results *fetchResults, a partitionResponse, batches
 	switch {
 	case t.next == t.common: // the local disk has no batch below the common offset
 	case len(batches) > 0:
-		local, _, _, err := t.partition.ReadLocal(t.next, t.common, 1, nil)
+		local, _, _, err := t.partition.Source().ReadLocal(t.next, t.common, 1, nil)
 		if err != nil {
 			return probeResult{}, false, err
 		}

@@ -75,7 +75,7 @@ func checkNewer(p *partition.Partition, since model.Timestamp) error {
 	if o.Start == o.End {
 		return nil
 	}
-	batches, _, _, err := p.ReadLocal(o.Start, o.End, 1, nil)
+	batches, _, _, err := p.Source().ReadLocal(o.Start, o.End, 1, nil)
 	if err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func checkNoTransactions(p *partition.Partition) error {
 func checkNoSchemaIDs(p *partition.Partition, from model.Offset) error {
 	o := p.Offsets()
 	for from = max(from, o.LocalStart, o.End-schemaSample); from < o.End; {
-		batches, _, next, err := p.ReadLocal(from, o.End, 1, nil)
+		batches, _, next, err := p.Source().ReadLocal(from, o.End, 1, nil)
 		if err != nil || len(batches) == 0 {
 			return err
 		}

@@ -42,12 +42,12 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 	case opCheckNewer, opCheckNoTransactions, opCheckNoSchemaIDs:
 		return s.checkContent(r), nil
 	case opCheckTruncation, opCheckReversal:
-		check := (*partition.Partition).CheckTruncation
+		check := partition.Mirror.CheckTruncation
 		if r.op == opCheckReversal {
-			check = (*partition.Partition).CheckReversal
+			check = partition.Mirror.CheckReversal
 		}
 		return s.forEachPartition(r.items, func(p *partition.Partition, it *item) outcome {
-			if err := cmp.Or(p.CheckLeader(model.NoLeaderEpoch), check(p, it.goal.End)); err != nil {
+			if err := cmp.Or(p.CheckLeader(model.NoLeaderEpoch), check(p.Mirror(), it.goal.End)); err != nil {
 				return refusal(err.Error())
 			}
 			return outcome{status: statusDone}
@@ -153,7 +153,7 @@ func (s *Service) endTransactions(ctx context.Context, items []item) []outcome {
 	for _, it := range items {
 		if p := s.Relay.Partitions.Find(it.Topic, it.Partition); p != nil {
 			epoch := p.State().LeaderEpoch
-			_, err := p.EndMirroredTransactions(epoch, it.commit)
+			_, err := p.Mirror().EndMirroredTransactions(epoch, it.commit)
 			endings[p] = ending{epoch, p.Offsets().End, err}
 		}
 	}
@@ -227,7 +227,7 @@ func (s *Service) truncate(ctx context.Context, items []item) []outcome {
 		if !o.Led {
 			return o
 		}
-		if err := p.CheckTruncation(t.common); err != nil && t.common < o.End {
+		if err := p.Mirror().CheckTruncation(t.common); err != nil && t.common < o.End {
 			return refusal(err.Error())
 		}
 		a, file, err := s.prepareTruncation(t, o.End, "the mirror has gone back to an earlier state")

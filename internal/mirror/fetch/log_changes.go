@@ -119,7 +119,7 @@ func (s *Service) saveBatches(p *partition.Partition, from, to model.Offset, pat
 	}
 	var batches []byte
 	for at := int64(0); from < to && err == nil; at += int64(len(batches)) {
-		if batches, _, from, err = p.ReadLocal(from, to, 1<<20, batches); err != nil || len(batches) == 0 {
+		if batches, _, from, err = p.Source().ReadLocal(from, to, 1<<20, batches); err != nil || len(batches) == 0 {
 			break
 		}
 		_, err = f.WriteAt(batches, at)

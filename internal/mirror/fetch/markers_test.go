@@ -72,7 +72,7 @@ func (n *node) committed() (offsets []model.Offset) {
 	n.wantNoOpenTransaction()
 	state, open := n.state(), map[model.ProducerID][]model.Offset{}
 	for from := state.Start; from < state.End; {
-		batches, _, next, err := n.Relay.Partitions.Find(topicID, 0).ReadLocal(from, state.End, 1, nil)
+		batches, _, next, err := n.Relay.Partitions.Find(topicID, 0).Source().ReadLocal(from, state.End, 1, nil)
 		require.NoError(n.t, err)
 		b := record.Batch(batches)
 		require.NoError(n.t, rules.EachRecord(b, func(r record.Record) error {

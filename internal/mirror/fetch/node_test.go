@@ -232,7 +232,7 @@ func (n *node) wantCopy() {
 			if e.next <= l.start {
 				continue
 			}
-			ours, _, _, err := n.Relay.Partitions.Find(topicID, model.Partition(p)).ReadLocal(e.next-1, l.end, 1, nil)
+			ours, _, _, err := n.Relay.Partitions.Find(topicID, model.Partition(p)).Source().ReadLocal(e.next-1, l.end, 1, nil)
 			theirs, upgraded := record.UpgradeFetched(e.bytes, record.Limits{})
 			if err := errors.Join(err, upgraded); err != nil || !bytes.Equal(ours[:12], theirs[:12]) || !bytes.Equal(ours[16:], theirs[16:]) {
 				n.t.Fatalf("partition %d differs at offset %d: %v", p, e.base, err)

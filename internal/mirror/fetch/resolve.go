@@ -66,7 +66,7 @@ func (f *fetcher) resolveProbes(ctx context.Context, probes []probeResult) error
 		found.SourceStart, found.SourceEnd = starts[t], ends[t]
 		found.FirstStart = rules.FirstStart(f.current().Notes[rules.FirstStartsNote+found.Topic], t.partition.Name().Partition)
 		found.Reversible = t.common < found.End && t.common >= model.Offset(t.compactionHorizon.Load()) &&
-			t.partition.CheckTruncation(t.common) == nil
+			t.partition.Mirror().CheckTruncation(t.common) == nil
 		plan := rules.Decide(found)
 		if plan.Action == rules.Copy { // the probed batch is deleted at the source, but nothing after it is
 			f.copyFrom(t, t.common)
@@ -124,7 +124,7 @@ func (f *fetcher) changeFor(t *task, plan rules.Plan, found *rules.Findings) (ch
 		change.Start = plan.Offset
 	case rules.Pass:
 		// The gap may have had the marker of an open transaction, and the producer's next marker must not end that.
-		t.common, err = t.partition.SettledBelow(found.End)
+		t.common, err = t.partition.Mirror().SettledBelow(found.End)
 		if err == nil && t.common < found.End {
 			change, _, err = f.prepareTruncation(t, found.End, "a transaction was open before a gap")
 			change.Anew = true
@@ -144,7 +144,7 @@ func (f *fetcher) prepareRepair(t *task, plan rules.Plan, found *rules.Findings)
 	t.common = plan.Offset
 	anew := plan.Action == rules.Recopy
 	if anew {
-		t.common, err = t.partition.SettledBelow(plan.Offset)
+		t.common, err = t.partition.Mirror().SettledBelow(plan.Offset)
 	}
 	if err == nil {
 		change, _, err = f.prepareTruncation(t, found.End, plan.Text)
@@ -162,7 +162,7 @@ func (f *fetcher) prepareRepair(t *task, plan rules.Plan, found *rules.Findings)
 func (f *fetcher) passGap(t *task, sourceStart, sourceEnd model.Offset) (err error) {
 	f.copyFrom(t, sourceStart)
 	if sourceStart == sourceEnd {
-		_, err = t.partition.AppendMirrored(storage.EmptyBatch(sourceStart-1, sourceStart, t.epoch), t.epoch, nil)
+		_, err = t.partition.Mirror().AppendMirrored(storage.EmptyBatch(sourceStart-1, sourceStart, t.epoch), t.epoch, nil)
 	}
 	return err
 }

@@ -157,19 +157,19 @@ func (l *offsetLookup) find(ctx context.Context) (found storage.TimestampOffset,
 	isolation := partition.Isolation(l.request.IsolationLevel & 1)
 	switch l.asked.Timestamp {
 	case latestTimestamp:
-		found, err = p.LatestOffset(epoch, isolation)
+		found, err = p.Lookup().LatestOffset(epoch, isolation)
 	case earliestTimestamp:
-		found, err = p.EarliestOffset(epoch)
+		found, err = p.Lookup().EarliestOffset(epoch)
 	case earliestLocalTimestamp:
-		found, err = p.EarliestLocalOffset(epoch)
+		found, err = p.Lookup().EarliestLocalOffset(epoch)
 	case latestTieredTimestamp:
-		found, err = p.LatestTieredOffset(epoch)
+		found, err = p.Lookup().LatestTieredOffset(epoch)
 	case earliestPendingTimestamp:
-		found, err = p.EarliestPendingOffset(epoch)
+		found, err = p.Lookup().EarliestPendingOffset(epoch)
 	case maxTimestamp:
-		return p.MaxTimestamp(ctx, epoch, isolation)
+		return p.Lookup().MaxTimestamp(ctx, epoch, isolation)
 	default:
-		return p.OffsetForTimestamp(ctx, epoch, model.Timestamp(l.asked.Timestamp), isolation)
+		return p.Lookup().OffsetForTimestamp(ctx, epoch, model.Timestamp(l.asked.Timestamp), isolation)
 	}
 	return found, true, err
 }

@@ -25,7 +25,7 @@ func (h *Handler) offsetForLeaderEpoch(_ context.Context, c call, r *kmsg.Offset
 			out.Partition, out.LeaderEpoch, out.EndOffset = p.Partition, -1, -1
 			local, err := c.partition(topicPartition(t.Topic, p.Partition))
 			if err == nil {
-				end, endErr := local.ConsumerEpochEnd(model.LeaderEpoch(p.CurrentLeaderEpoch), model.LeaderEpoch(p.LeaderEpoch))
+				end, endErr := local.Lookup().ConsumerEpochEnd(model.LeaderEpoch(p.CurrentLeaderEpoch), model.LeaderEpoch(p.LeaderEpoch))
 				if endErr == nil {
 					out.LeaderEpoch, out.EndOffset = int32(end.Epoch), int64(end.EndOffset)
 				}

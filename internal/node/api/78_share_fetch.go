@@ -170,8 +170,8 @@ func (f *shareFetch) findParts(fetches bool) (tooManyFailed bool) {
 
 // log returns the i-th fetched partition, or nil if it has an error.
 func (f *shareFetch) log(i int) *partition.Partition {
-	log, _ := f.fetched[i].Log.(*partition.Partition)
-	return log
+	log, _ := f.fetched[i].Log.(share.PartitionLog)
+	return log.Partition
 }
 
 func (f *shareFetch) poll(ctx context.Context) error {

@@ -29,10 +29,10 @@ func (s *segmentLookups) find(p *partition.Partition, timestamp int64, count int
 	case count < 0:
 		return nil, wire.Errorf(kerr.InvalidRequest, "max_num_offsets is %d", count)
 	case timestamp == earliestTimestamp:
-		found, err := p.EarliestOffset(model.NoLeaderEpoch)
+		found, err := p.Lookup().EarliestOffset(model.NoLeaderEpoch)
 		return onlyOffset(found.Offset, count, err)
 	case timestamp == latestTimestamp && count <= 1: // what nearly all clients ask needs no look at the segments
-		found, err := p.LatestOffset(model.NoLeaderEpoch, partition.ReadUncommitted)
+		found, err := p.Lookup().LatestOffset(model.NoLeaderEpoch, partition.ReadUncommitted)
 		return onlyOffset(found.Offset, count, err)
 	}
 	list, err := s.list(p)
@@ -59,7 +59,7 @@ func (s *segmentLookups) list(p *partition.Partition) (segmentList, error) {
 	if ok {
 		return list, nil
 	}
-	boundaries, err := p.SegmentBoundaries()
+	boundaries, err := p.Lookup().SegmentBoundaries()
 	if err != nil {
 		return list, err
 	}

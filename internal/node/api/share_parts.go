@@ -70,7 +70,7 @@ func (c call) sharePart(key sharestate.Key, acks []inflight.Ack, renews bool) sh
 		case log.TopicID() != key.Topic:
 			err = wire.Errorf(kerr.UnknownTopicID, "topic %q was deleted and created again", topic.Name)
 		default:
-			part.Log = log
+			part.Log = share.PartitionLog{Partition: log}
 		}
 	}
 	part.Err = err

@@ -8,23 +8,25 @@ import (
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/cluster/tiering/policy"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// Values returns the topic's settings in force. They must not be changed.
-func (p *Partition) Values() *settings.TopicValues { return p.values.Load() }
+// Source is a partition's local log as those see it that copy it elsewhere: tiering, restore points and mirrors.
+type Source struct{ p *Partition }
+
+// Source returns the partition's Source.
+func (p *Partition) Source() Source { return Source{p} }
 
 // CopyState returns what the partition's leader needs to decide on a copy to the object store, without the fields that
 // only the copier knows. It returns ErrNotLeader unless this node leads in the given epoch.
-func (p *Partition) CopyState(epoch model.LeaderEpoch, objectBytes int64) (policy.Log, error) {
-	return onLog(p, func(log *storage.Log) (l policy.Log, err error) {
-		o := p.Offsets()
-		state := p.State() // after the offsets: the log gives up only what the state has as remote
+func (c Source) CopyState(epoch model.LeaderEpoch, objectBytes int64) (policy.Log, error) {
+	return onLog(c.p, func(log *storage.Log) (l policy.Log, err error) {
+		o := c.p.Offsets()
+		state := c.p.State() // after the offsets: the log gives up only what the state has as remote
 		if !state.Leading || state.LeaderEpoch != epoch {
 			return l, ErrNotLeader
 		}
-		stable, err := p.finalEnd(o.LastStable)
+		stable, err := c.p.Mirror().finalEnd(o.LastStable)
 		if err != nil {
 			return l, err
 		}
@@ -45,10 +47,10 @@ func (p *Partition) CopyState(epoch model.LeaderEpoch, objectBytes int64) (polic
 }
 
 // Tiers returns what retention needs to know about the log in both tiers.
-func (p *Partition) Tiers() (policy.Tiers, error) {
-	return onLog(p, func(log *storage.Log) (policy.Tiers, error) {
-		o := p.Offsets()
-		t := policy.Tiers{Remote: p.State().Remote, Start: o.Start, LocalStart: o.LocalStart, Committed: p.belowCheckpoint(o.HighWatermark)}
+func (c Source) Tiers() (policy.Tiers, error) {
+	return onLog(c.p, func(log *storage.Log) (policy.Tiers, error) {
+		o := c.p.Offsets()
+		t := policy.Tiers{Remote: c.p.State().Remote, Start: o.Start, LocalStart: o.LocalStart, Committed: c.p.Mirror().belowCheckpoint(o.HighWatermark)}
 		spans, err := log.Spans()
 		if err != nil {
 			return t, err
@@ -64,12 +66,12 @@ func (p *Partition) Tiers() (policy.Tiers, error) {
 // ReadLocal is a tier.Source over the local log: it returns whole batches from [from, to), at least one, and the aborted
 // transactions that have records in them. It checks no role, so the caller has to know that the records are committed.
 // The caller also verifies the checksums, and passes a failure to ReportDamage.
-func (p *Partition) ReadLocal(from, to model.Offset, maxBytes int, buf []byte) ([]byte, []storage.Aborted, model.Offset, error) {
-	read, err := onLog(p, func(l *storage.Log) (storage.ReadResult, error) {
+func (c Source) ReadLocal(from, to model.Offset, maxBytes int, buf []byte) ([]byte, []storage.Aborted, model.Offset, error) {
+	read, err := onLog(c.p, func(l *storage.Log) (storage.ReadResult, error) {
 		return l.Read(storage.Read{From: from, To: to, MaxBytes: maxBytes, MinOneBatch: true, Committed: true, Sequential: true, Buffer: buf})
 	})
 	if err != nil {
-		return nil, nil, from, fmt.Errorf("read %s at %d: %w", p.name, from, p.ReportDamage(err))
+		return nil, nil, from, fmt.Errorf("read %s at %d: %w", c.p.name, from, c.p.ReportDamage(err))
 	}
 	return read.Batches, read.Aborted, read.NextOffset, nil
 }
@@ -84,7 +86,7 @@ func (p *Partition) ReportDamage(err error) error {
 }
 
 // Epochs returns where the leader epochs of the local log begin.
-func (p *Partition) Epochs() []model.EpochStart { return p.log().Epochs() }
+func (c Source) Epochs() []model.EpochStart { return c.p.log().Epochs() }
 
 // Removed says what the cleaner has removed. Two values are equal only if it has removed nothing in between.
 type Removed struct {
@@ -96,14 +98,37 @@ type Removed struct {
 }
 
 // RemovedTombstones returns what the cleaner has removed. The result changes before a read can miss something more.
-func (p *Partition) RemovedTombstones() Removed {
-	r := Removed{log: p.log()}
+func (c Source) RemovedTombstones() Removed {
+	r := Removed{log: c.p.log()}
 	r.End, r.count = r.log.RemovedTombstones()
 	return r
 }
 
 // NoteCopied tells the cleaner how far a copy of the whole log has come. While that makes progress, the cleaner keeps the
 // tombstones that it still needs, as it does for followers. Otherwise a long copy might have to start over for ever.
-func (p *Partition) NoteCopied(end model.Offset) {
-	p.log().KeepTombstones(end, time.Now().Add(p.set.options.LagMax))
+func (c Source) NoteCopied(end model.Offset) {
+	c.p.log().KeepTombstones(end, time.Now().Add(c.p.set.options.LagMax))
 }
+
+// LocalEpochAt returns the leader epoch of an offset of the local log, or model.NoLeaderEpoch.
+func (c Source) LocalEpochAt(offset model.Offset) model.LeaderEpoch {
+	log := c.p.log()
+	if epoch, ok := log.EpochAt(offset); ok && offset < log.EndOffset() {
+		return epoch
+	}
+	return model.NoLeaderEpoch
+}
+
+// BytesFrom returns the size of the local batches from an offset on.
+func (c Source) BytesFrom(offset model.Offset) (int64, error) {
+	return onLog(c.p, func(l *storage.Log) (int64, error) { return l.BytesBetween(offset, math.MaxInt64) })
+}
+
+// LacksTombstonesFrom reports whether the cleaner may have removed tombstones or transaction markers from an offset on. A
+// log that is not compacted has lost none, although it may have gaps.
+func (c Source) LacksTombstonesFrom(offset model.Offset) bool {
+	return (c.p.Values().Compact || c.p.State().Remote.Compacted) && !c.p.HasRemoteOnly() && c.RemovedTombstones().End > offset
+}
+
+// SealedEnd returns where the active segment begins. The cleaner has looked at no record from there on.
+func (c Source) SealedEnd() model.Offset { return c.p.log().SegmentBase(math.MaxInt64) }

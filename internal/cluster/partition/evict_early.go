@@ -45,7 +45,7 @@ func (r *Retention) EvictCopied(ctx context.Context, evict func(Evictions)) (evi
 	evict(wanted)
 	for p, before := range candidates {
 		if ctx.Err() == nil {
-			p.RemoveBelowStart()
+			p.Eviction.RemoveBelowStart()
 		}
 		if p.State().Remote.LocalStart > before {
 			evicted++

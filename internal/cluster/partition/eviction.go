@@ -1,0 +1,142 @@
+package partition
+
+import (
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/storage"
+)
+
+// A copy is read back just before the local start passes it. A replica that removes its segments only later, since it was
+// away or in doubt, cannot rely on that: the store may have lost objects meanwhile. Nothing of this is saved, because a
+// log that was just opened counts as having been away.
+
+// Eviction removes a replica's segments below its start. Those that are not deleted go only once the object store is known to have them.
+type Eviction struct {
+	p *Partition
+	// released is the local start up to which this node may remove segments; see ReleaseBelow.
+	released atomic.Int64
+	// missed is the last local start that this node has not followed at once; see Unconfirmed.
+	missed atomic.Int64
+	// unknownStart is a leader's log start that the metadata has lacked since unknownSince; see delayStartOverLocked. Partition.mu
+	// guards both.
+	unknownStart model.Offset
+	unknownSince time.Time
+}
+
+// wasAway reports whether this node may hear late of a placement.
+func (e *Eviction) wasAway(prev *State, to *placement) bool {
+	self := e.p.set.image.Load().Brokers.ByID(e.p.set.node)
+	return prev.LeaderEpoch == model.NoLeaderEpoch || self == nil || self.Fenced || !slices.Contains(to.next.ISR, e.p.set.node)
+}
+
+// MissEviction records that the segments below a local start were not removed when it was committed.
+func (e *Eviction) MissEviction(localStart model.Offset) {
+	for missed := e.missed.Load(); missed < int64(localStart); missed = e.missed.Load() {
+		e.missed.CompareAndSwap(missed, int64(localStart))
+	}
+}
+
+// Unconfirmed returns the offsets that have to be found in the store before the next ReleaseBelow, if there are any.
+func (e *Eviction) Unconfirmed() (from, to model.Offset, ok bool) {
+	state, log := e.p.State(), e.p.log()
+	to = log.EndOffset()
+	if to > state.Remote.LocalStart {
+		to = log.SegmentBase(state.Remote.LocalStart)
+	}
+	from, to = max(state.Start, log.SegmentBase(0)), min(to, model.Offset(e.missed.Load()))
+	return from, to, from < to && e.AwaitsRelease()
+}
+
+// FirstSegment returns the offset at which the oldest segment begins.
+func (e *Eviction) FirstSegment() model.Offset { return e.p.log().SegmentBase(0) }
+
+// ReadUnreleased is ReadLocal for segments below the local start. Their records may differ from the committed ones.
+func (e *Eviction) ReadUnreleased(from, to model.Offset, maxBytes int, buf []byte) ([]byte, []storage.Aborted, model.Offset, error) {
+	read, err := onLog(e.p, func(l *storage.Log) (storage.ReadResult, error) {
+		return l.Read(storage.Read{From: from, To: to, MaxBytes: maxBytes, MinOneBatch: true, Committed: true, BelowStart: true, Buffer: buf})
+	})
+	return read.Batches, read.Aborted, read.NextOffset, err
+}
+
+const onlyCopyMessage = "Set aside records that cannot be read from the object store; this may be their only copy"
+
+// KeepUnreleased sets records below the local start aside, until an operator removes them.
+func (e *Eviction) KeepUnreleased(from, to model.Offset) error {
+	a, ok, err := e.p.log().CopyRangeAside(from, to, storage.AsideDiverged)
+	if ok {
+		e.p.set.logger.Warn(onlyCopyMessage, "partition", e.p.name, "from", from, "to", to, "dir", a.Path)
+	}
+	return err
+}
+
+// SetUnconfirmedAside sets the Unconfirmed records aside, until the store can be asked for them.
+func (e *Eviction) SetUnconfirmedAside() error {
+	p := e.p
+	_, to, ok := e.Unconfirmed()
+	if !ok {
+		return nil
+	}
+	// An object that begins below the log start can only be put back whole.
+	evicted := storage.Evicted{Topic: p.TopicID(), Partition: p.name.Partition, From: e.FirstSegment(), To: to}
+	a, ok, err := p.log().CopyUnconfirmedAside(evicted)
+	if ok {
+		p.set.logger.Info("Set old records aside until the object store confirms their copy", "partition", p.name, "from", evicted.From, "to", to,
+			"dir", a.Path)
+	}
+	return err
+}
+
+// unknownStartWait limits a follower's wait for a start that the metadata may never have, as that of a repaired leader.
+const unknownStartWait = 30 * time.Second
+
+// delayStartOverLocked reports whether a follower has to keep its log for now, although its leader's begins at start. A
+// node that was paused may hear from the leader first, and only the metadata tells deleted records from evicted ones.
+func (e *Eviction) delayStartOverLocked(start model.Offset, now time.Time) bool {
+	p := e.p
+	if e.StartOverAwaitsRelease() {
+		return true
+	}
+	state := p.State()
+	known := max(state.Start, state.Remote.LocalStart, p.log().StartOffset())
+	if p.set.options.Bucket == nil || !p.set.startsInMetadata.Load() || min(start, p.log().EndOffset()) <= known {
+		return false
+	}
+	if e.unknownStart != start {
+		e.unknownStart, e.unknownSince = start, now
+	}
+	return now.Sub(e.unknownSince) < unknownStartWait
+}
+
+// AwaitsRelease reports whether the local start has passed records that are neither deleted nor released.
+func (e *Eviction) AwaitsRelease() bool {
+	state := e.p.State()
+	return state.Remote.LocalStart > max(state.Start, model.Offset(e.released.Load()))
+}
+
+// StartOverAwaitsRelease reports whether the log ends below the local start, and has records that are not released. Such
+// a replica cannot follow its leader without removing them.
+func (e *Eviction) StartOverAwaitsRelease() bool {
+	state, log := e.p.State(), e.p.log()
+	end := log.EndOffset()
+	return end < state.Remote.LocalStart && end > max(state.Start, log.SegmentBase(0), model.Offset(e.released.Load()))
+}
+
+// ReleaseBelow allows the removal of the segments below a local start. This node must have confirmed its object store.
+func (e *Eviction) ReleaseBelow(localStart model.Offset) { e.released.Store(int64(localStart)) }
+
+// RemoveBelowStart removes the segments whose records are all deleted, or below the local start. It does nothing while
+// the partition AwaitsRelease.
+func (e *Eviction) RemoveBelowStart() {
+	if e.AwaitsRelease() {
+		return
+	}
+	removed, err := e.p.log().RemoveBelowStart()
+	e.p.logRetentionFailure(err)
+	if err == nil && removed.Segments > 0 {
+		e.p.set.logger.Info("Deleted old segments", "partition", e.p.name, "segments", removed.Segments,
+			"bytes", removed.Bytes, "start", removed.StartOffset)
+	}
+}
