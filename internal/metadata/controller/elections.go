@@ -70,6 +70,7 @@ type election struct {
 	leader    model.NodeID
 	unclean   uncleanState
 	wait      memberWait
+	handover  handover
 	deferred  bool // it is in Supervisor.deferred
 }
 
@@ -89,8 +90,8 @@ func (e *election) state() *meta.Partition { return &e.topic.Partitions[e.partit
 // inSync returns the ISR members.
 func (e *election) inSync() []member { return e.members[:len(e.state().ISR)] }
 
-// partitionChanged starts, updates or ends a partition's election, and updates its reassignment.
-func (s *Supervisor) partitionChanged(now time.Time, t *meta.Topic, partition model.Partition) {
+// partitionChanged starts, updates or ends a partition's election, and updates its reassignment. old is the previous image.
+func (s *Supervisor) partitionChanged(now time.Time, old *meta.Image, t *meta.Topic, partition model.Partition) {
 	p, key := &t.Partitions[partition], partitionKey{t.ID, partition}
 	s.moveChanged(key, p)
 	s.schedulePreferred(now, key, p)
@@ -98,13 +99,14 @@ func (s *Supervisor) partitionChanged(now time.Time, t *meta.Topic, partition mo
 	if p.Leader != model.NoNode {
 		if e != nil {
 			s.reportUnclean(e, p)
+			s.beginCatchUp(key, e, p)
 		}
 		s.electionEnded(key)
 		return
 	}
 	if e == nil || e.epoch != p.LeaderEpoch {
 		s.electionEnded(key)
-		e = &election{partition: partition, epoch: p.LeaderEpoch, opened: now}
+		e = &election{partition: partition, epoch: p.LeaderEpoch, opened: now, handover: s.openHandover(old, key, p)}
 		s.elections[key] = e
 	}
 	e.topic = t
@@ -173,9 +175,11 @@ func (s *Supervisor) Answer(now time.Time, a Answer) {
 		return // the disk may no longer have what an earlier incarnation reported
 	}
 	var touched []*election
+	caughtUp := false
 	for _, item := range a.Items {
 		e := s.elections[partitionKey{item.Topic, item.Partition}]
 		if e == nil || e.epoch != item.LeaderEpoch {
+			caughtUp = s.catchUpAnswered(a.Node, &item) || caughtUp
 			continue
 		}
 		if i := slices.IndexFunc(e.members, func(m member) bool { return m.node == a.Node }); i >= 0 {
@@ -184,6 +188,10 @@ func (s *Supervisor) Answer(now time.Time, a Answer) {
 		}
 	}
 	s.advanceElections(now, touched)
+	if caughtUp {
+		s.advanceCatchUps(now)
+		s.advanceMoves(now)
+	}
 }
 
 // advanceElections discards invalid answers, asks the replicas that have not answered, and picks a leader for each
@@ -201,7 +209,7 @@ func (s *Supervisor) advanceElections(now time.Time, elections []*election) {
 			s.deferElection(e)
 			continue
 		}
-		winner := s.choose(now, e)
+		winner := s.chooseWithoutLoss(now, e)
 		uncleanly := winner == nil && len(candidates) > 0
 		if uncleanly {
 			winner = s.chooseUncleanly(now, e, candidates)
@@ -228,13 +236,14 @@ func (s *Supervisor) advanceElections(now time.Time, elections []*election) {
 	}
 }
 
-// advanceAll advances every election and reassignment, and recomputes retryAt.
+// advanceAll advances every election, catch-up and reassignment, and recomputes retryAt.
 func (s *Supervisor) advanceAll(now time.Time) {
 	s.retryAt = time.Time{}
 	s.takeDeferred()
 	s.advanceElections(now, slices.SortedFunc(maps.Values(s.elections), func(a, b *election) int {
 		return partitionKey{a.topic.ID, a.partition}.compare(partitionKey{b.topic.ID, b.partition})
 	}))
+	s.advanceCatchUps(now)
 	s.advanceMoves(now)
 }
 
@@ -342,7 +351,7 @@ func (s *Supervisor) awaitsPreferred(e *election) bool {
 
 // choosePreferred returns the preferred replica in a preferred leader election, if it has every record that may be
 // committed. That is so if the members that have more, or have not answered, are not a majority. Their extra records
-// are uncommitted, and are discarded. Otherwise it returns nil.
+// are uncommitted; chooseWithoutLoss sees to those that are acknowledged. Otherwise it returns nil.
 func (s *Supervisor) choosePreferred(e *election, staying []*member) *member {
 	p := e.state()
 	i := slices.IndexFunc(staying, func(m *member) bool { return m.node == p.Replicas[0] })

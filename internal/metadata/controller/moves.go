@@ -53,6 +53,9 @@ func (s *Supervisor) advanceMoves(now time.Time) {
 			s.retryBy(now.Add(s.timing.Retry))
 			break
 		}
+		if s.catchesUp(key) {
+			continue
+		}
 		if asked := s.moves[key]; !s.due(now, asked) {
 			s.retryBy(asked.Add(s.timing.Retry))
 			continue

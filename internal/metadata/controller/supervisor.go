@@ -28,6 +28,7 @@ type Supervisor struct {
 	brokers   map[model.NodeID]*brokerSession
 	verdicts  Verdicts
 	elections map[partitionKey]*election
+	catchUps  map[partitionKey]*catchUp
 	// moves holds the reassignments that are ready for a step, with the time it was last submitted. handovers holds
 	// when the handover of a reassignment's leader was last submitted.
 	moves, handovers map[partitionKey]time.Time
@@ -88,6 +89,7 @@ func NewSupervisor(image *meta.Image, now time.Time, t Timing, local Local) *Sup
 		image: image, timing: t, local: local,
 		brokers:      make(map[model.NodeID]*brokerSession, image.Brokers.Len()),
 		elections:    make(map[partitionKey]*election),
+		catchUps:     make(map[partitionKey]*catchUp),
 		moves:        make(map[partitionKey]time.Time),
 		handovers:    make(map[partitionKey]time.Time),
 		waitingMoves: make(map[partitionKey]struct{}),
@@ -105,6 +107,7 @@ func NewSupervisor(image *meta.Image, now time.Time, t Timing, local Local) *Sup
 
 // Apply moves the Supervisor to a newer image.
 func (s *Supervisor) Apply(delta meta.Delta, image *meta.Image, now time.Time) {
+	old := s.image
 	s.image = image
 	for _, t := range delta.Deleted {
 		for i := range t.Partitions {
@@ -115,12 +118,12 @@ func (s *Supervisor) Apply(delta meta.Delta, image *meta.Image, now time.Time) {
 	}
 	for _, t := range delta.Created {
 		for i := range t.Partitions {
-			s.partitionChanged(now, t, model.Partition(i))
+			s.partitionChanged(now, old, t, model.Partition(i))
 		}
 	}
 	for _, change := range delta.Changed {
 		for _, i := range change.Partitions {
-			s.partitionChanged(now, change.Topic, i)
+			s.partitionChanged(now, old, change.Topic, i)
 		}
 	}
 	for _, node := range delta.Brokers {
@@ -137,6 +140,7 @@ func (s *Supervisor) Apply(delta meta.Delta, image *meta.Image, now time.Time) {
 	if s.electing.IsZero() {
 		s.advanceElections(now, s.takeDeferred())
 	}
+	s.advanceCatchUps(now)
 	s.advanceMoves(now)
 }
 

@@ -18,8 +18,8 @@ import (
 //
 // Behaviour: elects the first replica of each partition as its leader (a preferred
 // election), if that replica is in sync, and waits until there is a leader. The first
-// replica needs all records that may be committed, even if others have more. Records that
-// an older leader has acknowledged with acks=1 only may be lost, as in Kafka. An unclean
+// replica needs all records that may be committed or were acknowledged with acks=1, and gets
+// a few seconds to catch up. Unlike in Kafka, no acknowledged record is lost. An unclean
 // election gives a partition a leader that may lack committed records, if too few in-sync
 // replicas are up for a clean one. Otherwise the clean election is waited for.
 // Versions: v1 election type (KIP-460); v2 flexible.
@@ -78,6 +78,7 @@ func (h *Handler) preferLeaders(ctx context.Context, r *kmsg.ElectLeadersRequest
 	if err != nil {
 		return nil, err
 	}
+	h.awaitCatchUps(ctx, result.Partitions)
 	image := h.awaitLeaders(ctx, result.Partitions)
 	timeOutElections(result.Partitions, image)
 	for i := range result.Partitions {
@@ -86,6 +87,23 @@ func (h *Handler) preferLeaders(ctx context.Context, r *kmsg.ElectLeadersRequest
 		}
 	}
 	return result.Partitions, nil
+}
+
+// awaitCatchUps waits for the preferred replicas to lead, at most as long as a catch-up takes. A former leader leads again during
+// one, which the metadata cannot tell from an election that has failed.
+func (h *Handler) awaitCatchUps(ctx context.Context, outcomes []controller.LeaderPreferred) {
+	ctx, cancel := context.WithTimeout(ctx, controller.CatchUpWait)
+	defer cancel()
+	_, _ = h.AwaitImage(ctx, func(image *meta.Image) bool { // the caller looks at the outcomes
+		return !slices.ContainsFunc(outcomes, func(o controller.LeaderPreferred) bool {
+			t := image.Topics.ByName(o.Topic)
+			if o.Err != nil || t == nil || int(o.Partition) >= len(t.Partitions) {
+				return false
+			}
+			p := &t.Partitions[o.Partition]
+			return p.Leader != p.Replicas[0] && p.Trusts(p.Replicas[0])
+		})
+	})
 }
 
 // checkPreferredLeader returns an error if a partition's election has ended with a leader other than its first replica.

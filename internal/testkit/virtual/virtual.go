@@ -242,6 +242,12 @@ func (c *Cluster) Stop(ids ...int) {
 	}
 }
 
+// SetCut cuts or repairs the routes between two nodes.
+func (c *Cluster) SetCut(a, b int, cut bool) {
+	c.network.SetCut(a, b, cut)
+	c.network.SetCut(b, a, cut)
+}
+
 // Client is a franz-go client that knows all nodes, closed with the test.
 func (c *Cluster) Client(opts ...kgo.Opt) *kgo.Client {
 	c.t.Helper()

@@ -1,0 +1,266 @@
+package controller
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/isr"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+)
+
+// A handover is an election whose former leader is still up: it stops, is reassigned or unfit, or another replica is preferred. It
+// keeps the records that the former leader has acknowledged with acks=1, although they are not committed:
+//
+//	election ── the winner and a majority have them ──▶ the winner leads
+//	  │   ▲
+//	  ▼   └── it reports that they have them
+//	the former leader leads again, and delays its acknowledgements (a catch-up)
+//
+// None of this is in the metadata. A new controller forgets a catch-up, and whatever began the handover begins it again.
+
+const (
+	// formerLeaderWait is how long a handover waits for the answer of a former leader that stays unfenced. After that it has failed.
+	formerLeaderWait = 10 * time.Second
+	// CatchUpWait is how long a catch-up is waited for. It is longer than replica.CatchUpMax.
+	CatchUpWait = 6 * time.Second
+	// unfitLeaderWait and unfitCatchUpWait replace them if the former leader is unfit: its followers may never get the records.
+	unfitLeaderWait  = 500 * time.Millisecond
+	unfitCatchUpWait = 700 * time.Millisecond
+	// catchUpsMax is how many catch-ups in a row may succeed without the election after them succeeding too.
+	catchUpsMax = 3
+)
+
+// handover is the part of an election's state that concerns its former leader.
+type handover struct {
+	// former is the former leader while it can answer, and otherwise NoNode. known is false if this controller has not seen it lead.
+	former model.NodeID
+	known  bool
+	// before is the catch-up that has preceded the election, and next the one that follows the submitted command. Both may be nil.
+	before, next *catchUp
+}
+
+// catchUp is the wait for a successor to get what a former leader, which leads again, has acknowledged.
+type catchUp struct {
+	leader, successor model.NodeID
+	epoch             model.LeaderEpoch
+	// preferFirst is set if the handover is a preferred leader election.
+	preferFirst bool
+	// firstBegan is when the first catch-up of this handover began, and successes how many of the earlier ones have succeeded.
+	firstBegan time.Time
+	successes  int
+	began      time.Time
+	// sent is when the last question or command was issued.
+	sent      time.Time
+	succeeded bool
+}
+
+// openHandover returns the handover of an election that has just begun. old is the previous image.
+func (s *Supervisor) openHandover(old *meta.Image, key partitionKey, p *meta.Partition) handover {
+	h := handover{former: model.NoNode}
+	if was := findPartition(old, key); was != nil && was.Leader != model.NoNode {
+		h.former, h.known = was.Leader, true
+	}
+	if c := s.catchUps[key]; c != nil && c.epoch+1 == p.LeaderEpoch {
+		h.before = c
+	}
+	return h
+}
+
+// beginCatchUp is called when an election has ended, and begins the catch-up that was decided with it, if any.
+func (s *Supervisor) beginCatchUp(key partitionKey, e *election, p *meta.Partition) {
+	if c := e.handover.next; c != nil && c.leader == p.Leader && c.epoch == p.LeaderEpoch {
+		s.catchUps[key] = c
+	}
+}
+
+// chooseWithoutLoss is choose, but returns the former leader if acknowledged records would otherwise be at risk.
+func (s *Supervisor) chooseWithoutLoss(now time.Time, e *election) *member {
+	e.handover.next = nil
+	former := e.formerLeader()
+	if former == nil && s.awaitsFormerLeader(now, e) {
+		return nil
+	}
+	winner := s.choose(now, e)
+	if winner == nil || former == nil {
+		return winner
+	}
+	successor := e.intendedSuccessor(former, winner)
+	if e.keepsAcknowledged(former, winner, successor) || s.givesUpOn(now, e, former) {
+		return winner
+	}
+	unanswered := func(m member) bool { return !m.answered && mayLead(s.image, e.state(), m.node) }
+	if deadline := e.opened.Add(unfitLeaderWait); now.Before(deadline) && slices.ContainsFunc(e.inSync(), unanswered) {
+		s.retryBy(deadline) // they may have the records
+		return nil
+	}
+	next := &catchUp{
+		leader: former.node, successor: successor.node, epoch: e.epoch + 1, preferFirst: e.state().PreferFirst, firstBegan: now, began: now,
+	}
+	if c := e.handover.before; c != nil {
+		next.firstBegan, next.successes = c.firstBegan, c.successes
+	}
+	if next.successes < catchUpsMax && (former.leaving || next.preferFirst) {
+		e.handover.next = next
+	}
+	return former
+}
+
+// formerLeader returns the member that has answered as the last leader, with records that it may have acknowledged, or nil.
+//
+// It has every committed record, given enough answers: a later leader that has committed anything has made a majority normal in a
+// later epoch, and one of those has answered.
+func (e *election) formerLeader() (former *member) {
+	newest := model.NoLeaderEpoch
+	for i := range e.inSync() {
+		m := &e.members[i]
+		if !m.answered || !e.state().Trusts(m.node) {
+			continue
+		}
+		newest = max(newest, m.answer.NormalEpoch)
+		if m.answer.Acknowledged > 0 && (former == nil || m.answer.LedEpoch > former.answer.LedEpoch) {
+			former = m
+		}
+	}
+	if former == nil || former.answer.LedEpoch < newest {
+		return nil
+	}
+	return former
+}
+
+// awaitsFormerLeader reports whether the election has to wait for a member that is, or may be, the former leader. An election after a
+// failure never waits: its former leader is fenced or lost.
+func (s *Supervisor) awaitsFormerLeader(now time.Time, e *election) bool {
+	h, p := &e.handover, e.state()
+	if h.former != model.NoNode && !mayLead(s.image, p, h.former) {
+		h.former = model.NoNode // if it returns, it has forgotten what it has acknowledged
+	}
+	for i := range e.inSync() {
+		m := &e.members[i]
+		suspected := m.node == h.former || !h.known && (p.PreferFirst || m.leaving)
+		if !suspected || m.answered || !mayLead(s.image, p, m.node) {
+			continue
+		}
+		deadline := e.opened.Add(formerLeaderWait)
+		if s.isUnfit(partitionKey{e.topic.ID, e.partition}, p, m.node) {
+			if !servesFollowers(m.grade) {
+				continue
+			}
+			deadline = e.opened.Add(unfitLeaderWait)
+		}
+		if now.Before(deadline) {
+			s.retryBy(deadline)
+			return true
+		}
+	}
+	return false
+}
+
+// servesFollowers reports whether followers may get records from a leader of a grade.
+func servesFollowers(g Grade) bool { return g != Unreachable && g < Stuck }
+
+// isUnfit reports whether a node has to give a partition up, since it has a better replica.
+func (s *Supervisor) isUnfit(key partitionKey, p *meta.Partition, node model.NodeID) bool {
+	return s.verdicts.hasBetter(s.image, PartitionRef{key.topic, key.partition}, p, node)
+}
+
+// intendedSuccessor returns the preferred replica if the election is held for its sake, and otherwise the winner.
+func (e *election) intendedSuccessor(former, winner *member) *member {
+	p := e.state()
+	i := slices.IndexFunc(e.inSync(), func(m member) bool { return m.node == p.Replicas[0] && m.answered && !m.leaving })
+	if !p.PreferFirst || former.leaving || i < 0 {
+		return winner
+	}
+	return &e.members[i]
+}
+
+// keepsAcknowledged reports whether the winner can be elected without a catch-up. A majority needs the records too, so that they
+// survive if the winner stops before it has passed them on.
+func (e *election) keepsAcknowledged(former, winner, successor *member) bool {
+	led := &former.answer
+	has := func(m *member) bool {
+		return m.answered && m.answer.NormalEpoch == led.LedEpoch && m.answer.LogEnd >= led.Acknowledged
+	}
+	switch {
+	case winner != successor && (!has(successor) || e.handover.before != nil):
+		return false // the preferred replica has lost to a producer
+	case winner == former:
+		return !former.leaving || led.Acknowledged <= led.HighWatermark
+	case led.Acknowledged <= led.HighWatermark:
+		return true
+	}
+	holders := 0
+	for i := range e.inSync() {
+		if has(&e.members[i]) {
+			holders++
+		}
+	}
+	return has(winner) && holders >= isr.Majority(len(e.inSync()))
+}
+
+// givesUpOn reports whether a former leader is replaced whatever it has acknowledged, like one that has failed.
+func (s *Supervisor) givesUpOn(now time.Time, e *election, former *member) bool {
+	if !s.isUnfit(partitionKey{e.topic.ID, e.partition}, e.state(), former.node) {
+		return false
+	}
+	c := e.handover.before
+	tried := c != nil && (c.successes >= catchUpsMax || !c.succeeded && now.Sub(c.firstBegan) >= unfitCatchUpWait)
+	return tried || !servesFollowers(former.grade)
+}
+
+// catchUpAnswered handles an answer that belongs to no election. It reports whether that has ended a catch-up.
+func (s *Supervisor) catchUpAnswered(node model.NodeID, item *AnswerItem) bool {
+	c := s.catchUps[partitionKey{item.Topic, item.Partition}]
+	if c == nil || c.succeeded || c.leader != node || c.epoch != item.LeaderEpoch {
+		return false
+	}
+	c.succeeded, c.successes, c.sent = true, c.successes+1, time.Time{}
+	return true
+}
+
+// advanceCatchUps asks leaders for their catch-ups, and resumes the handovers whose catch-ups have ended.
+func (s *Supervisor) advanceCatchUps(now time.Time) {
+	var preferred []PartitionName
+	var unfit []model.NodeID
+	for _, key := range slices.SortedFunc(maps.Keys(s.catchUps), partitionKey.compare) {
+		c, p := s.catchUps[key], findPartition(s.image, key)
+		if p == nil || p.LeaderEpoch != c.epoch || now.Sub(c.began) >= CatchUpWait {
+			delete(s.catchUps, key)
+			continue
+		}
+		if s.due(now, c.sent) {
+			c.sent = now
+			switch yields := s.isUnfit(key, p, c.leader); {
+			case yields && (c.succeeded || now.Sub(c.firstBegan) >= unfitCatchUpWait):
+				unfit = append(unfit, c.leader)
+			case !c.succeeded:
+				s.questions[c.leader] = append(s.questions[c.leader], QuestionItem{
+					Topic: key.topic, Partition: key.partition, LeaderEpoch: c.epoch, CatchUp: true, Successor: c.successor,
+				})
+			case s.brokers[c.leader].leaving:
+				s.brokers[c.leader].leave = time.Time{} // its next heartbeat repeats LeaveBroker
+			case canHandOver(s.image, p):
+				s.moves[key] = time.Time{}
+			case c.preferFirst:
+				preferred = append(preferred, PartitionName{s.image.Topics.ByID(key.topic).Name, key.partition})
+			}
+		}
+		s.retryBy(c.sent.Add(s.timing.Retry))
+	}
+	if len(preferred) > 0 {
+		s.commands = append(s.commands, PreferLeaders{Partitions: preferred})
+	}
+	slices.Sort(unfit)
+	for _, node := range slices.Compact(unfit) {
+		w := s.brokers[node]
+		w.yield.yieldAt, w.yield.yieldPause = time.Time{}, 0
+		s.yieldLeaders(now, node, w)
+	}
+}
+
+// catchesUp reports whether a partition's handover waits for a catch-up.
+func (s *Supervisor) catchesUp(key partitionKey) bool {
+	c := s.catchUps[key]
+	return c != nil && !c.succeeded
+}
