@@ -91,6 +91,7 @@ type partitionChecks struct {
 	NoDuplicates       noDuplicateIdempotent
 	Order              perPartitionOrder
 	NoAckedLoss        noAckedLoss
+	PlannedWork        plannedWorkLosesNothing
 	Reads              readsBelowHighWatermark
 	Moves              movesKeepCopies
 }

@@ -75,7 +75,10 @@ func (p *process) heartbeatAnswered(sent time.Time, answer controller.HeartbeatA
 	default:
 		p.lease.Renew(sent)
 	}
-	if p.leaving && answer.MayStop {
+	if p.stop == handingOver && answer.MayStop {
+		p.stop = handedOver
+	}
+	if p.stop == running && p.leaving && answer.MayStop {
 		p.c.stats.CleanStops++
 		p.node.crash(stopped, "stopped in order")
 	}
@@ -169,7 +172,12 @@ func (p *process) handleQuestions(from int, items []controller.QuestionItem) {
 			continue
 		}
 		h.asker = from
-		h.machine.Ask(item.LeaderEpoch)
+		if item.CatchUp {
+			p.c.stats.CatchUps++
+			h.machine.CatchUp(item.LeaderEpoch, item.Successor, p.clock())
+		} else {
+			h.machine.Ask(item.LeaderEpoch)
+		}
 		p.performEffects(i)
 		if p.dead {
 			return
@@ -182,7 +190,7 @@ func (p *process) sendAnswer(i int, h *hostedReplica, a replica.Answer) {
 	topic := p.image.Topics.ByName(p.c.topics[i])
 	answer := controller.Answer{Node: p.node.id(), BrokerEpoch: p.brokerEpoch, Items: []controller.AnswerItem{{
 		Topic: topic.ID, LeaderEpoch: a.LeaderEpoch, NormalEpoch: a.NormalEpoch, LogEnd: a.End,
-		HighWatermark: a.HighWatermark, LastEpoch: a.LastEpoch,
+		HighWatermark: a.HighWatermark, LastEpoch: a.LastEpoch, LedEpoch: a.LedEpoch, Acknowledged: a.Acknowledged,
 	}}}
 	p.w.note(p.node.index, "partition %d: answers epoch %d with normal %d, end %d",
 		int64(i), int64(a.LeaderEpoch), int64(a.NormalEpoch), int64(a.End))

@@ -93,7 +93,7 @@ func (c *cluster) heal() {
 		if n.paused {
 			n.resume()
 		}
-		if p := n.process; p != nil {
+		if p := n.process; p != nil && p.stop == running {
 			p.leaving = false
 		}
 		c.w.after(c.w.between(0, 500*time.Millisecond), n.start)

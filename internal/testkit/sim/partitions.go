@@ -44,6 +44,7 @@ func (p *process) performEffects(i int) {
 		p.c.checkers.fail("ReplicaInvariants", "node %d partition %d: %v", p.node.index, i, err)
 		return
 	}
+	p.acknowledgeAlone(h)
 	p.push(i)
 	if next, ok := h.machine.NextTick(p.clock()); ok {
 		p.arm(&h.tick, next, func() {

@@ -21,11 +21,15 @@ type plan struct {
 	racks              string // a letter for each node, repeated as needed; empty: none
 	producers          int
 	plainProducers     bool
-	pace               time.Duration
-	delayMax, syncMax  time.Duration
-	snapshotEntries    int
-	slowReads          float64
-	warmUp, faultsEnd  time.Duration
+	// leaderAcks means that each partition also has a producer with acks=1. onlyPlanned means that nothing fails, so that none of its
+	// records may be lost.
+	leaderAcks, onlyPlanned bool
+
+	pace              time.Duration
+	delayMax, syncMax time.Duration
+	snapshotEntries   int
+	slowReads         float64
+	warmUp, faultsEnd time.Duration
 
 	faults []fault
 	// every is the mean time between two faults.
@@ -104,6 +108,11 @@ func newPlan(rng *rand.Rand, calm bool) *plan {
 	case 3:
 		p.onlyRacks(rng)
 		return p
+	case 4, 5, 6:
+		p.onlyPlannedWork(rng)
+		return p
+	case 7, 8, 9, 10:
+		p.leaderAcks = true
 	}
 	for _, f := range faults() {
 		if rng.IntN(3) == 0 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -38,6 +39,7 @@ type process struct {
 	recovered   bool // the logs found on disk have been synced
 	lease       replica.Lease
 	leaving     bool
+	stop        stopPhase
 
 	replicas   []*hostedReplica // by partition; nil if the node has no replica
 	syncQueued bool
@@ -70,6 +72,7 @@ type hostedReplica struct {
 	log      *partitionLog
 	values   settings.TopicValues
 	waiters  []waiter
+	alone    []waiter       // requests with acks=1, in order
 	incoming []record.Batch // batches of the message that is being received
 	hw       model.Offset   // the high watermark last passed to the checkers
 	tick     alarm
@@ -424,8 +427,8 @@ func (p *process) applyPartitions(image *meta.Image) {
 }
 
 func (h *hostedReplica) failWaiters() {
-	waiters := h.waiters
-	h.waiters = nil
+	waiters := slices.Concat(h.waiters, h.alone)
+	h.waiters, h.alone = nil, nil
 	for _, w := range waiters {
 		w.done(false)
 	}

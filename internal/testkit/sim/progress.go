@@ -46,6 +46,7 @@ func (c *cluster) checkProgress() {
 		for _, id := range part.Replicas {
 			c.checkReplicaComplete(i, c.nodes[id])
 		}
+		k.partitions[i].PlannedWork.check(k, i)
 	}
 	for _, p := range c.producers {
 		if len(p.inFlight) > 0 && !c.needsOperator(c.partition(p.partition)) {

@@ -46,6 +46,7 @@ func Run(o Options) Result {
 	if !o.Groups && Tiered(o.Seed) {
 		pl.addTiering(mathrand.New(mathrand.NewPCG(o.Seed, 5)))
 	}
+	pl.onlyPlanned = pl.onlyPlanned && pl.group == nil && pl.transactional == nil && pl.tiered == nil // they add faults
 	c := newCluster(w, pl)
 	w.trace.begin(pl.nodes)
 	w.note(-1, fmt.Sprintf("seed %d: %s", o.Seed, pl))
@@ -113,6 +114,9 @@ func (c *cluster) beginClients() {
 			p.value = uint64(i*10+k) << 40
 			c.producers = append(c.producers, p)
 			p.begin()
+		}
+		if c.plan.leaderAcks {
+			c.produceWithLeaderAcks(i)
 		}
 		r := &consumer{c: c, partition: i, until: c.plan.faultsEnd + recoveryMax}
 		c.consumers = append(c.consumers, r)

@@ -21,6 +21,8 @@ type Stats struct {
 	LostMembers            int
 	Readmitted             int
 	Crashes                int
+	AckedByLeader          int // batches acknowledged with acks=1, in runs with only planned work
+	CatchUps               int // requested of leaders, before a handover
 	CleanStops             int
 	LostBatches            int // in power losses
 	EmptiedDisks           int

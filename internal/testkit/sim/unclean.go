@@ -110,7 +110,7 @@ func (c *cluster) requestUncleanElection(i int, during time.Duration) {
 // winner of an unclean election lost its disk while that election was being decided.
 func (c *cluster) requestUncleanIfLost(i int) {
 	g := &c.checkers.partitions[i].Unclean
-	if c.relaxed[i] || g.elections > 0 || g.pendingEpoch > 0 {
+	if c.relaxed[i] && !c.plan.onlyPlanned || g.elections > 0 || g.pendingEpoch > 0 {
 		c.requestUncleanElection(i, recoveryMax/2)
 	}
 }

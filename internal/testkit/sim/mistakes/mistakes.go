@@ -42,7 +42,7 @@ func simulated(name, what string, edits ...Edit) Mistake {
 
 // Table returns all mistakes.
 func Table() []Mistake {
-	return slices.Concat(commits(), isrChanges(), reassignments(), followers(), elections(), clients(), metadata(),
+	return slices.Concat(commits(), isrChanges(), reassignments(), handovers(), followers(), elections(), clients(), metadata(),
 		logs(), journals(), waits(), groups(), transactions(), members(), shareGroups(), nodes(), tiering(), mirroring(), schemas())
 }
 

@@ -100,6 +100,18 @@ func isrChanges() []Mistake {
 	}
 }
 
+// handovers returns the mistakes in keeping what is acknowledged with acks=1 through planned work.
+func handovers() []Mistake {
+	return []Mistake{
+		simulated("handover-drops-acknowledged", "hands over to a replica that lacks what the former leader has acknowledged",
+			Edit{controllerDir + "/handover.go", `if winner == nil || former == nil {`, `if true {`},
+		),
+		simulated("acknowledged-beside-down-follower", "acknowledges with acks=1 what no follower has, while all are down or it stops",
+			Edit{replicaDir + "/handover.go", `case r.needsMajority():`, `case false:`},
+		),
+	}
+}
+
 // followers returns the mistakes in what a follower appends, persists and truncates.
 func followers() []Mistake {
 	return []Mistake{
