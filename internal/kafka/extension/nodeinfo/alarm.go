@@ -27,10 +27,10 @@ const (
 	DamagedReplica AlarmKind = "damaged_replica"
 	// CommittedRecordsKept means that a leader lacks committed records which this node has, for no recorded reason.
 	CommittedRecordsKept AlarmKind = "committed_records_kept"
-	// RecordsSetAside is a copy of the records that an unclean or doubtful election has cut, until it expires, or of
-	// evicted ones, until the object store confirms them.
+	// RecordsSetAside tells of records that have left a log without a deletion, such as those that an unclean election has cut,
+	// until they expire or are removed.
 	RecordsSetAside AlarmKind = "records_set_aside"
-	// DamagedCopyKept is the directory of a damaged replica or journal that has been replaced, until an operator removes it.
+	// DamagedCopyKept is the directory of a damaged replica or journal that has been replaced, until it expires or is removed.
 	DamagedCopyKept AlarmKind = "damaged_copy_kept"
 	// SlowDisk is a disk that is slow or hangs, so that the node leads no partition that another can lead.
 	SlowDisk AlarmKind = "slow_disk"
