@@ -26,6 +26,15 @@ func newLogger(w io.Writer, l config.Logging) *slog.Logger {
 	return slog.New(logging.New(textHandler(w, terminal && !l.NoColor), l.Level))
 }
 
+// newLogQueue returns the queue through which a node logs to w, so that it goes on if nobody reads its log.
+func newLogQueue(w io.Writer, l config.Logging) (queue *logging.Queue) {
+	l.Level = slog.LevelWarn // a gap is reported whatever log.level says
+	queue = logging.NewQueue(w, func(lines int) {
+		newLogger(queue, l).Warn("Log lines were dropped, because standard error was not read fast enough", "lines", lines)
+	})
+	return queue
+}
+
 func textHandler(w io.Writer, colors bool) slog.Handler {
 	return tint.NewTextHandler(w, &tint.Options{
 		TimeFormat: time.DateTime + ".000", NoColor: !colors, ReplaceAttr: escapedForTint,
@@ -74,6 +83,9 @@ func escapedForTint(groups []string, a slog.Attr) slog.Attr {
 
 // isTerminal treats every character device as a terminal: colours in /dev/null do no harm.
 func isTerminal(w io.Writer) bool {
+	if queue, ok := w.(*logging.Queue); ok {
+		w = queue.Unwrap()
+	}
 	f, ok := w.(*os.File)
 	if !ok {
 		return false

@@ -16,6 +16,7 @@ import (
 	"io"
 	"os"
 
+	"github.com/chronik/chronik/internal/platform/logging"
 	"github.com/chronik/chronik/internal/platform/tuning"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -43,9 +44,11 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, p process
 	if err == nil {
 		return exitOK
 	}
-	fmt.Fprintf(escaping(stderr), "chronik-server: %v\n", err) //nolint:errcheck // nobody is left to be told
+	queue := logging.NewQueue(stderr, nil) // a node that has failed must exit, even if nobody reads why
+	defer queue.Flush()
+	fmt.Fprintf(escaping(queue), "chronik-server: %v\n", err) //nolint:errcheck // nobody is left to be told
 	if usage := (*usageError)(nil); errors.As(err, &usage) {
-		fmt.Fprintf(stderr, "See chronik-server --help.\n") //nolint:errcheck // as above
+		fmt.Fprintf(queue, "See chronik-server --help.\n") //nolint:errcheck // as above
 		return exitUsage
 	}
 	if errors.As(err, new(serviceSettingsError)) {

@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/node/admin"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
+	"github.com/chronik/chronik/internal/platform/logging"
 	"github.com/chronik/chronik/internal/platform/tuning"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/tools/localcluster"
@@ -52,7 +53,7 @@ const (
 
 // serve runs a broker until a signal or the command's context stops it.
 func serve(cmd *cobra.Command, flags *config.Flags, p process) error {
-	ctx, stderr := cmd.Context(), cmd.ErrOrStderr()
+	ctx := cmd.Context()
 	var tuneErr error
 	if p.tune != nil {
 		tuneErr = p.tune()
@@ -67,6 +68,8 @@ func serve(cmd *cobra.Command, flags *config.Flags, p process) error {
 	} else if err != nil {
 		return err
 	}
+	stderr := newLogQueue(cmd.ErrOrStderr(), cfg.Log)
+	defer stderr.Flush()
 	log := newLogger(stderr, cfg.Log)
 	if cfg.Memory.GoLimitBytes > 0 {
 		debug.SetMemoryLimit(cfg.Memory.GoLimitBytes)
@@ -86,7 +89,7 @@ func serve(cmd *cobra.Command, flags *config.Flags, p process) error {
 		return err
 	}
 	defer ignoreSIGHUP(log)()
-	ctx, release := stopOnSignals(ctx, log, os.Interrupt, syscall.SIGTERM)
+	ctx, release := stopOnSignals(ctx, log, stderr, os.Interrupt, syscall.SIGTERM)
 	defer release()
 	defer announce(ctx, n, cfg, stderr)()
 	return explainDenied(n.Run(ctx), cfg)
@@ -152,12 +155,14 @@ func stopOnSignal(ctx context.Context, log *slog.Logger) (stopping context.Conte
 	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
 		stops = append(stops, syscall.SIGHUP)
 	}
-	return stopOnSignals(ctx, log, stops...)
+	return stopOnSignals(ctx, log, logging.NewQueue(os.Stderr, nil), stops...)
 }
 
 // stopOnSignals cancels the returned context at the first signal, and exits at the second: whoever presses Ctrl+C twice
 // does not want to wait for a clean shutdown, and the next start recovers. release ends the waiting goroutine.
-func stopOnSignals(ctx context.Context, log *slog.Logger, stops ...os.Signal) (stopping context.Context, release func()) {
+func stopOnSignals(
+	ctx context.Context, log *slog.Logger, stderr *logging.Queue, stops ...os.Signal,
+) (stopping context.Context, release func()) {
 	// The broker must survive when the pipe that reads its log is closed.
 	signal.Ignore(syscall.SIGPIPE)
 	signals := make(chan os.Signal, 2)
@@ -175,7 +180,8 @@ func stopOnSignals(ctx context.Context, log *slog.Logger, stops ...os.Signal) (s
 				case time.Since(first) < duplicateSignalWindow:
 					continue
 				default:
-					fmt.Fprintf(os.Stderr, "chronik-server: stopped at once by a second signal (%s)\n", s)
+					_, _ = fmt.Fprintf(stderr, "chronik-server: stopped at once by a second signal (%s)\n", s) // never fails
+					stderr.Flush()
 					os.Exit(exitFailed)
 				}
 				log.Info("stopping", "signal", s.String())

@@ -19,10 +19,21 @@ type FileSink struct {
 }
 
 // Check implements Sink. It makes the file.
-func (s FileSink) Check() error { return s.Write(context.Background(), nil) }
+func (s FileSink) Check() error { return s.write(nil) }
 
-// Write implements Sink.
-func (s FileSink) Write(_ context.Context, lines [][]byte) error {
+// Write implements Sink. It leaves the write behind when ctx ends, so that a file system that hangs cannot keep the node from stopping.
+func (s FileSink) Write(ctx context.Context, lines [][]byte) error {
+	done := make(chan error, 1)
+	go func() { done <- s.write(lines) }()
+	select {
+	case err := <-done:
+		return err
+	case <-ctx.Done():
+		return fmt.Errorf("audit.log.file: %w", ctx.Err())
+	}
+}
+
+func (s FileSink) write(lines [][]byte) error {
 	if info, err := os.Lstat(s.Path); err == nil && s.RotateBytes > 0 && info.Mode().IsRegular() && info.Size() >= s.RotateBytes {
 		if err := os.Rename(s.Path, s.Path+".old"); err != nil {
 			return fmt.Errorf("audit.log.file.rotate.bytes: %w", err)
