@@ -23,6 +23,8 @@ import (
 //
 // Without the empty record, a proposal that is rejected now (because a joining replica is fenced) could be accepted
 // later from a delayed copy, after the leader has abandoned it and gone back to the old ISR alone.
+//
+// A proposal that Verdicts.defersShrink holds back is not decided at all. It is as if it were lost, and the leader sends it again.
 type AlterISR struct {
 	Node        model.NodeID
 	BrokerEpoch model.BrokerEpoch
@@ -55,7 +57,7 @@ type ISRsAltered struct{}
 func (AlterISR) Name() string { return "AlterISR" }
 
 // Decide implements Command.
-func (c AlterISR) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
+func (c AlterISR) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	b := image.Brokers.ByID(c.Node)
 	if b == nil || b.Epoch != c.BrokerEpoch {
 		return nil, ISRsAltered{}, nil // a newer registration has ended its leaderships
@@ -66,7 +68,7 @@ func (c AlterISR) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
 		change := &c.Changes[i]
 		key := partitionKey{change.Topic, change.Partition}
 		p := findPartition(image, key)
-		if p == nil || decided[key] || change.isStale(p, c.Node) {
+		if p == nil || decided[key] || change.isStale(p, c.Node) || env.Verdicts.defersShrink(image, change, p) {
 			continue
 		}
 		decided[key] = true

@@ -97,6 +97,8 @@ type Verdict struct {
 	replicas map[PartitionRef]Grade
 	// unreached is Fitness.Unreached, while UnreachedBy is set. So a cut in both directions counts for both ends at the same moment.
 	unreached []model.NodeID
+	// doubted is set for a few seconds while the brokers check whether they reach this one.
+	doubted bool
 }
 
 // Verdicts has the brokers of which some replica may not be fit. It is immutable, and nil in a cluster that is well.
@@ -161,6 +163,21 @@ func (v Verdicts) handovers(image *meta.Image, node model.NodeID) []PartitionRef
 		return partitionKey{a.Topic, a.Partition}.compare(partitionKey{b.Topic, b.Partition})
 	})
 	return all
+}
+
+// defersShrink reports whether a leader has to wait with a smaller ISR. One that its followers cannot reach would drop them, and
+// then have no successor. So it waits until that is checked, and for good if they can replace it.
+func (v Verdicts) defersShrink(image *meta.Image, c *ISRChange, p *meta.Partition) bool {
+	if len(v) == 0 || len(c.ISR) >= isr.Majority(len(p.ISR)) {
+		return false
+	}
+	ref := PartitionRef{c.Topic, c.Partition}
+	dropsSuccessor := slices.ContainsFunc(p.ISR, func(n model.NodeID) bool {
+		return !slices.ContainsFunc(c.ISR, func(m ISRMember) bool { return m.Node == n }) && !slices.Contains(p.Removing, n) &&
+			mayLead(image, p, n) && !image.Brokers.ByID(n).Leaving && v.grade(ref, p, n) < Unreachable
+	})
+	unreachable := v.grade(ref, p, p.Leader) >= Unreachable && v.decidableBelow(image, ref, p, Unreachable)
+	return dropsSuccessor && (v[p.Leader].doubted || unreachable)
 }
 
 // gradeIn returns the grade of a node's replica in an election, and whether its answer is to be ignored, since better replicas

@@ -211,6 +211,32 @@ func TestALeaderThatItsFollowersCannotReachIsReplaced(t *testing.T) {
 	f("0", "1>0 2>0 3>0", 0)
 }
 
+func TestALeaderDropsItsLastFollowersOnlyIfTheyCannotReplaceIt(t *testing.T) {
+	f := func(replicas string, said map[model.NodeID]Fitness, wantLeader model.NodeID, wantInSync int) {
+		t.Helper()
+		st := newFitnessScenario(t, "a "+replicas)
+		topic := st.image.Topics.ByName("a")
+		shrink := AlterISR{Node: 0, BrokerEpoch: st.epoch(0), Changes: []ISRChange{
+			{Topic: topic.ID, PartitionEpoch: topic.Partitions[0].PartitionEpoch, ISR: []ISRMember{{Node: 0}}},
+		}}
+		st.said[0] = Fitness{Silence: true}
+		for i := range 12 {
+			if i == 4 {
+				st.said = said
+			}
+			st.run(beatInterval)
+			st.submit(shrink)
+		}
+		if p := st.image.Topics.ByName("a").Partitions[0]; p.Leader != wantLeader || len(p.ISR) != wantInSync {
+			t.Errorf("with %+v: %+v", said, p)
+		}
+	}
+	silence, cut := Fitness{Silence: true}, Fitness{Unreached: []model.NodeID{0}}
+	f("0 1 2", map[model.NodeID]Fitness{0: silence, 1: cut, 2: cut}, 1, 3)
+	f("0 1 2", map[model.NodeID]Fitness{0: silence}, 0, 1) // the followers are slow
+	f("0 1", map[model.NodeID]Fitness{0: {Silence: true, Unreached: []model.NodeID{1}}, 1: cut}, 0, 1)
+}
+
 func TestABrokerThatAppliesNoMetadataIsFenced(t *testing.T) {
 	st := newFitnessScenario(t, "a 0 1 2", "alone 0")
 	st.stuckAt[0] = st.image.Index

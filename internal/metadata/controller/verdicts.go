@@ -27,6 +27,8 @@ type fitnessSession struct {
 	leaseless time.Duration
 	// unreachedSince is the broker's first heartbeat since another could not reach it, or zero.
 	unreachedSince time.Time
+	// silenceSince is its first heartbeat with Fitness.Silence, or zero.
+	silenceSince time.Time
 }
 
 const (
@@ -42,6 +44,8 @@ const (
 	// unreachedAfter is how long a broker has to send heartbeats while it is not reached. A process that was only paused is
 	// reached again by then, and the broker has reported whom it reaches itself.
 	unreachedAfter = 700 * time.Millisecond
+	// checkedWithin is how long the brokers need to find out whom they reach.
+	checkedWithin = 2500 * time.Millisecond
 )
 
 // Verdicts returns the current verdicts.
@@ -112,6 +116,7 @@ func (s *Supervisor) judge(now time.Time, h *Heartbeat, w *brokerSession) Verdic
 	if len(v.UnreachedBy) > 0 {
 		v.unreached = report.Unreached
 	}
+	v.doubted = f.awaitsCheck(now)
 	if len(report.Replicas) > 0 {
 		v.replicas = make(map[PartitionRef]Grade, len(report.Replicas))
 		for _, r := range report.Replicas {
@@ -126,7 +131,7 @@ func (s *Supervisor) judge(now time.Time, h *Heartbeat, w *brokerSession) Verdic
 }
 
 func (v *Verdict) equal(other *Verdict) bool {
-	return v.Grade == other.Grade && v.Stale == other.Stale && slices.Equal(v.UnreachedBy, other.UnreachedBy) &&
+	return v.Grade == other.Grade && v.Stale == other.Stale && v.doubted == other.doubted && slices.Equal(v.UnreachedBy, other.UnreachedBy) &&
 		slices.Equal(v.unreached, other.unreached) && maps.Equal(v.replicas, other.replicas)
 }
 
@@ -236,6 +241,16 @@ func (s *Supervisor) unreachedBy(now time.Time, node model.NodeID, f *fitnessSes
 		return nodes
 	}
 	return nil
+}
+
+// awaitsCheck returns Verdict.doubted.
+func (f *fitnessSession) awaitsCheck(now time.Time) bool {
+	if !f.report.Silence {
+		f.silenceSince = time.Time{}
+	} else if f.silenceSince.IsZero() {
+		f.silenceSince = now
+	}
+	return now.Sub(f.silenceSince) < checkedWithin || now.Sub(f.unreachedSince) < unreachedAfter
 }
 
 // wantedChecks returns what all brokers have to check because one of them is in trouble: their idle disks, until it has a verdict,
