@@ -27,6 +27,9 @@ var errStuck = errors.New("this node is stuck, and other nodes lead its partitio
 
 // fitness returns what the node's replicas cannot do (ADR 40). Each heartbeat calls it, so it must not wait for the disk.
 func (b *Broker) fitness() (report controller.Fitness) {
+	if len(b.diskWatch.HungReads()) > 0 {
+		report.Grade = controller.Unreadable
+	}
 	if b.shortage.lasts() {
 		report.Grade = controller.Unwritable
 	}
@@ -50,6 +53,9 @@ func (b *Broker) fitnessAlarms() []nodeinfo.Alarm {
 		add(fmt.Sprintf("The nodes %v cannot reach its cluster port. Partitions that need them as followers get another leader, "+
 			"if one is better.", verdict.UnreachedBy),
 			"Check the firewalls and routes between these nodes. The node recovers by itself once it is reached again.")
+	}
+	for _, dir := range b.diskWatch.HungReads() {
+		add(fmt.Sprintf("A read in %s hangs.", dir), "Check the disk. The node recovers by itself once the read ends.")
 	}
 	if b.shortage.lasts() {
 		add("The process is short of open files or memory, so its logs wait.", "To end that, "+b.files.advice()+".")

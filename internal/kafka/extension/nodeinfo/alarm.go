@@ -34,7 +34,7 @@ const (
 	DamagedCopyKept AlarmKind = "damaged_copy_kept"
 	// SlowDisk is a disk that is slow or hangs, so that the node leads no partition that another can lead.
 	SlowDisk AlarmKind = "slow_disk"
-	// CannotLead is a node that applies no metadata, is not reached by others, or is short of open files.
+	// CannotLead is a node that applies no metadata, is not reached by others, has a read that hangs, or is short of open files.
 	CannotLead AlarmKind = "cannot_lead"
 )
 

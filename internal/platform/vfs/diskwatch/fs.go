@@ -7,7 +7,7 @@ import (
 )
 
 // watchedFS counts the operations that change a watched directory. Writes and syncs of files and directories are timed.
-// The others are chores (health.Sample).
+// The others are chores (health.Sample). Reads are counted apart, and only to see whether one hangs.
 type watchedFS struct {
 	vfs.FS
 	watch *Watch
@@ -38,6 +38,14 @@ func (f *watchedFS) open(name string, open func(string) (vfs.File, error)) (vfs.
 		return nil, err
 	}
 	return &watchedFile{File: file, disk: d}, nil
+}
+
+func (f *watchedFS) Open(name string) (vfs.File, error) {
+	file, err := f.FS.Open(name)
+	if d := f.watch.diskOf(name); d != nil && err == nil {
+		return &watchedFile{File: file, disk: d}, nil
+	}
+	return file, err
 }
 
 func (f *watchedFS) Create(name string) (vfs.File, error) { return f.open(name, f.FS.Create) }
@@ -98,6 +106,11 @@ type watchedFile struct {
 
 // Unwrap is for vfs.OSFile.
 func (f *watchedFile) Unwrap() vfs.File { return f.File }
+
+func (f *watchedFile) ReadAt(p []byte, off int64) (int, error) {
+	defer f.disk.begin(&f.disk.reads).Add(-1)
+	return f.File.ReadAt(p, off)
+}
 
 func (f *watchedFile) WriteAt(p []byte, off int64) (int, error) {
 	f.unsynced.Add(int64(len(p)))

@@ -42,9 +42,12 @@ type disk struct {
 	meter health.Meter
 	probe chan struct{} // unbuffered: the prober receives when it is ready
 
-	timed, chores    inFlight
-	written, syncing atomic.Int64
-	synced, quick    atomic.Bool
+	// readOverdue is the number of consecutive samples in which the same read was under way.
+	readOverdue atomic.Int32
+
+	timed, chores, reads inFlight
+	written, syncing     atomic.Int64
+	synced, quick        atomic.Bool
 }
 
 // inFlight counts operations in two generations, which shows whether one is overdue without a list of them.
@@ -135,7 +138,7 @@ func (w *Watch) Run(ctx context.Context) error {
 func (w *Watch) sleep(ctx context.Context) bool {
 	w.awake.Store(false)
 	for _, d := range w.disks {
-		if d.timed.any() || d.chores.any() { // it has begun too early to wake anybody
+		if d.timed.any() || d.chores.any() || d.reads.any() { // it has begun too early to wake anybody
 			return true
 		}
 	}
@@ -166,7 +169,8 @@ func (w *Watch) sample(now time.Time) (again bool) {
 		if wanted && !s.Pending && !s.Synced {
 			signal(d.probe)
 		}
-		again = again || wanted || s != health.Sample{}
+		reading := d.sampleReads()
+		again = again || wanted || reading || s != health.Sample{}
 	}
 	if !again {
 		for _, d := range w.disks {
@@ -174,6 +178,30 @@ func (w *Watch) sample(now time.Time) (again bool) {
 		}
 	}
 	return again
+}
+
+// readHangsAfter is the number of samples, for three seconds, after which a read hangs. Reads that are merely slow are not judged:
+// how long they take depends on the consumers.
+const readHangsAfter = int32(3 * time.Second / health.Interval)
+
+// sampleReads reports whether a read is under way.
+func (d *disk) sampleReads() bool {
+	if !d.reads.sample() {
+		d.readOverdue.Store(0)
+	} else if d.readOverdue.Add(1) == readHangsAfter {
+		signal(d.watch.changed)
+	}
+	return d.reads.any()
+}
+
+// HungReads returns the directories in which a read hangs.
+func (w *Watch) HungReads() (dirs []string) {
+	for _, d := range w.disks {
+		if d.readOverdue.Load() >= readHangsAfter && d.reads.any() {
+			dirs = append(dirs, d.dir)
+		}
+	}
+	return dirs
 }
 
 // Compare probes the idle disks for a while, so that the reports can be compared with that of a node in trouble.
@@ -194,7 +222,7 @@ func (w *Watch) noteChange(path string, err error) {
 	}
 }
 
-// Changed receives after a disk's State or Lasting has changed. It is for one receiver.
+// Changed receives after a disk's State or Lasting has changed, or a read has begun to hang. It is for one receiver.
 func (w *Watch) Changed() <-chan struct{} { return w.changed }
 
 // Disks yields each directory with its health.

@@ -19,8 +19,8 @@ import (
 // machine has the directories /data and /data/logs. The syncs of the second can be delayed.
 type machine struct {
 	*Watch
-	t          *testing.T
-	delay, ops atomic.Int64
+	t                     *testing.T
+	delay, readDelay, ops atomic.Int64
 }
 
 func runMachine(t *testing.T, test func(m *machine)) {
@@ -29,6 +29,9 @@ func runMachine(t *testing.T, test func(m *machine)) {
 		require.NoError(t, mem.MkdirAll("/data/logs"))
 		m.Watch = New(vfs.NewFaulty(mem, func(op vfs.Op) error {
 			m.ops.Add(1)
+			if op.Kind == vfs.OpRead {
+				<-time.After(time.Duration(m.readDelay.Load()))
+			}
 			if strings.HasPrefix(string(op.Kind), "sync") && strings.Contains(op.Name, "logs") {
 				<-time.After(time.Duration(m.delay.Load()))
 			}
@@ -151,4 +154,31 @@ func TestAWatchedFileCostsNoAllocationAndKeepsSendfile(t *testing.T) {
 	if n := testing.AllocsPerRun(10, func() { f.WriteAt(block, 0); f.SyncData() }); n > 0 {
 		t.Errorf("%v allocations", n)
 	}
+}
+
+func TestOnlyAReadThatHangsIsReported(t *testing.T) {
+	runMachine(t, func(m *machine) {
+		f, err := m.FS().Create("/data/logs/file")
+		require.NoError(t, err)
+		require.NoError(t, f.Close())
+		f, err = m.FS().Open("/data/logs/file")
+		require.NoError(t, err)
+		readFor := func(d time.Duration, hung int) {
+			t.Helper()
+			m.readDelay.Store(int64(d))
+			go f.ReadAt(make([]byte, 1), 0)
+			<-time.After(d - time.Millisecond)
+			if dirs := m.HungReads(); len(dirs) != hung {
+				t.Errorf("after %v, reads hang in %v", d, dirs)
+			}
+		}
+		for range 10 {
+			readFor(time.Second, 0)
+		}
+		readFor(4*time.Second, 1)
+		m.wantAfter(time.Second, health.Fine)
+		readFor(time.Second, 0)
+		m.wantAfter(time.Second, health.Fine)
+		m.wantRest()
+	})
 }
