@@ -53,6 +53,7 @@ func (p *process) heartbeat() {
 	sent := p.clock()
 	from := p.node.index
 	beat := controller.Heartbeat{Node: p.node.id(), BrokerEpoch: p.brokerEpoch, Leave: p.leaving, Supports: meta.Supported}
+	beat.Fitness = p.fitness()
 	if p.recovered {
 		beat.Applied = p.image.Index
 	}
@@ -65,6 +66,28 @@ func (p *process) heartbeat() {
 			})
 		})
 	})
+}
+
+// fitness returns the node's report. It knows at once whom it cannot reach, which a real node has to find out.
+func (p *process) fitness() *controller.Fitness {
+	report, self := new(controller.Fitness), p.node.index
+	if p.node.disk.full {
+		report.Grade = controller.Unwritable
+	}
+	for i, n := range p.c.nodes {
+		if i != self && (p.c.net.blocked[self][i] || p.c.net.blocked[i][self]) {
+			report.Unreached = append(report.Unreached, n.id())
+		}
+	}
+	return report
+}
+
+// verdicts returns Env.Verdicts.
+func (p *process) verdicts() controller.Verdicts {
+	if p.supervisor == nil {
+		return nil
+	}
+	return p.supervisor.Verdicts()
 }
 
 func (p *process) heartbeatAnswered(sent time.Time, answer controller.HeartbeatAnswer) {
@@ -129,6 +152,9 @@ func (p *process) runSupervisor() {
 	s := p.supervisor
 	effects := s.Effects()
 	for _, command := range effects.Commands {
+		if _, yields := command.(controller.YieldLeaders); yields {
+			p.c.stats.Yields++
+		}
 		p.proposals = append(p.proposals, quorum.Proposal{Command: command, Term: p.term})
 	}
 	for _, q := range effects.Questions {

@@ -319,7 +319,7 @@ func (p *process) raftIdle() {
 	var ready []quorum.Reply
 	ready, p.proposals = p.machine.Decide(p.proposals, controller.Env{
 		Now: p.clock(), NewID: p.c.newID, Partitions: 1, ReplicationFactor: 1,
-		Heard: p.supportedVersions,
+		Heard: p.supportedVersions, Verdicts: p.verdicts(),
 	})
 	p.deliverReplies(ready)
 	p.processReady()

@@ -16,6 +16,7 @@ type Stats struct {
 	Elections              int // of partition leaders
 	Controllers            int
 	Fenced                 int
+	Yields                 int // of leaders that were not fit
 	Truncations            int // that removed batches
 	Proposals, ISRChanges  int
 	LostMembers            int
