@@ -158,6 +158,14 @@ groups:
           summary: '{{ $labels.instance }} gives up its leaders, because its disk is slow or hangs.'
           description: 'Check the disk. The leaders come back by themselves once it has recovered.'
 
+      - alert: ChronikNodeCannotLead
+        expr: chronik_storage_alarms{kind="cannot_lead"} > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} runs, but cannot lead partitions.'
+          description: 'Run "chronik cluster health" for the cause. The leaders come back by themselves once it has ended.'
+
       - alert: ChronikDiskFailed
         expr: max_over_time(kafka_log_logmanager_offlinelogdirectorycount[1h]) > 0
         labels: {severity: critical}

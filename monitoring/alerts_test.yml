@@ -707,3 +707,16 @@ tests:
             exp_annotations:
               summary: 'a gives up its leaders, because its disk is slow or hangs.'
               description: 'Check the disk. The leaders come back by themselves once it has recovered.'
+
+  - interval: 1m
+    input_series:
+      - {series: 'chronik_storage_alarms{job="j", instance="a", kind="cannot_lead"}', values: 0x9 1x50}
+    alert_rule_test:
+      - {alertname: ChronikNodeCannotLead, eval_time: 10m}
+      - alertname: ChronikNodeCannotLead
+        eval_time: 11m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j, instance: a, kind: cannot_lead}
+            exp_annotations:
+              summary: 'a runs, but cannot lead partitions.'
+              description: 'Run "chronik cluster health" for the cause. The leaders come back by themselves once it has ended.'
