@@ -103,6 +103,9 @@ func (l *Log) appendChecked(batches []byte, follower bool) (model.Offset, error)
 		// The leader has removed the last batches of producers that had expired. Their older batches must
 		// not bring them back with a sequence number that is out of date.
 		l.write.producers.expire(now, l.config().ProducerIDExpiration)
+		if hasFiller(batches) {
+			l.saveLost()
+		}
 	}
 	l.write.producers.expireIfDoubled(now, l.config().ProducerIDExpiration)
 	return l.end, nil

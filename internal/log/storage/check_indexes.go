@@ -102,7 +102,8 @@ func (s *logSegment) lastTimeEntry(c *handleCache) (segment.TimeEntry, error) {
 	if recorded := s.unverified.Load(); recorded != nil {
 		return *recorded, nil
 	}
-	return s.times.newest(c)
+	e, err := s.times.newest(c)
+	return e, asDamage(s, err)
 }
 
 // compareIndexes compares index files of these sizes with a record. With bySize it reads only the transaction index.
@@ -217,7 +218,7 @@ func (l *Log) buildTxnIndex(segments []*logSegment, snapshots []model.Offset, re
 func (l *Log) eachBatch(s *logSegment, read func(int64), visit func(b record.Batch, position int64)) (err error) {
 	f, err := l.fs.Open(s.logPath)
 	if err != nil {
-		return err
+		return asDamage(s, err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	buf := checkBuffers.Get().(*[segment.ScanBufferBytes]byte)
@@ -238,10 +239,10 @@ func (l *Log) eachBatch(s *logSegment, read func(int64), visit func(b record.Bat
 	}
 }
 
-// scanError turns a scan's error into a CorruptError, unless it is an I/O error.
+// scanError turns a scan's error into a CorruptError, unless it is a shortage.
 func scanError(s *logSegment, scan *segment.Scanner, err error) error {
 	if !errors.Is(err, segment.ErrInvalid) {
-		return fmt.Errorf("check %s: %w", s.logPath, err)
+		return asDamage(s, fmt.Errorf("check %s: %w", s.logPath, err))
 	}
 	return &CorruptError{Path: s.logPath, Position: scan.Position, Offset: scan.NextOffset, Reason: err.Error()}
 }

@@ -164,6 +164,9 @@ func (l *Log) sealOverdue(o CleanOptions) error {
 // beginPass prepares a pass, or returns nil if there is nothing to clean. It first writes a checkpoint: whatever the
 // pass changes must be below the durable recovery point, since recovery allows gaps only there.
 func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
+	if damage := l.Damage(); len(damage) > 0 { // a repair compares how far the replicas are compacted
+		return nil, fmt.Errorf("clean %s: %w", l.tp, damage[0].Cause)
+	}
 	if err := l.checkpoint(); err != nil {
 		return nil, err
 	}

@@ -183,11 +183,11 @@ const cleanWindow = 1 << 20
 // a cleaned segment shows no trace of the damage that its content was decided by.
 func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err error)) error {
 	f, err := p.log.disk.openSealed(s)
-	if isNotExist(err) {
+	if _, stays := p.log.findGroup([]*logSegment{s}); isNotExist(err) && !stays {
 		return ErrCleanStopped
 	}
 	if err != nil {
-		return err
+		return asDamage(s, err)
 	}
 	defer f.release()
 	if p.buf == nil {
@@ -197,7 +197,7 @@ func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err
 	for position := int64(0); position < f.size; {
 		batches, err := f.log().ReadVerified(p.buf, position)
 		if err != nil {
-			return err
+			return asDamage(s, err)
 		}
 		if err := f.checkGaps(batches, position); err != nil {
 			return err

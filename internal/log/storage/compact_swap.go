@@ -123,11 +123,10 @@ func swapEnd(fs vfs.FS, path string, base model.Offset) (end model.Offset, err e
 }
 
 // swap replaces a group by a cleaned segment, if the log is still as it was when the pass began.
-func (p *cleanPass) swap(group []*logSegment, cleaned *logSegment) error {
+func (p *cleanPass) swap(group []*logSegment, w *cleanWriter) error {
 	l := p.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	w := cleanWriter{log: l, s: cleaned}
 	if _, ok := l.findGroup(group); !ok || l.closed || !l.config().Compact {
 		return errors.Join(ErrCleanStopped, w.discard())
 	}
@@ -139,20 +138,33 @@ func (p *cleanPass) swap(group []*logSegment, cleaned *logSegment) error {
 			return errors.Join(err, w.discard())
 		}
 	}
-	if err := l.recordSwapping(group, cleaned, p.removedTo); err != nil {
+	l.mu.Lock()
+	l.swappedTo = max(l.swappedTo, w.s.last.End)
+	l.mu.Unlock()
+	return l.swapIn(w, group, p.removedTo, func() error { return nil })
+}
+
+// swapIn replaces a group by a finished segment, which may lack tombstones and markers below removedTo. It calls beforeRemoval once a
+// crash can no longer bring the group back. The caller holds cleaning and maintenance.
+func (l *Log) swapIn(w *cleanWriter, group []*logSegment, removedTo model.Offset, beforeRemoval func() error) error {
+	cleaned := w.s
+	if err := l.recordSwapping(group, cleaned, removedTo); err != nil {
 		return err
 	}
-	if err := l.saveTombstoneRemoval(p.removedTo); err != nil {
+	if err := l.saveTombstoneRemoval(removedTo); err != nil {
 		return err
 	}
 	// The cleaned segment gets the name of the group's first. All segments up to there were synced before the pass.
 	if err := l.disk.cancelJournalWrites(group[len(group)-1].base+1, l); err != nil {
 		return err
 	}
-	if err := l.renameToSwap(cleaned); err != nil {
+	if err := l.renameToSwap(cleaned, w.suffix); err != nil {
 		return l.disk.fail("swap cleaned segment", err)
 	}
-	err := l.replace(group, cleaned, p.removedTo)
+	err := beforeRemoval()
+	if err == nil {
+		err = l.replace(group, cleaned, removedTo)
+	}
 	if err == nil {
 		err = l.fs.SyncDir(l.dir)
 	}
@@ -217,13 +229,13 @@ func (l *Log) findGroupLocked(group []*logSegment) (int, bool) {
 }
 
 // renameToSwap is step 2. Once the .log.swap exists, recovery completes the swap.
-func (l *Log) renameToSwap(s *logSegment) error {
+func (l *Log) renameToSwap(s *logSegment, written string) error {
 	for _, suffix := range []string{indexSuffix, timeSuffix, txnSuffix, logSuffix} {
-		err := l.fs.Rename(s.path+suffix+cleanedSuffix, s.path+suffix+swapSuffix)
+		err := l.fs.Rename(s.path+suffix+written, s.path+suffix+swapSuffix)
 		if err != nil && !(isNotExist(err) && suffix != logSuffix) {
 			return err
 		}
-		l.disk.handles.forget(s.path + suffix + cleanedSuffix)
+		l.disk.handles.forget(s.path + suffix + written)
 	}
 	return l.fs.SyncDir(l.dir)
 }

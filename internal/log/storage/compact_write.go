@@ -11,7 +11,7 @@ import (
 // cleanGroup copies the surviving records of adjacent segments into a new segment, and swaps it in. A single segment
 // that loses nothing is left as it is.
 func (p *cleanPass) cleanGroup(group []*logSegment) error {
-	w, err := p.newWriter(group[0])
+	w, err := p.log.newSegmentWriter(group[0], cleanedSuffix)
 	if err != nil {
 		return p.log.disk.copyFailed("create cleaned segment", err)
 	}
@@ -45,7 +45,7 @@ func (p *cleanPass) cleanGroup(group []*logSegment) error {
 	}
 	p.done.SegmentsWritten++
 	p.done.BytesWritten += w.s.size.Load()
-	return p.swap(group, w.s)
+	return p.swap(group, w)
 }
 
 // copy writes what remains of a batch, and reports whether anything was removed.
@@ -67,12 +67,13 @@ func (p *cleanPass) copy(w *cleanWriter, b record.Batch) (changed bool, err erro
 	return changed || different, w.add(kept)
 }
 
-// cleanWriter writes a cleaned segment.
+// cleanWriter writes a segment that replaces others: a cleaned or a repaired one.
 type cleanWriter struct {
-	log *Log
-	s   *logSegment
-	buf []byte
-	end groupEnd
+	log    *Log
+	s      *logSegment
+	suffix string // of its files, until they are complete
+	buf    []byte
+	end    groupEnd
 }
 
 // groupEnd describes the last batch that was read from a group. If nothing of it remains, an empty placeholder batch
@@ -114,21 +115,20 @@ func EmptyBatch(from, to model.Offset, epoch model.LeaderEpoch) record.Batch {
 	return empty.Build()
 }
 
-func (p *cleanPass) newWriter(first *logSegment) (*cleanWriter, error) {
-	l := p.log
+func (l *Log) newSegmentWriter(first *logSegment, suffix string) (*cleanWriter, error) {
 	s := newSegment(l.dir, first.base)
 	s.created = first.created
-	s.offsets.path += cleanedSuffix
-	s.times.path += cleanedSuffix
-	s.aborted.path += cleanedSuffix
-	w := &cleanWriter{log: l, s: s}
+	s.offsets.path += suffix
+	s.times.path += suffix
+	s.aborted.path += suffix
+	w := &cleanWriter{log: l, s: s, suffix: suffix}
 	for _, name := range w.paths() {
 		l.disk.handles.forget(name)
 		if err := removeIfExists(l.fs, name); err != nil {
 			return nil, err
 		}
 	}
-	f, err := l.fs.Create(s.logPath + cleanedSuffix)
+	f, err := l.fs.Create(s.logPath + suffix)
 	if err != nil {
 		return nil, err
 	}
@@ -138,7 +138,8 @@ func (p *cleanPass) newWriter(first *logSegment) (*cleanWriter, error) {
 
 // paths returns the files being written, the .log last.
 func (w *cleanWriter) paths() []string {
-	return []string{w.s.offsets.path, w.s.times.path, w.s.aborted.path, w.s.logPath + cleanedSuffix}
+	path := w.s.path
+	return []string{path + indexSuffix + w.suffix, path + timeSuffix + w.suffix, path + txnSuffix + w.suffix, path + logSuffix + w.suffix}
 }
 
 func (w *cleanWriter) add(b record.Batch) error {

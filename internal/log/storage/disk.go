@@ -94,6 +94,7 @@ type Disk struct {
 	handles            handleCache
 	writeFiles         *WriteFiles
 	remover            remover
+	damaged            *damagedLogs
 	asides             asideRegister
 	points             checkpoints
 	space              freeSpace
@@ -140,7 +141,7 @@ func NewDisk(o DiskOptions) *Disk {
 	if o.CountWith != nil {
 		d.commits = o.CountWith.commits
 	}
-	d.producers = o.Producers
+	d.producers, d.damaged = o.Producers, newDamagedLogs()
 	d.journal.init(d)
 	d.handles.fs, d.handles.max = o.FS, cmp.Or(o.ReadFilesMax, readFilesMax)
 	d.space.setting, d.space.filled = o.Reserve, make(chan struct{}, 1)

@@ -133,5 +133,5 @@
 //
 // The first write or sync that fails fences the Disk. Every later operation of every log on it
 // returns ErrFenced, and so do all waits. Nothing is tried again: after a failed sync nobody knows
-// what is on the disk. Errors of reads only go to their callers.
+// what is on the disk. A read that fails is damage of one segment, and the rest of the log goes on (damage.go).
 package storage

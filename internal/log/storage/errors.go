@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"io"
 	"io/fs"
 
 	"github.com/chronik/chronik/internal/log/segment"
@@ -45,7 +46,7 @@ var (
 	ErrInvalidBatch = errors.New("batch is not one that a client may send")
 )
 
-// CorruptError reports that bytes on disk are not what was written. A log that Open finds corrupt stays offline:
+// CorruptError reports that bytes on disk are not what was written. Open fails with it, unless Options.KeepDamaged applies:
 // acknowledged records are never truncated silently.
 type CorruptError = segment.CorruptError
 
@@ -53,5 +54,7 @@ func isCorrupt(err error) bool {
 	var corrupt *CorruptError
 	return errors.As(err, &corrupt)
 }
+
+func isTooShort(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }
 
 func isNotExist(err error) bool { return errors.Is(err, fs.ErrNotExist) }

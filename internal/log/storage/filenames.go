@@ -31,6 +31,8 @@ import (
 //	    manifest.tmp                     which files there have to be; not Kafka's (manifest.go)
 //	    first-snapshot.tmp               a copy of the first segment's snapshot; not Kafka's (first_snapshot.go)
 //	    00000000000000000042.torn        batches that recovery has cut off (recover_torn.go)
+//	    lost-offsets                     where fillers begin; not Kafka's (lost_offsets.go)
+//	    *.repair.tmp                     the replacement of a damaged segment (repair.go)
 //	    partition.metadata               topic id
 //	    *.deleted                        dropped, removed after file.delete.delay.ms
 //	    *.cleaned, *.swap                a cleaning under way (see compact_swap.go)
@@ -59,6 +61,7 @@ const (
 	epochsFile   = "leader-epoch-checkpoint"
 	removalFile  = "tombstone-removal-checkpoint"
 	metadataFile = "partition.metadata"
+	lostFile     = "lost-offsets"
 
 	// ManifestFile is permanent, despite its suffix. Release 0.4 changes a log without updating the manifest, but removes
 	// *.tmp files when it opens the log. So a downgrade leaves no stale manifest.

@@ -86,6 +86,7 @@ type published struct {
 	generation       uint64
 	cleanedTo        model.Offset // how far the cleaner has come (compact.go)
 	compactedAtCrash model.Offset // see CompactedAtCrash
+	swappedTo        model.Offset // the cleaner has replaced segments below it, also in a pass that has not ended
 	truncations      uint64       // counts truncations, which abort a pass of the cleaner
 	unstable         unstableTxns // what holds back the last stable offset
 	closed           bool

@@ -182,7 +182,9 @@ func (l *Log) endCut() {
 	l.cutting = false
 }
 
-func (l *Log) nextRevision() int64 { return max(l.manifest.Revision+1, time.Now().UnixNano()) }
+func (l *Log) nextRevision() int64 { return revisionAfter(l.manifest.Revision) }
+
+func revisionAfter(revision int64) int64 { return max(revision+1, time.Now().UnixNano()) }
 
 // writeManifest durably replaces the manifest.
 func (l *Log) writeManifest(m manifest) error {

@@ -285,7 +285,7 @@ func (m *Move) copyBatches(ctx context.Context, f vfs.File, v *view, i int, step
 		cached := source.h.ReadCached(m.buf[:n], c.position) == int(n)
 		batches, err := source.pacedLog().ReadVerified(m.buf, c.position)
 		if err != nil {
-			return err
+			return asDamage(step.s, err)
 		}
 		m.buf = batches[:cap(batches)]
 		if _, err := f.WriteAt(batches, c.position); err != nil {
@@ -404,6 +404,7 @@ func (m *Move) Finish(durable func(model.Offset), replaced func(*Log)) error {
 	}
 	next.isFollower.Store(l.isFollower.Load())
 	next.takeProducers(l)
+	next.takeLost(l)
 	next.removal.raise(model.Offset(l.removal.end.Load()))
 	next.removal.count.Store(l.removal.count.Load())
 	replaced(next)

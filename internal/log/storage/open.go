@@ -40,7 +40,10 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 	}
 	buf := checkBuffers.Get().(*[segment.ScanBufferBytes]byte)
 	defer checkBuffers.Put(buf)
-	r := recovery{log: l, progress: o.Progress, started: time.Now(), buf: buf[:], accepting: accepting, replayFrom: cleanShutdownPoint}
+	r := recovery{
+		log: l, progress: o.Progress, started: time.Now(), buf: buf[:], accepting: accepting, keepsDamaged: o.KeepDamaged,
+		replayFrom: cleanShutdownPoint,
+	}
 	if err := r.run(o.CleanShutdown, o.Start); err != nil {
 		l.abandon()
 		return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
@@ -72,6 +75,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 	r.found.Took = time.Since(r.started)
 	r.report()
 	l.keepOrCloseActiveFile()
+	l.listIfDamaged()
 	return l, r.found, nil
 }
 
@@ -139,6 +143,9 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 	if err := r.takeManifest(); err != nil {
 		return err
 	}
+	if _, ok := found.sizes[lostFile]; ok {
+		l.loadLost()
+	}
 	if l.start > l.end { // DeleteRecords up to an end that was lost: no record here counts
 		return l.startOver(l.start, newProducerTable())
 	}
@@ -157,6 +164,7 @@ func (r *recovery) loadFiles(found *dirListing) error {
 		s.aborted.count.Store(found.sizes[baseName(base)+txnSuffix] / segment.TxnEntrySize)
 		l.segments = append(l.segments, s)
 	}
+	r.noteFaulty()
 	l.start = max(r.expected.start, found.segments[0])
 	if err := r.loadEpochs(); err != nil {
 		return err
@@ -176,7 +184,10 @@ func (r *recovery) loadFiles(found *dirListing) error {
 	}
 	r.cleanShutdown = r.cleanShutdown && len(faults) == 0
 	for i, s := range l.segments {
-		if err := r.loadIndexes(i, found, faults[s]); err != nil {
+		if s.damage.Load() != nil {
+			continue
+		}
+		if err := r.loadIndexes(i, found, faults[s]); err != nil && !r.keepUnindexed(i, err) {
 			return err
 		}
 	}

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -15,6 +16,7 @@ type view struct {
 	activeFile *handle // the reader releases it; nil if not taken, or if the file is closed
 	activeSize int64
 	start, end model.Offset
+	epochs     epochCache // nil during a truncation, which removes epochs before their batches
 	generation uint64
 	closed     bool
 }
@@ -29,6 +31,9 @@ func (l *Log) view() view {
 
 func (l *Log) viewLocked() view {
 	v := view{segments: l.segments, start: l.start, end: l.end, generation: l.generation, closed: l.closed}
+	if !l.cutting {
+		v.epochs = l.epochs
+	}
 	s := l.active()
 	v.activeSize = s.size.Load()
 	if !l.closed && s.file != nil {
@@ -45,6 +50,14 @@ func (v *view) release() {
 
 // open opens the files of segment i. The caller releases the result.
 func (v *view) open(d *Disk, i int) (*segmentFiles, error) {
+	if damage := v.segments[i].damage.Load(); damage != nil && damage.unserved {
+		return nil, damage.cause
+	}
+	f, err := v.openEvenIfUnserved(d, i)
+	return f, asDamage(v.segments[i], err)
+}
+
+func (v *view) openEvenIfUnserved(d *Disk, i int) (*segmentFiles, error) {
 	last := i == len(v.segments)-1
 	if last && v.activeFile != nil {
 		return d.files(v.segments[i], v.activeFile.acquire(), v.activeSize), nil
@@ -80,19 +93,23 @@ func (l *Log) sameSince(generation uint64) bool {
 	return l.generation == generation
 }
 
+// shrinkFactor is how much less a read asks for after it has met damage, to get the batches before that.
+const shrinkFactor = 16
+
 // Read copies whole batches from [From, To) into r.Buffer, or into memory from r.Grow if that is too small. It
 // returns as many as fit into MaxBytes, across segments, and at least one if MinOneBatch is set. If there is nothing
-// at From yet, the result is empty.
+// at From yet, the result is empty. A segment that is missing or cannot be read is a *CorruptError, like wrong bytes.
 func (l *Log) Read(r Read) (ReadResult, error) {
 	if err := l.disk.Err(); err != nil {
 		return ReadResult{}, fmt.Errorf("read %s: %w", l.tp, err)
 	}
 	l.lastRead.Store(time.Now().UnixNano())
 	return readConsistently(l, func(v view) (ReadResult, error) {
-		if r.BelowStart {
-			v.start = v.segments[0].base
-		}
 		result, err := l.readBatches(&v, r)
+		for fewer := r; r.Verify && r.MinOneBatch && fewer.MaxBytes > 0 && err != nil && isCorrupt(err); {
+			fewer.MaxBytes /= shrinkFactor
+			result, err = l.readBatches(&v, fewer)
+		}
 		if err == nil && r.Committed && result.NextOffset > r.From {
 			result.Aborted, err = l.aborted(&v, r.From, result.NextOffset)
 		}
@@ -104,9 +121,12 @@ func (l *Log) Read(r Read) (ReadResult, error) {
 // records were read with: compaction removes a transaction from the index together with its records.
 func (l *Log) aborted(v *view, from, to model.Offset) (list []Aborted, err error) {
 	for i := segmentFor(v.segments, from); i < len(v.segments); i++ {
+		if damage := v.segments[i].damage.Load(); damage != nil && damage.abortsUnknown {
+			return nil, fmt.Errorf("read aborted transactions of %s: %w", l.tp, damage.cause)
+		}
 		var done bool
 		if list, done, err = v.segments[i].aborted.find(&l.disk.handles, from, to, list); err != nil {
-			return nil, fmt.Errorf("read aborted transactions of %s: %w", l.tp, err)
+			return nil, fmt.Errorf("read aborted transactions of %s: %w", l.tp, asDamage(v.segments[i], err))
 		}
 		if done {
 			break
@@ -116,25 +136,25 @@ func (l *Log) aborted(v *view, from, to model.Offset) (list []Aborted, err error
 }
 
 func (l *Log) readBatches(v *view, r Read) (result ReadResult, err error) {
-	if r.From < v.start || r.From > v.end {
+	if r.From < v.start && !r.BelowStart || r.From < v.segments[0].base || r.From > v.end {
 		return ReadResult{}, fmt.Errorf("read %s at %d, log is [%d, %d): %w", l.tp, r.From, v.start, v.end, ErrOffsetOutOfRange)
 	}
-	fetch := segment.Fetch{
-		NextOffset: r.From, To: min(r.To, v.end), MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch,
-		Buffer: r.Buffer, Grow: r.Grow,
-	}
+	fetch := newFetch(r, v.end)
 	for i, more := segmentFor(v.segments, r.From), true; more && i < len(v.segments); i++ {
 		if max(fetch.NextOffset, v.segments[i].base) >= fetch.To {
 			break
 		}
 		f, openErr := v.open(l.disk, i)
 		if openErr != nil {
-			err = fmt.Errorf("read %s: %w", l.tp, openErr)
+			if len(fetch.Batches) == 0 { // otherwise the next read finds it
+				err = fmt.Errorf("read %s: %w", l.tp, openErr)
+			}
 			break
 		}
 		f.how.Sequential, f.how.Urgent, f.how.Reader = r.Sequential, r.Urgent, r.Reader
 		fetch.SegmentEnd = segmentEnd(v.segments, i, v.end)
-		more, err = l.fetchFrom(v, f, &fetch)
+		more, err = l.fetchFrom(v, f, &fetch, r.Verify)
+		err = asDamage(f.s, err)
 		result.Cold = result.Cold || f.cold
 		f.release()
 	}
@@ -142,8 +162,14 @@ func (l *Log) readBatches(v *view, r Read) (result ReadResult, err error) {
 	return result, err
 }
 
+func newFetch(r Read, end model.Offset) segment.Fetch {
+	return segment.Fetch{
+		NextOffset: r.From, To: min(r.To, end), MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch, Buffer: r.Buffer, Grow: r.Grow,
+	}
+}
+
 // fetchFrom adds the batches of one segment to a fetch. more is set if the fetch can continue in the next segment.
-func (l *Log) fetchFrom(v *view, f *segmentFiles, fetch *segment.Fetch) (more bool, err error) {
+func (l *Log) fetchFrom(v *view, f *segmentFiles, fetch *segment.Fetch, verify bool) (more bool, err error) {
 	position, err := l.locate(v, f, fetch.NextOffset)
 	if err != nil {
 		return false, err
@@ -157,10 +183,33 @@ func (l *Log) fetchFrom(v *view, f *segmentFiles, fetch *segment.Fetch) (more bo
 	if err == nil {
 		err = f.checkGaps(fetch.Batches[had:], position)
 	}
-	if end > position {
+	if err == nil && verify {
+		err = v.verify(f.s, fetch.Batches[had:], position)
+	}
+	if end > position && err == nil {
 		l.cursors.put(cursor{v.generation, fetch.NextOffset, f.s.base, end})
 	}
 	return end >= f.size && err == nil, err
+}
+
+// verify checks the CRCs and leader epochs of whole batches that were read from a position.
+func (v *view) verify(s *logSegment, batches []byte, position int64) error {
+	for len(batches) > 0 {
+		b := record.Batch(batches[:batchSize(batches)])
+		if err := cmp.Or(b.CheckCRC(), checkEpoch(v.epochs, v.start, b)); err != nil {
+			return &CorruptError{Path: s.logPath, Position: position, Offset: b.BaseOffset(), Reason: err.Error()}
+		}
+		batches, position = batches[len(b):], position+int64(len(b))
+	}
+	return nil
+}
+
+// checkEpoch compares a batch's leader epoch, which its CRC does not cover, with the epochs of a log that begins at start.
+func checkEpoch(epochs epochCache, start model.Offset, header record.Batch) error {
+	if want, known := epochs.at(header.BaseOffset()); known && header.BaseOffset() >= start && header.LeaderEpoch() != want {
+		return fmt.Errorf("leader epoch %d, and %s says %d", header.LeaderEpoch(), epochsFile, want)
+	}
+	return nil
 }
 
 // ValidateCopy is for a caller that has kept a copy of the batches in [r.From, r.To) since it appended them, and has truncated

@@ -29,6 +29,7 @@ type recovery struct {
 	point         model.Offset // the recovery point as read
 	cleanShutdown bool         // the last shutdown was clean
 	accepting     bool         // an operator accepts the segments although records are missing (AcceptSegments)
+	keepsDamaged  bool         // Options.KeepDamaged
 	progress      func(RecoveryProgress)
 	found         Recovered
 	started       time.Time
@@ -39,6 +40,8 @@ type recovery struct {
 	// superseded has the base offsets of segments that were removed or replaced, but whose files are in the directory
 	// again. Recovery removes those files.
 	superseded []model.Offset
+	// faulty has the sealed segments that are not as recorded, and that recovery goes on without.
+	faulty []FaultySegment
 	// replayFrom is lowered to rebuild a transaction index or leader epochs: batches are then read from this offset at
 	// the latest, even if there is a newer producer snapshot.
 	replayFrom model.Offset
@@ -74,7 +77,8 @@ func (r *recovery) isTrusted(i int) bool {
 		return false
 	}
 	end := segments[i+1].base
-	return end < r.checkedPoint() || end == r.checkedPoint() && r.expected.manifest.hasSealed(segments[i].base)
+	return end < r.checkedPoint() || end == r.checkedPoint() && r.expected.manifest.hasSealed(segments[i].base) ||
+		segments[i].damage.Load() != nil // see keepFaulty
 }
 
 // loadIndexes examines a segment's index files. Missing or faulty ones are rebuilt, which reads the whole segment.

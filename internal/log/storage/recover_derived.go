@@ -33,7 +33,7 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 	all := make(map[*logSegment]indexFaults)
 	for i, s := range slices.Backward(l.segments) {
 		record := m.find(s.base)
-		if record == nil {
+		if record == nil || s.damage.Load() != nil {
 			continue
 		}
 		s.gaps.set(record.Gaps)

@@ -212,7 +212,7 @@ func (f FaultySegment) Problem() string {
 	return fmt.Sprintf("has %d bytes, and had %d", f.FoundBytes, f.Bytes)
 }
 
-func (f FaultySegment) error(dir string) error {
+func (f FaultySegment) error(dir string) *CorruptError {
 	reason := fmt.Sprintf("the segment with the offsets [%d, %d) %s", f.Base, f.End, f.Problem())
 	return &CorruptError{Path: segmentPath(dir, f.Base) + logSuffix, Position: max(0, min(f.FoundBytes, f.Bytes)), Offset: f.Base, Reason: reason}
 }
@@ -224,8 +224,10 @@ func (r *recovery) checkSegments(found *dirListing) error {
 		return err
 	}
 	x := r.expected.compare(found)
-	if len(x.Faulty) > 0 && !r.accepting {
-		return x.Faulty[0].error(r.log.dir)
+	for _, f := range x.Faulty {
+		if !r.accepting && !r.keepFaulty(f, found) {
+			return f.error(r.log.dir)
+		}
 	}
 	r.superseded = x.Superseded
 	found.segments = slices.DeleteFunc(found.segments, func(base model.Offset) bool {

@@ -101,6 +101,9 @@ func (r *recovery) snapshotAt(base model.Offset, i int) error {
 func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 	l := r.log
 	s := l.segments[i]
+	if damage := s.damage.Load(); damage != nil { // no later producer snapshot is left
+		return false, damage.cause
+	}
 	if err := l.openSegment(s); err != nil {
 		return false, r.failed("open segment", err)
 	}
@@ -116,7 +119,7 @@ func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 	if !trusted {
 		r.found.SegmentsChecked++
 		if err := s.readFirst(s.file, size); err != nil {
-			return false, err
+			return false, asDamage(s, err)
 		}
 	}
 	scan := segment.Scanner{
@@ -172,7 +175,7 @@ func (r *recovery) scan(s *logSegment, scan *segment.Scanner, trusted bool) (sto
 		case errors.Is(err, segment.ErrInvalid):
 			return err, nil
 		case err != nil:
-			return nil, fmt.Errorf("check %s: %w", s.logPath, err)
+			return nil, asDamage(s, fmt.Errorf("check %s: %w", s.logPath, err))
 		case b == nil:
 			return nil, nil
 		}

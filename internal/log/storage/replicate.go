@@ -55,11 +55,7 @@ func (l *Log) producersAtStart(s *segmentList, atEnd []byte) (*producerTable, er
 	if atEnd != nil {
 		return decodeSnapshot(atEnd, 0)
 	}
-	table, from, err := l.readSnapshot(s.segments[0].base, s.start)
-	if err != nil {
-		return nil, err
-	}
-	return table, l.replayRange(table, from, s.start)
+	return l.producersAt(s.segments[0].base, s.start)
 }
 
 // dropOutdated removes from an earlier state the producers that have expired since, and closes the

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/segment"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -40,10 +41,38 @@ type Scrubber struct {
 //
 // The log stays in use. A flaw counts only if it is found twice, and its segment was not truncated, replaced or removed meanwhile.
 func (c *Scrubber) Check(l *Log, from model.Offset, pace func(ScrubStep) error) error {
+	return c.check(l, from, l.EndOffset(), pace)
+}
+
+// Recheck is Check for one segment that is noted as damaged. It ends the note if the segment is sound, as after a read error that has
+// passed, or when only an index had to be rebuilt.
+func (c *Scrubber) Recheck(l *Log, base model.Offset, pace func(ScrubStep) error) error {
+	l.mu.RLock()
+	s := l.segments[segmentFor(l.segments, base)]
+	l.mu.RUnlock()
+	for _, path := range s.fileNames() {
+		l.disk.handles.forget(path) // it may be of a file that was removed or replaced
+	}
+	if err := c.check(l, s.base, s.base+1, pace); err != nil {
+		return err
+	}
+	l.write.Lock()
+	defer l.write.Unlock()
+	if s == l.active() && !l.closed {
+		if err := l.checkPlace(); err != nil {
+			return err
+		}
+	}
+	s.damage.Store(nil)
+	return nil
+}
+
+// check checks the segments that have the offsets [from, end).
+func (c *Scrubber) check(l *Log, from, end model.Offset, pace func(ScrubStep) error) error {
 	if c.window == nil {
 		c.window, c.blocks = make([]byte, segment.ScanBufferBytes), vfs.AlignedBuffer(segment.ScanBufferBytes+vfs.BlockBytes)
 	}
-	end, suspect := l.EndOffset(), false
+	suspect := false
 	for resume := from > 0; ; resume = false {
 		s := segmentScrub{Scrubber: c, log: l, pace: pace}
 		flaw := s.run(from, resume)
@@ -207,12 +236,22 @@ func (s *segmentScrub) batches() error {
 		if err := s.gaps.next(s.segment.logPath, b, at); err != nil {
 			return err
 		}
-		want, known := s.epochs.at(b.BaseOffset())
-		if known && b.BaseOffset() >= s.start && b.LeaderEpoch() != want {
-			return &CorruptError{Path: s.segment.logPath, Position: at, Offset: b.BaseOffset(),
-				Reason: fmt.Sprintf("leader epoch %d, and %s says %d", b.LeaderEpoch(), epochsFile, want)}
+		if err := checkEpoch(s.epochs, s.start, b); err != nil {
+			return &CorruptError{Path: s.segment.logPath, Position: at, Offset: b.BaseOffset(), Reason: err.Error()}
+		}
+		if isFiller(b) {
+			s.noteFiller(b)
 		}
 	}
+}
+
+// noteFiller notes lost offsets, which a log that was opened since does not know of.
+func (s *segmentScrub) noteFiller(b record.Batch) {
+	l := s.log
+	l.write.Lock()
+	s.segment.noteFiller(b)
+	l.write.Unlock()
+	l.listIfDamaged()
 }
 
 // recordGaps has the next checkpoint record the sums of a sealed segment, if some were unknown.

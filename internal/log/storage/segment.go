@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"iter"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +31,9 @@ type logSegment struct {
 	times    timeIndex
 	aborted  txnIndex
 	gaps     gapSums
+
+	damage atomic.Pointer[segmentDamage] // nil unless it is known to be damaged (damage.go)
+	lost   atomic.Pointer[[]Range]       // see lostRanges
 
 	truncations int // how often the file was truncated; Log.mu guards it
 
@@ -131,6 +135,9 @@ func (s *logSegment) index(b record.Batch, position int64, interval int) (full b
 	s.gaps.add(s.base, b, position)
 	s.noteNewest(b)
 	s.noteAge(b)
+	if isFiller(b) {
+		s.noteFiller(b)
+	}
 	if s.sinceIndex > interval {
 		entry := segment.OffsetEntry{Offset: b.LastOffset(), Position: position}.Encode(s.base)
 		full = s.offsets.append(entry[:])
@@ -191,6 +198,19 @@ func batchSize(header record.Batch) int {
 		panic(fmt.Sprintf("storage: batch without a valid length was let through: %v", err))
 	}
 	return int(n)
+}
+
+// batchesIn yields whole batches, up to the first that is not.
+func batchesIn(data []byte) iter.Seq[record.Batch] {
+	return func(yield func(record.Batch) bool) {
+		for len(data) > 0 {
+			b, rest, err := record.Split(data)
+			if err != nil || !yield(b) {
+				return
+			}
+			data = rest
+		}
+	}
 }
 
 func (s *logSegment) flushIndexes(fs vfs.FS) error {

@@ -123,7 +123,7 @@ func (l *Log) writeTombstoneRemoval(end model.Offset) error {
 func (l *Log) forgetCompactionFrom(end model.Offset) error {
 	l.mu.Lock()
 	lower := end < l.cleanedTo
-	l.cleanedTo, l.compactedAtCrash = min(l.cleanedTo, end), min(l.compactedAtCrash, end)
+	l.cleanedTo, l.compactedAtCrash, l.swappedTo = min(l.cleanedTo, end), min(l.compactedAtCrash, end), min(l.swappedTo, end)
 	l.truncations++
 	l.mu.Unlock()
 	if lower {

@@ -58,7 +58,7 @@ func (l *Log) TruncateTo(to model.Offset) error {
 	}
 	cut, err := l.findCut(i, to)
 	if err != nil {
-		return fmt.Errorf("truncate %s to %d: %w", l.tp, to, err)
+		return fmt.Errorf("truncate %s to %d: %w", l.tp, to, asDamage(l.segments[i], err))
 	}
 	if err := l.unshare(l.segments[i]); err != nil {
 		return err

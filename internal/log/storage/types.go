@@ -20,6 +20,8 @@ type Options struct {
 	// CleanShutdown says that the directory was closed properly. Then nothing is torn, and
 	// recovery only reads where the log ends.
 	CleanShutdown bool
+	// KeepDamaged opens the log although sealed segments are missing or damaged; see Log.Damage.
+	KeepDamaged bool
 	// Start is where the log begins if it has to be created.
 	Start model.Offset
 	// Durable is called when the durable end offset (exclusive) has grown. It is called on one of the disk's goroutines
@@ -107,6 +109,8 @@ type Read struct {
 	MaxBytes    int
 	MinOneBatch bool // return the first batch even if it alone exceeds MaxBytes
 	Committed   bool // list the aborted transactions too
+	// Verify checks the CRCs and leader epochs of the batches. The result then ends before damage, unless it would be empty.
+	Verify bool
 	// Sequential is set if the caller will continue to the log's end, as consumers do. What it reads from the disk need
 	// not stay in the page cache.
 	Sequential bool
