@@ -5,6 +5,7 @@
 //   - peer connects nodes; replication carries all partitions' batches over it; throttle limits followers out of sync.
 //   - membership registers a node, holds its lease, and runs the active controller; bootstrap founds and joins a cluster.
 //   - relay takes a node's own requests to a partition's leader; balancer reassigns partitions automatically.
+//   - repair replaces damaged segments with the other replicas' records.
 //   - tiering copies logs to the object store; restorepoint records cuts there, and sweeps; restore brings a cluster back.
 //
 // # A node joins

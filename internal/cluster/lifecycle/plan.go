@@ -29,7 +29,7 @@ const (
 	SetAsideStray
 	// SetAsideForeign renames a directory of unknown origin whose name is needed. It does not expire: an operator may have put it there.
 	SetAsideForeign
-	// SetAsideDamaged renames a log that is about to be copied again.
+	// SetAsideDamaged sets aside a log that is about to be copied again, or only its segments from the damage on.
 	SetAsideDamaged
 )
 

@@ -50,6 +50,7 @@ const (
 	KindRepair                                // since Protocol5: package tiering
 	KindProducerRoom                          // message, which nodes before Protocol5 drop: storage.ProducerRoom or null
 	KindSettle                                // from a node that stops: its applied index in 8 bytes → empty; earlier releases refuse it
+	KindSegment                               // package repair; earlier releases answer that they do not know it
 )
 
 // commandResponse is the response to a forwarded command.

@@ -157,8 +157,8 @@ func TestADamagedLogIsNotCompacted(t *testing.T) {
 	if got := c.values(good, "k"); got != "2" || bad.SizeBytes() != size || c.set.Cleaner.Uncleanable(bad) == nil {
 		t.Errorf("the good log has %q, the damaged one %d of %d bytes: %v", got, bad.SizeBytes(), size, c.set.Cleaner.Uncleanable(bad))
 	}
-	if alarms := c.set.Alarms(); !strings.Contains(fmt.Sprint(alarms), "chronik log repair") {
-		t.Errorf("alarms %+v", alarms)
+	if damage := bad.log().Damage(); len(damage) != 1 {
+		t.Errorf("damage %+v", damage)
 	}
 	if n := strings.Count(c.logged.String(), "level=WARN"); n != 1 {
 		t.Errorf("logged %d warnings:\n%s", n, c.logged.String())

@@ -19,21 +19,34 @@ func (h *host) noteLoss(name model.TopicPartition, l loss) {
 	}
 }
 
-// reportDamage has the replica replaced, since err has shown that a part of its log is unreadable. Until another replica can take over,
-// it stays in service, and raises an alarm.
+// reportDamage handles an error that has shown a part of the log to be unreadable. The log notes a damaged segment, which package repair
+// mends. Any other damage has the replica replaced. Either way the replica stays in service meanwhile.
 func (p *Partition) reportDamage(err error) {
-	if p.set.Get(p.name) == p {
-		p.noteLoss(lifecycle.PartlyUnreadable, err)
+	if _, noted := p.log().NoteDamage(err); !noted {
+		Repairable{p}.Replace(err)
 	}
 }
 
-// stopSendingLocked handles damage in the batches that a follower needs next. The leader stays in service until it can be replaced:
-// if the follower is being repaired itself, too few replicas would be left for an election.
-func (p *Partition) stopSendingLocked(follower model.NodeID, damage error) {
-	p.noteLoss(lifecycle.PartlyUnreadable, damage)
+// unreadablePause is how long a leader sends a follower nothing after it could not read the next batches.
+const unreadablePause = 500 * time.Millisecond
+
+// pauseSendingLocked handles a failure to read the batches that a follower needs next. The leader goes on serving all else, and tries
+// again: the error may pass, or the segment be repaired.
+func (p *Partition) pauseSendingLocked(follower model.NodeID, stream replica.Stream, err error) {
+	if isDamage(err) {
+		p.reportDamage(err)
+	} else {
+		p.set.logger.Warn("The leader cannot read a follower's batches; it tries again", "partition", p.name, "follower", follower, "error", err)
+	}
 	now := time.Now()
 	p.mu.replica.Unreadable(follower, now)
 	p.applyInMemoryLocked(StreamSends, now)
+	time.AfterFunc(unreadablePause, func() {
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		p.mu.replica.ReadAgain(follower, stream)
+		p.wakeFollowersLocked(StreamSends)
+	})
 }
 
 func (p *Partition) noteLoss(kind lifecycle.Loss, cause error) {
@@ -71,48 +84,4 @@ func (p *Partition) goOfflineLocked(err error) {
 	if p.set.table.takeOffline(p, err) { // Apply closes the log
 		p.set.logger.Error("Partition is offline", "partition", p.name, "error", err)
 	}
-}
-
-// verifyRead verifies the CRCs of batches before a consumer gets them, if the partition has other replicas that can
-// serve the consumer once this one is replaced. The batches end before bound. damage is the corruption that the read
-// has already found, or nil.
-func (p *Partition) verifyRead(batches []byte, bound model.Offset, damage error) error {
-	replicated, found := p.state.Load().ReplicaCount() > 1, damage
-	if found == nil && replicated {
-		found = checkBatches(batches, bound)
-	}
-	if found == nil {
-		return nil
-	}
-	p.reportDamage(found)
-	if replicated {
-		return ErrOffline // the consumer tries again, and finds the next leader
-	}
-	return found
-}
-
-// checkBatches verifies the checksums of batches from the disk, which end before bound, and that
-// they follow each other. Checksums do not cover the base offset and the leader epoch.
-func checkBatches(batches []byte, bound model.Offset) error {
-	next, epoch := model.Offset(0), model.LeaderEpoch(0)
-	for rest := batches; len(rest) > 0; {
-		b, after, err := record.Split(rest)
-		if err == nil {
-			err = b.CheckCRC()
-		}
-		switch {
-		case err != nil:
-		case b.BaseOffset() < next, b.NextOffset() > bound:
-			err = fmt.Errorf("offsets %d to %d after %d and below %d: %w", b.BaseOffset(), b.LastOffset(), next, bound, record.ErrCorrupt)
-		case b.LeaderEpoch() < epoch:
-			err = fmt.Errorf("leader epoch %d after %d: %w", b.LeaderEpoch(), epoch, record.ErrCorrupt)
-		default:
-			next, epoch = b.NextOffset(), b.LeaderEpoch()
-		}
-		if err != nil {
-			return fmt.Errorf("batch at byte %d of %d: %w", len(batches)-len(rest), len(batches), err)
-		}
-		rest = after
-	}
-	return nil
 }

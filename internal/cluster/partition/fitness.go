@@ -13,6 +13,11 @@ func AddUnfit(report *controller.Fitness, s *Set) {
 		if d.Disk.Full() != nil {
 			full++
 		}
+		for _, log := range d.Disk.DamagedLogs() {
+			if p := s.Get(log.TopicPartition()); p != nil && len(log.Damage()) > 0 {
+				report.Add(controller.PartitionRef{Topic: p.topic, Partition: p.name.Partition}, controller.Unreadable)
+			}
+		}
 	}
 	if full == len(s.Dirs.all) {
 		report.Grade = max(report.Grade, controller.Unwritable)

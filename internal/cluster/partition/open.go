@@ -72,7 +72,7 @@ func (r *reconciler) open(s *subject) (*Partition, error) {
 	log, recovered, err := storage.Open(storage.Options{
 		FS: r.options.FS, Disk: at.Disk, Dir: at.dir(to.name), TopicPartition: to.name,
 		Config: logConfig(*to.values), Logger: r.logger, CleanShutdown: at.CleanShutdown && !undeleted,
-		Durable: p.durableTo, Reported: p.pushAck,
+		Durable: p.durableTo, Reported: p.pushAck, KeepDamaged: true,
 	})
 	if err != nil {
 		return nil, err

@@ -81,9 +81,9 @@ func BenchmarkNext(b *testing.B) {
 			streams++
 			follow(p, streams)
 		}
-		next, ok, err := p.Next(NextFor{Follower: 2, BytesMax: bytes, Buffer: buffer})
-		if err != nil || !ok || len(next.Batches) == 0 {
-			b.Fatalf("%+v, %v, %v", next.Message, ok, err)
+		next, ok := p.Next(NextFor{Follower: 2, BytesMax: bytes, Buffer: buffer})
+		if !ok || len(next.Batches) == 0 {
+			b.Fatalf("%+v, %v", next.Message, ok)
 		}
 		end = next.End
 	}
@@ -119,9 +119,9 @@ func BenchmarkCommit(b *testing.B) {
 		sent.SetBaseOffset(0) // as a client sends it
 		pending, err := p.Append(sent, Append{Acks: AcksAll, Epoch: model.NoLeaderEpoch})
 		require.NoError(b, err)
-		next, ok, err := p.Next(NextFor{Follower: 2, BytesMax: cap(buffer), Buffer: buffer})
-		if err != nil || !ok || next.End != pending.EndOffset {
-			b.Fatalf("%+v, %v, %v", next.Message, ok, err)
+		next, ok := p.Next(NextFor{Follower: 2, BytesMax: cap(buffer), Buffer: buffer})
+		if !ok || next.End != pending.EndOffset {
+			b.Fatalf("%+v, %v", next.Message, ok)
 		}
 		f.has(next.End)
 		require.NoError(b, pending.Wait(b.Context()))

@@ -80,13 +80,11 @@ func (p *Partition) Read(r Read) (ReadResult, error) {
 	read, err := onLog(p, func(l *storage.Log) (storage.ReadResult, error) {
 		return l.Read(storage.Read{
 			From: from, To: bound, MaxBytes: r.MaxBytes, MinOneBatch: r.MinOneBatch, Committed: r.Isolation == ReadCommitted,
+			Verify:     p.State().ReplicaCount() > 1, // only then is there a better copy to serve
 			Sequential: true, Urgent: r.Urgent, Reader: r.Reader, Buffer: r.Buffer, Grow: r.Grow,
 		})
 	})
-	if err == nil || isDamage(err) {
-		err = p.verifyRead(read.Batches, bound, err)
-	}
-	switch {
+	switch err = p.ReportDamage(err); {
 	case errors.Is(err, storage.ErrOffsetOutOfRange) && p.Offsets().LocalStart > from:
 		return p.Read(r) // a start moved past it meanwhile
 	case errors.Is(err, storage.ErrOffsetOutOfRange) && r.From >= p.Offsets().Start && !p.state.Load().Leading:

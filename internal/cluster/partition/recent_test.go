@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -37,9 +38,9 @@ func TestRecentBufferKeepsTheNewestBytes(t *testing.T) {
 func drain(t *testing.T, p *Partition, bytesMax int) (sent []byte) {
 	t.Helper()
 	for more := true; more; {
-		next, ok, err := p.Next(NextFor{Follower: 2, BytesMax: bytesMax})
-		if err != nil || !ok {
-			t.Fatalf("next: %t, %v", ok, err)
+		next, ok := p.Next(NextFor{Follower: 2, BytesMax: bytesMax})
+		if !ok {
+			t.Fatalf("next: %t", ok)
 		}
 		sent, more = append(sent, next.Batches...), next.More
 	}
@@ -88,9 +89,9 @@ func TestRecentBatchesAreSentFromMemory(t *testing.T) {
 	defer file.Close()
 	_, err = file.WriteAt([]byte{0xff}, 62) // in the first record
 	require.NoError(t, err)
-	require.NoError(t, checkBatches(drain(t, p, 1000), 1))
+	require.NoError(t, record.Batch(drain(t, p, 1000)).CheckCRC())
 	follow(p, 2)
-	if _, sent, _ := p.Next(NextFor{Follower: 2, BytesMax: 1000}); sent || len(n.set.Alarms()) != 1 {
+	if _, sent := p.Next(NextFor{Follower: 2, BytesMax: 1000}); sent || len(p.log().Damage()) != 1 {
 		t.Error("a new session is not served from the file")
 	}
 }

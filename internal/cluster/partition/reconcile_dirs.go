@@ -72,9 +72,24 @@ func (r *reconciler) changeLog(s *subject) error {
 	case lifecycle.SetAsideForeign:
 		return r.setAside(s, storage.AsideForeign, "it belongs to another topic of that name")
 	case lifecycle.SetAsideDamaged:
-		return r.setAside(s, storage.AsideDamaged, fmt.Sprintf("it is damaged, and is copied again from node %d: %v", s.to.next.Leader, s.loss.cause))
+		return r.setDamageAside(s)
 	}
 	return nil
+}
+
+// setDamageAside sets a damaged log aside. The segments before the damage stay if that is possible, and the log then needs no new directory.
+func (r *reconciler) setDamageAside(s *subject) error {
+	r.closeLog(s)
+	dir, shortened, err := s.at.Disk.SetDamagedEndAside(s.name, s.loss.cause)
+	if err == nil && !shortened {
+		return r.setAside(s, storage.AsideDamaged, fmt.Sprintf("it is damaged, and is copied again from node %d: %v", s.to.next.Leader, s.loss.cause))
+	}
+	if shortened {
+		s.plan.Outcome = lifecycle.Serve
+		r.logger.Warn("Set the damaged end of a replica aside; it is copied again from its leader",
+			"partition", s.name, "leader", s.to.next.Leader, "dir", dir, "damage", s.loss.cause)
+	}
+	return err
 }
 
 // detach takes a partition out of service for good. Its log stays open.

@@ -2,7 +2,6 @@ package partition
 
 import (
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -134,6 +133,9 @@ func (p *Partition) refuseLocked(leader model.NodeID, err error, now time.Time) 
 	if errors.Is(err, storage.ErrFenced) || errors.Is(err, storage.ErrClosed) || p.pauseIfFullLocked(err, now) {
 		return // a fenced or full disk is reported elsewhere
 	}
+	if _, damaged := errors.AsType[*storage.CorruptError](err); damaged { // of the log's file, not of the batches
+		p.reportDamage(err)
+	}
 	p.set.logger.Warn("The follower cannot append the leader's batches; it asks for them again",
 		"partition", p.name, "leader", leader, "error", err)
 	p.pauseLocked(leader, now)
@@ -214,12 +216,12 @@ type NextFor struct {
 
 // Next returns what to send to a follower, and counts it as sent. ok is false if there is
 // nothing, or if the leadership has just ended.
-func (p *Partition) Next(n NextFor) (o Outgoing, ok bool, err error) {
+func (p *Partition) Next(n NextFor) (o Outgoing, ok bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	o.Message, ok = p.mu.replica.Next(n.Follower)
 	if !ok || p.mu.failed != nil {
-		return o, false, nil
+		return o, false
 	}
 	o.End = o.Message.End
 	end := p.log().EndOffset()
@@ -227,28 +229,24 @@ func (p *Partition) Next(n NextFor) (o Outgoing, ok bool, err error) {
 		err := p.fillLocked(&o, n, end)
 		switch {
 		case errors.Is(err, storage.ErrOffsetOutOfRange):
-			return o, false, nil // truncated or deleted meanwhile, which wakes the stream
+			return o, false // truncated or deleted meanwhile, which wakes the stream
 		case errors.Is(err, storage.ErrClosed), errors.Is(err, storage.ErrFenced):
-			return o, false, nil // the topic is deleted, or the disk is fenced, which is reported elsewhere
-		case isDamage(err):
-			p.stopSendingLocked(n.Follower, err)
-			return o, false, nil
+			return o, false // the topic is deleted, or the disk is fenced, which is reported elsewhere
 		case err != nil:
-			err = fmt.Errorf("read %s at %d for node %d: %w", p.name, o.End, n.Follower, err)
-			p.goOfflineLocked(err)
-			return o, false, err
+			p.pauseSendingLocked(n.Follower, o.Message.Stream, err)
+			return o, false
 		}
 	}
 	if p.mu.replica.Sent(n.Follower, o.Message, o.End) {
 		o.More = o.End < end
 		p.catchUps.observeCatchUpLocked(n.Follower)
-		return o, true, nil
+		return o, true
 	}
 	if o.File != nil {
 		o.File.Release()
 	}
 	p.wakeFollowersLocked(StreamSends)
-	return Outgoing{}, false, nil
+	return Outgoing{}, false
 }
 
 // fillLocked fills o with the batches from o.End on: from memory if they are recent, and otherwise from the log, with
@@ -266,7 +264,7 @@ func (p *Partition) fillLocked(o *Outgoing, n NextFor, end model.Offset) error {
 // readForFollower fills o with the batches from o.End on. It verifies their CRCs, except for FileRecords, which never
 // came from the disk. The follower verifies all.
 func (p *Partition) readForFollower(o *Outgoing, n NextFor, end model.Offset) error {
-	r := storage.Read{From: o.End, To: end, MaxBytes: n.BytesMax, MinOneBatch: true, Buffer: n.Buffer}
+	r := storage.Read{From: o.End, To: end, MaxBytes: n.BytesMax, MinOneBatch: true, Verify: true, Buffer: n.Buffer}
 	if n.Files && o.End > p.log().LatestEpochStart() {
 		lent, err := onLog(p, func(l *storage.Log) (*storage.FileRecords, error) { return l.ReadFileRecords(r) })
 		if lent != nil && err == nil { // Read finds what else there is, errors too
@@ -275,9 +273,6 @@ func (p *Partition) readForFollower(o *Outgoing, n NextFor, end model.Offset) er
 		}
 	}
 	read, err := onLog(p, func(l *storage.Log) (storage.ReadResult, error) { return l.Read(r) })
-	if err == nil {
-		err = checkBatches(read.Batches, end)
-	}
 	if err != nil {
 		return err
 	}

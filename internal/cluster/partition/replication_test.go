@@ -7,7 +7,6 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/cluster/replica"
-	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -130,7 +129,7 @@ func TestLeaderWaitsForAQuorum(t *testing.T) {
 	if agreed := peers.await(t, replica.Agreed); agreed.End != 0 {
 		t.Fatalf("agreed at %d", agreed.End)
 	}
-	if _, ok, _ := p.Next(NextFor{Follower: 2, BytesMax: 1000}); ok {
+	if _, ok := p.Next(NextFor{Follower: 2, BytesMax: 1000}); ok {
 		t.Fatal("data for a follower that has not said that it has cut its log")
 	}
 	ack := replica.Message{Kind: replica.Ack, Stream: position.Stream}
@@ -138,9 +137,9 @@ func TestLeaderWaitsForAQuorum(t *testing.T) {
 	if follower := <-peers.woken; follower != 2 {
 		t.Fatalf("woke node %d", follower)
 	}
-	next, ok, err := p.Next(NextFor{Follower: 2, BytesMax: 1000})
-	if err != nil || !ok || next.Message.End != 0 || next.End != 2 {
-		t.Fatalf("next: %+v, %v, %v", next, ok, err)
+	next, ok := p.Next(NextFor{Follower: 2, BytesMax: 1000})
+	if !ok || next.Message.End != 0 || next.End != 2 {
+		t.Fatalf("next: %+v, %v", next, ok)
 	}
 	ack.End, ack.Normal = 2, true
 	p.Receive(2, ack, nil)
@@ -224,8 +223,8 @@ func TestNextOfAClosedLogIsNothing(t *testing.T) {
 	p.Receive(2, replica.Message{Kind: replica.Ack, Stream: position.Stream}, nil)
 	<-peers.woken
 	require.NoError(t, p.log().Close())
-	if next, ok, err := p.Next(NextFor{Follower: 2, BytesMax: 1000}); ok || err != nil {
-		t.Errorf("next: %+v, %v, %v", next, ok, err)
+	if next, ok := p.Next(NextFor{Follower: 2, BytesMax: 1000}); ok {
+		t.Errorf("next: %+v, %v", next, ok)
 	}
 	if err := p.failure(); err != nil {
 		t.Errorf("the partition has failed: %v", err)
@@ -263,7 +262,7 @@ type outdatedLease struct{ expiredLease }
 
 func (outdatedLease) Await(context.Context) bool { return true }
 
-// A consumer is not sent a corrupt batch if other replicas have it intact: this replica is reported as damaged instead.
+// A consumer is not sent a corrupt batch if other replicas have it intact: the segment is noted as damaged instead.
 func TestCorruptBatchesAreNotRead(t *testing.T) {
 	mem := vfs.NewMem()
 	n := newNode(t, mem)
@@ -283,7 +282,7 @@ func TestCorruptBatchesAreNotRead(t *testing.T) {
 	if !errors.Is(err, ErrOffline) {
 		t.Errorf("read: %v", err)
 	}
-	if alarms := n.set.Alarms(); len(alarms) != 1 || alarms[0].Kind != nodeinfo.DamagedReplica || alarms[0].Path != "/data/t-0" {
-		t.Errorf("alarms: %+v", alarms)
+	if damage := p.log().Damage(); len(damage) != 1 {
+		t.Errorf("damage: %+v", damage)
 	}
 }

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -129,21 +128,13 @@ func (c *scrubber) pass(ctx context.Context) {
 		if name := p.name.String(); name != c.name {
 			c.name, c.offset = name, 0
 		}
-		known := c.table.entry(p.name).loss
-		whole := c.offset == 0
-		err := reader.Check(p.log(), c.offset, func(step storage.ScrubStep) error { return c.pace(ctx, step) })
-		switch {
+		switch err := c.check(ctx, &reader, p); {
 		case ctx.Err() != nil:
 			c.save()
 			return
 		case errors.Is(err, storage.ErrFenced):
 			return
-		case err == nil && whole:
-			p.endDamage(known)
 		case err == nil, errors.Is(err, storage.ErrClosed): // deleted, or moved: a move checks what it copies
-		case isDamage(err):
-			c.dir.scrubbed.update(func(s *storage.ScrubStats) { s.Damaged++ })
-			p.reportDamage(err)
 		default:
 			complete = false
 			c.logger.Warn("The background check could not read a log; the next pass tries again", "partition", p.name, "error", err)
@@ -158,18 +149,22 @@ func (c *scrubber) pass(ctx context.Context) {
 	}
 }
 
-// endDamage ends an only replica's alarm about a segment, after a check of the whole log has found nothing, as when retention has
-// removed the segment. before is the loss that was known when the check began. Other replicas are replaced instead.
-func (p *Partition) endDamage(before loss) {
-	damage, ok := errors.AsType[*storage.CorruptError](before.cause)
-	if !ok || before.kind != lifecycle.PartlyUnreadable || filepath.Ext(damage.Path) != ".log" || p.state.Load().ReplicaCount() > 1 {
-		return
-	}
-	p.set.table.update(p.name, func(e *entry) {
-		if errors.Is(e.loss.cause, damage) {
-			e.loss = loss{}
+// check checks a log from the current offset on. It reports damage, and goes on behind the damaged segment.
+func (c *scrubber) check(ctx context.Context, reader *storage.Scrubber, p *Partition) error {
+	log := p.log()
+	for end := log.EndOffset(); ; {
+		err := reader.Check(log, c.offset, func(step storage.ScrubStep) error { return c.pace(ctx, step) })
+		if !isDamage(err) {
+			return err
 		}
-	})
+		c.dir.scrubbed.update(func(s *storage.ScrubStats) { s.Damaged++ })
+		p.reportDamage(err)
+		segment, _ := log.NoteDamage(err)
+		if segment.To <= c.offset || segment.To >= end {
+			return nil
+		}
+		c.offset = segment.To
+	}
 }
 
 // remaining returns the directory's partitions that this pass has not finished, in order.

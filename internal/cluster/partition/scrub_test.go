@@ -124,7 +124,7 @@ func TestScrubSurvivesAnyProgressFile(t *testing.T) {
 	})
 }
 
-func TestScrubAlarmOfAnOnlyReplicaLastsAsLongAsTheDamage(t *testing.T) {
+func TestScrubNotesDamageForAsLongAsItLasts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n, _ := scrubbedNode(t)
 		f, err := n.fs.OpenReadWrite("data/t-0/00000000000000000000.log")
@@ -134,9 +134,9 @@ func TestScrubAlarmOfAnOnlyReplicaLastsAsLongAsTheDamage(t *testing.T) {
 		require.NoError(t, err)
 		for run, lasts := range []time.Duration{30 * time.Second, 70 * time.Second, time.Hour} { // the first ends in the other log
 			stop := n.startScrub(stepPerSecond)
-			got, alarms := n.scrubbedAfter(lasts), n.set.Alarms()
-			if got.Damaged == 0 || len(alarms) != 1 || !strings.Contains(alarms[0].Remedy, "chronik log repair") {
-				t.Errorf("run %d: %+v, alarms %+v", run, got, alarms)
+			got, damage := n.scrubbedAfter(lasts), n.partition().log().Damage()
+			if got.Damaged == 0 || len(damage) != 1 {
+				t.Errorf("run %d: %+v, damage %+v", run, got, damage)
 			}
 			if lasts < time.Hour {
 				stop()
@@ -145,8 +145,8 @@ func TestScrubAlarmOfAnOnlyReplicaLastsAsLongAsTheDamage(t *testing.T) {
 		n.produce(n.partition(), AcksAll, "it still serves")
 		n.expireAll()
 		n.scrubbedAfter(time.Hour)
-		if alarms := n.set.Alarms(); len(alarms) > 0 {
-			t.Errorf("after retention has removed the segment: %+v", alarms)
+		if damage := n.partition().log().Damage(); len(damage) > 0 {
+			t.Errorf("after retention has removed the segment: %+v", damage)
 		}
 	})
 }

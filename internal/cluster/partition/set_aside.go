@@ -58,7 +58,8 @@ func (r *Asides) mayBeNeeded(a storage.Aside) bool {
 	}
 	return slices.ContainsFunc(names, func(name model.TopicPartition) bool {
 		e := r.table.entry(name)
-		return e.offline != nil || e.loss.kind != lifecycle.NoLoss || e.partition != nil && !e.partition.State().Trusts(r.node)
+		return e.offline != nil || e.loss.kind != lifecycle.NoLoss ||
+			e.partition != nil && (!e.partition.State().Trusts(r.node) || e.partition.log().LacksRecords())
 	})
 }
 

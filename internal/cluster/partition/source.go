@@ -65,10 +65,11 @@ func (c Source) Tiers() (policy.Tiers, error) {
 
 // ReadLocal is a tier.Source over the local log: it returns whole batches from [from, to), at least one, and the aborted
 // transactions that have records in them. It checks no role, so the caller has to know that the records are committed.
-// The caller also verifies the checksums, and passes a failure to ReportDamage.
 func (c Source) ReadLocal(from, to model.Offset, maxBytes int, buf []byte) ([]byte, []storage.Aborted, model.Offset, error) {
 	read, err := onLog(c.p, func(l *storage.Log) (storage.ReadResult, error) {
-		return l.Read(storage.Read{From: from, To: to, MaxBytes: maxBytes, MinOneBatch: true, Committed: true, Sequential: true, Buffer: buf})
+		return l.Read(storage.Read{
+			From: from, To: to, MaxBytes: maxBytes, MinOneBatch: true, Committed: true, Verify: true, Sequential: true, Buffer: buf,
+		})
 	})
 	if err != nil {
 		return nil, nil, from, fmt.Errorf("read %s at %d: %w", c.p.name, from, c.p.ReportDamage(err))
@@ -76,13 +77,16 @@ func (c Source) ReadLocal(from, to model.Offset, maxBytes int, buf []byte) ([]by
 	return read.Batches, read.Aborted, read.NextOffset, nil
 }
 
-// ReportDamage has this replica dropped if err says that its log is corrupt and there are other replicas. Then it returns
-// ErrOffline, and otherwise err.
+// ReportDamage has the log repaired if err says that it is corrupt. If there are other replicas it then returns ErrOffline, so that a
+// client tries again, and otherwise err.
 func (p *Partition) ReportDamage(err error) error {
-	if !isDamage(err) {
+	if err == nil || !isDamage(err) {
 		return err
 	}
-	return p.verifyRead(nil, 0, err)
+	if p.reportDamage(err); p.State().ReplicaCount() > 1 {
+		return ErrOffline
+	}
+	return err
 }
 
 // Epochs returns where the leader epochs of the local log begin.

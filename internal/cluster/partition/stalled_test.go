@@ -54,9 +54,9 @@ func (l *laggingFollower) acknowledges(end model.Offset) {
 // sendBatch has the leader send one batch, and returns its end.
 func (l *laggingFollower) sendBatch() model.Offset {
 	l.t.Helper()
-	o, ok, err := l.p.Next(NextFor{Follower: 2, BytesMax: 1})
-	if !ok || err != nil {
-		l.t.Fatalf("nothing is sent: %v", err)
+	o, ok := l.p.Next(NextFor{Follower: 2, BytesMax: 1})
+	if !ok {
+		l.t.Fatal("nothing is sent")
 	}
 	return o.End
 }

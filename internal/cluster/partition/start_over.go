@@ -57,7 +57,7 @@ func (p *Partition) sendStartOvers() {
 	p.mu.startOvers = nil
 	switch {
 	case isDamage(err):
-		p.goOfflineLocked(err)
+		p.reportDamage(err) // the followers ask again
 		return
 	case errors.Is(err, storage.ErrClosed), errors.Is(err, storage.ErrFenced):
 		return

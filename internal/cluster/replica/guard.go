@@ -118,7 +118,7 @@ func (r *Replica) checkOwnStart(other model.NodeID, itsStart, itsEnd model.Offse
 	}
 }
 
-// Unreadable tells a leader that its log is damaged where a follower has to go on. Nothing more is sent to that follower.
+// Unreadable tells a leader that its log is damaged where a follower has to go on. Nothing is sent to that follower until ReadAgain.
 //
 // A lost follower leaves the ISR at once, since it cannot catch up. With the ISR {leader, whole, lost}, an election without the
 // leader lacks an answer; with {leader, whole} it does not, so the whole replica can take over and repair both.
@@ -131,5 +131,12 @@ func (r *Replica) Unreadable(follower model.NodeID, now time.Time) {
 	if !r.trusted(r.view.index(follower)) {
 		p.caughtUp = now.Add(-r.lagMax)
 		r.checkISR(now)
+	}
+}
+
+// ReadAgain ends Unreadable, if the follower still has the stream that it had then.
+func (r *Replica) ReadAgain(follower model.NodeID, stream Stream) {
+	if p := r.progressOf(follower); p != nil && p.stream == stream {
+		p.ready = true
 	}
 }

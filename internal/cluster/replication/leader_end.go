@@ -282,14 +282,10 @@ func (f *leaderEnd) gather(to *frame, bytesMax int) {
 			break
 		}
 		to.bytes = append(to.bytes, make([]byte, entryHeaderBytes)...)
-		next, ok, err := d.partition.Next(partition.NextFor{
+		next, ok := d.partition.Next(partition.NextFor{
 			Follower: f.follower, BytesMax: most, Buffer: to.bytes[len(to.bytes):len(to.bytes):cap(to.bytes)],
 			Files: f.files && bytesMax > pushBytesMax,
 		})
-		if err != nil {
-			f.streams.options.Logger.Warn("A partition cannot be sent to its follower",
-				"partition", d.partition.Name(), "follower", f.follower, "error", err)
-		}
 		if !ok {
 			to.bytes = to.bytes[:at]
 			continue

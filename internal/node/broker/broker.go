@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/relay"
+	"github.com/chronik/chronik/internal/cluster/repair"
 	"github.com/chronik/chronik/internal/cluster/restore"
 	"github.com/chronik/chronik/internal/cluster/restorepoint"
 	"github.com/chronik/chronik/internal/coordinator"
@@ -77,6 +78,7 @@ type Broker struct {
 	tiered         *tiered // nil: the node has no object store
 	partitions     *partition.Set
 	relay          *relay.Relay
+	repairs        *repair.Service
 	restores       *restore.Service
 	budget         *coordinator.Budget
 	producers      *storage.ProducerBudget
@@ -287,6 +289,7 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 		running.start("remote reads", b.tiered.bucket.Run)
 	}
 	running.start("partitions", b.partitions.Run)
+	running.start("repairs", b.repairs.Run)
 	running.start("restore", b.restores.Run)
 	// The coordinators run before the metadata is applied: it tells them which
 	// partitions to load.
@@ -363,6 +366,7 @@ func (b *Broker) build(ctx context.Context) error {
 		return err
 	}
 	b.relay = b.newRelay()
+	b.repairs = repair.New(b.relay, b.disks, b.logger)
 	b.restores = b.newRestores()
 	b.budget = coordinator.NewBudget(b.config.CoordinatorUserBytesMax, b.logger.With("component", "groups"))
 	b.shares = b.newShares()

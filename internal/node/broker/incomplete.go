@@ -14,7 +14,7 @@ import (
 
 // Alarms returns the present faults of this node's storage.
 func (b *Broker) Alarms() []nodeinfo.Alarm {
-	return append(b.partitions.Alarms(), b.fitnessAlarms()...)
+	return slices.Concat(b.partitions.Alarms(), b.repairs.Alarms(), b.fitnessAlarms())
 }
 
 // markIncomplete durably records that the replicas may lack their newest records, and logs why.

@@ -91,6 +91,8 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.folder().Handle(ctx, body)
 	case membership.KindRepair:
 		return h.b.copier().HandleRepair(ctx, body)
+	case membership.KindSegment:
+		return h.b.repairs.Handle(ctx, body)
 	case membership.KindMirrorLeaders:
 		return h.b.mirrors.Leaders.Handle(ctx, body)
 	case membership.KindMirrorGroups:

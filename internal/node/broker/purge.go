@@ -37,10 +37,12 @@ func (b *Broker) wakePurger() {
 
 // purgeSoftDeleted asks the controller to purge soft-deleted topics when their grace period is over, or when a
 // disk of this node needs their space (ADR 28), until ctx ends. Every node does this, so none has to know who the
-// controller is. Records that are in the object store make room first, since nothing is lost with them.
+// controller is. Damaged files and records that are in the object store make room first, since nothing is lost
+// with them.
 func (b *Broker) purgeSoftDeleted(ctx context.Context) error {
 	future := make(futureDeletions)
 	for ctx.Err() == nil {
+		b.partitions.Asides.MakeRoom()
 		b.evictCopied(ctx)
 		var due <-chan time.Time
 		image := b.appliedImage.Load()

@@ -34,6 +34,7 @@ var loggerOfPackage = map[string]string{
 	"internal/cluster/membership":      "membership",
 	"internal/mirror":                  "mirror",
 	"internal/cluster/partition":       "partition",
+	"internal/cluster/repair":          "partition",
 	"internal/cluster/peer":            "peer",
 	"internal/metadata/quorum":         "quorum",
 	"internal/cluster/replication":     "replication",

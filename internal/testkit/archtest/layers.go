@@ -20,7 +20,7 @@ func layers() [][]string {
 		folder("log", "journal pacing segment", "storage tier", "datadir"),
 		folder("metadata", "balance meta", "controller", "kraft quorum"),
 		folder("cluster", "lifecycle peer replica throttle tiering/policy", "partition", "membership replication", "balancer bootstrap relay",
-			"tiering", "restorepoint", "restore"),
+			"repair tiering", "restorepoint", "restore"),
 		folder("coordinator", "coordinatortest", "sharestate", "group share transaction"),
 		folder("client"),
 		folder("mirror"),

@@ -18,18 +18,18 @@ func TestTheBackgroundCheckRepairsAFollowerAndALeader(t *testing.T) {
 	c := StartCluster(t, logger(t), []int{1, 2, 3}, "log.scrub.interval.ms=50")
 	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
 	produce(t, c, "t", 30)
-	for i, node := range []*Broker{c.Nodes[1], c.Nodes[0]} {
+	for _, node := range []*Broker{c.Nodes[1], c.Nodes[0]} {
 		flipFirstBatch(t, node)
-		require.Until(t, "the replica is set aside, and in sync again", func() bool {
-			aside, _ := filepath.Glob(filepath.Join(node.Dir, "t-0.*-damaged"))
+		require.Until(t, "the segment is set aside, and the replica is in sync", func() bool {
+			aside, _ := filepath.Glob(filepath.Join(node.Dir, "t-0.*-damaged", "*.log"))
 			p := node.Image().Topics.ByName("t").Partitions[0]
-			return len(aside) == 1 && int(p.LeaderEpoch) > i && len(p.ISR) == clusterSize && len(p.Lost) == 0
+			return len(aside) == 1 && len(p.ISR) == clusterSize && len(p.Lost) == 0
 		})
 	}
 	wantThirtyOnEach(t, c)
 }
 
-// Whichever is found first, it may be told to copy from the other.
+// Whichever is found first, it may ask the other first.
 func TestOneWholeReplicaRepairsTwoDamagedOnes(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, logger(t), []int{1, 2, 3}, "log.scrub.interval.ms=50")
@@ -38,11 +38,11 @@ func TestOneWholeReplicaRepairsTwoDamagedOnes(t *testing.T) {
 	flipFirstBatch(t, c.Nodes[0])
 	flipFirstBatch(t, c.Nodes[1])
 	require.Until(t, "both are set aside, and in sync again", func() bool {
-		first, _ := filepath.Glob(filepath.Join(c.Nodes[0].Dir, "t-0.*-damaged"))
-		second, _ := filepath.Glob(filepath.Join(c.Nodes[1].Dir, "t-0.*-damaged"))
+		first, _ := filepath.Glob(filepath.Join(c.Nodes[0].Dir, "t-0.*-damaged", "*.log"))
+		second, _ := filepath.Glob(filepath.Join(c.Nodes[1].Dir, "t-0.*-damaged", "*.log"))
 		return len(first) > 0 && len(second) > 0 && !slices.ContainsFunc(c.Nodes[:], func(node *Broker) bool {
 			p := node.Image().Topics.ByName("t").Partitions[0]
-			return p.LeaderEpoch < 3 || len(p.ISR) < clusterSize || len(p.Lost) > 0
+			return len(p.ISR) < clusterSize || len(p.Lost) > 0
 		})
 	})
 	wantThirtyOnEach(t, c)

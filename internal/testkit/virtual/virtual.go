@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -144,6 +145,9 @@ func (n *Node) Stop() {
 
 // Image is the metadata as the node has it.
 func (n *Node) Image() *meta.Image { return n.process.Broker.Image() }
+
+// Alarms returns the alarms that the node raises.
+func (n *Node) Alarms() []nodeinfo.Alarm { return n.process.Broker.Alarms() }
 
 // Dial connects to an address in the node's network. It is the DialSource of a node that mirrors this one.
 func (n *Node) Dial(ctx context.Context, address string) (net.Conn, error) {

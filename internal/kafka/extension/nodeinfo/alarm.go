@@ -23,7 +23,7 @@ type AlarmKind string
 
 // The kinds of alarms.
 const (
-	// DamagedReplica is a replica that lacks records or has unreadable ones, and has not been replaced.
+	// DamagedReplica is a replica that lacks records or has unreadable ones, and has not been repaired.
 	DamagedReplica AlarmKind = "damaged_replica"
 	// CommittedRecordsKept means that a leader lacks committed records which this node has, for no recorded reason.
 	CommittedRecordsKept AlarmKind = "committed_records_kept"
