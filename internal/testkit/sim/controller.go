@@ -68,11 +68,11 @@ func (p *process) heartbeat() {
 	})
 }
 
-// fitness returns the node's report. It knows at once whom it cannot reach, which a real node has to find out.
+// fitness returns the node's report. It knows at once that its disk is slow and whom it cannot reach, which real nodes have to find out.
 func (p *process) fitness() *controller.Fitness {
 	report, self := new(controller.Fitness), p.node.index
-	if p.node.disk.full {
-		report.Grade = controller.Unwritable
+	if p.node.disk.slow > 0 {
+		report.Grade = controller.Slow
 	}
 	for i, n := range p.c.nodes {
 		if i != self && (p.c.net.blocked[self][i] || p.c.net.blocked[i][self]) {
