@@ -170,7 +170,7 @@ func (r *reconciler) assign(s *subject) {
 	}
 	if s.plan.Loss == lifecycle.Incomplete && s.facts.Loss != lifecycle.Incomplete {
 		s.loss.cause = fmt.Errorf("the directory %s is missing, or has no log", s.name)
-		if s.facts.Unused {
+		if s.facts.Unused && !s.facts.OnlyWithRemote {
 			s.loss.cause = errReplicaMissing
 		}
 	}
