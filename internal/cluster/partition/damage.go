@@ -32,7 +32,8 @@ const unreadablePause = 500 * time.Millisecond
 
 // pauseSendingLocked handles a failure to read the batches that a follower needs next. The leader goes on serving all else, and tries
 // again: the error may pass, or the segment be repaired.
-func (p *Partition) pauseSendingLocked(follower model.NodeID, stream replica.Stream, err error) {
+func (s *Streams) pauseSendingLocked(follower model.NodeID, stream replica.Stream, err error) {
+	p := s.p
 	if isDamage(err) {
 		p.reportDamage(err)
 	} else {

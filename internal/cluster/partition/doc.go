@@ -16,7 +16,7 @@
 // A log may move to another log directory while it is in use (moves.go). Partition.log returns
 // the log that is in use.
 //
-// Lock order: Partition.moving → storage's cleaning lock → Partition.receiving → Partition.role →
+// Lock order: Partition.moving → storage's cleaning lock → Streams.receiving → Partition.role →
 // storage's locks → Partition.mu → the table's lock, or recentBuffer.mu.
 // The role lock is held shared during an append, I/O included.
 // Otherwise the leadership could change in the middle of the append, and a record be written

@@ -79,7 +79,7 @@ func (p *Partition) applyOneInMemoryLocked(e *replica.Effect, sender Sender) {
 		if p.set.debug && e.Message.Kind == replica.Ack {
 			p.set.logger.Debug("ACK sent to leader", "partition", p.name, "offset", e.Message.End, "leader", e.Node)
 		}
-		if !p.awaitsProducersLocked(e.Node, &e.Message) {
+		if !p.Streams.awaitsProducersLocked(e.Node, &e.Message) {
 			p.set.options.Peers.Send(e.Node, p, e.Message, sender)
 		}
 	case replica.SaveNormal:
@@ -145,7 +145,7 @@ func (p *Partition) applyToLog(e replica.Effect, payload []byte) error {
 		}
 		return err
 	case replica.Append:
-		return p.appendFollower(payload)
+		return p.Streams.appendFollower(payload)
 	case replica.AdvanceStart:
 		return p.log().FollowStart(e.Offset)
 	case replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply, replica.ReportLoss:

@@ -113,7 +113,7 @@ func TestAFollowersPositionDuringADeletionShowsNoLoss(t *testing.T) {
 		if _, err := p.followStart(&to); err != nil {
 			t.Fatal(err)
 		}
-		p.Receive(2, replica.Message{Kind: replica.Position, Stream: replica.Stream{BrokerEpoch: 1, Number: 1}, End: 3}, nil)
+		p.Streams.Receive(2, replica.Message{Kind: replica.Position, Stream: replica.Stream{BrokerEpoch: 1, Number: 1}, End: 3}, nil)
 		if lost := n.set.table.entry(p.name).loss.kind != lifecycle.NoLoss; lost == decided {
 			t.Errorf("the deletion is decided: %t; the leader reports a loss: %t", decided, lost)
 		}

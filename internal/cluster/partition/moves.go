@@ -312,8 +312,8 @@ func catchUp(ctx context.Context, copied *storage.Move) error {
 // switchTo has a copy of the log take over. Meanwhile nobody appends and the role does not
 // change. Readers finish in the old log and go on in the new one.
 func (p *Partition) switchTo(to *directory, copied *storage.Move) error {
-	p.receiving.Lock()
-	defer p.receiving.Unlock()
+	p.Streams.receiving.Lock()
+	defer p.Streams.receiving.Unlock()
 	p.role.Lock()
 	defer p.role.Unlock()
 	if err := p.failure(); err != nil {

@@ -141,7 +141,7 @@ func TestMoveIsRedirectedWhileItsCopyTakesOver(t *testing.T) {
 		n.append(p, AcksLeader, "x")
 		at := map[string]string{"home": p.Directory(), "away": other(p.Directory())}
 		n.runMoves()
-		p.receiving.Lock() // holds the copy up
+		p.Streams.receiving.Lock() // holds the copy up
 		asked := strings.Fields("away " + turns)
 		for i, where := range asked {
 			require.NoError(t, n.set.Moves.AlterDirectory(moving, at[where]))
@@ -151,7 +151,7 @@ func TestMoveIsRedirectedWhileItsCopyTakesOver(t *testing.T) {
 				n.set.Moves.mu.Unlock()
 			}
 		}
-		p.receiving.Unlock()
+		p.Streams.receiving.Unlock()
 		n.awaitMoves()
 		p.moving.Lock() // a move that has been cancelled too late is none of Moves
 		last := at[asked[len(asked)-1]]

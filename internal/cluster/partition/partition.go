@@ -30,6 +30,7 @@ type Partition struct {
 	values atomic.Pointer[settings.TopicValues]
 
 	// These parts have state of their own. Lookup, Mirror and Source return the others.
+	Streams  Streams
 	Eviction Eviction
 	refiller refiller
 	catchUps catchUps
@@ -51,10 +52,6 @@ type Partition struct {
 	// detached is set once the Set has taken this partition out of service. From then on no normal epoch is saved for it.
 	detached atomic.Bool
 
-	// receiving is held while a leader's message is applied, disk included: one at a time, even
-	// if an older stream has not quite ended.
-	receiving sync.Mutex
-
 	// deferredEffects has the effects that are queued behind a disk effect in progress. Only one event at a time can
 	// have disk effects (needsDisk), and it owns this slice.
 	deferredEffects []replica.Effect
@@ -67,11 +64,6 @@ type Partition struct {
 		durable   waiters // wait for replica.Acknowledgeable
 		watches   map[*Watch]struct{}
 		failed    error // final: the disk failed or the partition is closed
-		// pausedUntil is the time until which this follower ignores its leader, after data that it could not append.
-		pausedUntil time.Time
-		// startOvers has the replies to followers that still need a producer snapshot. It is not nil while the
-		// partition is in Set.startOvers.
-		startOvers map[model.NodeID]replica.Message
 		// tick is the replica's timer, and tickAt when it expires; zero if it is not set.
 		tick   *time.Timer
 		tickAt time.Time
@@ -110,7 +102,7 @@ type State struct {
 
 func newPartition(s *Set, name model.TopicPartition, topic model.TopicID) *Partition {
 	p := &Partition{name: name, topic: topic, set: s}
-	p.Eviction.p, p.refiller.p, p.catchUps.p = p, p, p
+	p.Streams.p, p.Eviction.p, p.refiller.p, p.catchUps.p = p, p, p, p
 	p.state.Store(&State{
 		Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch},
 		Remote:    new(model.RemoteLog), Mirrored: new(model.MirroredLog),

@@ -55,15 +55,15 @@ type follower struct {
 // follow begins a session at the log's start.
 func follow(p *Partition, number uint32) *follower {
 	stream := replica.Stream{BrokerEpoch: 1, Number: number}
-	p.Receive(2, replica.Message{Kind: replica.Position, Stream: stream, LastEpoch: model.NoLeaderEpoch}, nil)
+	p.Streams.Receive(2, replica.Message{Kind: replica.Position, Stream: stream, LastEpoch: model.NoLeaderEpoch}, nil)
 	f := &follower{p: p, ack: replica.Message{Kind: replica.Ack, Stream: stream}}
-	p.Receive(2, f.ack, nil)
+	p.Streams.Receive(2, f.ack, nil)
 	return f
 }
 
 func (f *follower) has(end model.Offset) {
 	f.ack.End, f.ack.Normal = end, true
-	f.p.Receive(2, f.ack, nil)
+	f.p.Streams.Receive(2, f.ack, nil)
 }
 
 // BenchmarkNext is a leader's read for a follower: 64 KiB of batches of 4 KiB.
@@ -81,7 +81,7 @@ func BenchmarkNext(b *testing.B) {
 			streams++
 			follow(p, streams)
 		}
-		next, ok := p.Next(NextFor{Follower: 2, BytesMax: bytes, Buffer: buffer})
+		next, ok := p.Streams.Next(NextFor{Follower: 2, BytesMax: bytes, Buffer: buffer})
 		if !ok || len(next.Batches) == 0 {
 			b.Fatalf("%+v, %v", next.Message, ok)
 		}
@@ -94,13 +94,13 @@ func BenchmarkReceive(b *testing.B) {
 	_, p, peers := benchmarkPartition(b, 2, self)
 	position := <-peers.first
 	m := replica.Message{Kind: replica.Agreed, Stream: position.Stream, Epoch: position.Epoch}
-	p.Receive(2, m, nil)
+	p.Streams.Receive(2, m, nil)
 	m.Kind = replica.Data
 	sent := benchmarkBatch()
 	b.SetBytes(int64(len(sent)))
 	for b.Loop() {
 		sent.SetBaseOffset(m.End)
-		p.Receive(2, m, sent)
+		p.Streams.Receive(2, m, sent)
 		m.HighWatermark, m.End = m.End, m.End+1
 	}
 	if end := p.log().EndOffset(); end != m.End {
@@ -119,7 +119,7 @@ func BenchmarkCommit(b *testing.B) {
 		sent.SetBaseOffset(0) // as a client sends it
 		pending, err := p.Append(sent, Append{Acks: AcksAll, Epoch: model.NoLeaderEpoch})
 		require.NoError(b, err)
-		next, ok := p.Next(NextFor{Follower: 2, BytesMax: cap(buffer), Buffer: buffer})
+		next, ok := p.Streams.Next(NextFor{Follower: 2, BytesMax: cap(buffer), Buffer: buffer})
 		if !ok || next.End != pending.EndOffset {
 			b.Fatalf("%+v, %v", next.Message, ok)
 		}

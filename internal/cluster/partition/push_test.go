@@ -72,9 +72,9 @@ func TestAcknowledgementsShareAPush(t *testing.T) {
 		replicas := []model.NodeID{2, self}
 		n.apply(&meta.PartitionRecord{Topic: topicID, Index: i, Partition: meta.Partition{Replicas: replicas, ISR: replicas, Leader: 2}})
 		p, m := n.set.Find(topicID, i), replica.Message{Kind: replica.Agreed, Stream: peers.await(t, replica.Position).Stream}
-		p.Receive(2, m, nil)
+		p.Streams.Receive(2, m, nil)
 		m.Kind = replica.Data
-		p.Receive(2, m, stamped(0, 0, "a"))
+		p.Streams.Receive(2, m, stamped(0, 0, "a"))
 	}
 	n.startDisk()
 	got := []string{<-peers.events, <-peers.events, <-peers.events, <-peers.events}

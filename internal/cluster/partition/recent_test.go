@@ -38,7 +38,7 @@ func TestRecentBufferKeepsTheNewestBytes(t *testing.T) {
 func drain(t *testing.T, p *Partition, bytesMax int) (sent []byte) {
 	t.Helper()
 	for more := true; more; {
-		next, ok := p.Next(NextFor{Follower: 2, BytesMax: bytesMax})
+		next, ok := p.Streams.Next(NextFor{Follower: 2, BytesMax: bytesMax})
 		if !ok {
 			t.Fatalf("next: %t", ok)
 		}
@@ -91,7 +91,7 @@ func TestRecentBatchesAreSentFromMemory(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, record.Batch(drain(t, p, 1000)).CheckCRC())
 	follow(p, 2)
-	if _, sent := p.Next(NextFor{Follower: 2, BytesMax: 1000}); sent || len(p.log().Damage()) != 1 {
+	if _, sent := p.Streams.Next(NextFor{Follower: 2, BytesMax: 1000}); sent || len(p.log().Damage()) != 1 {
 		t.Error("a new session is not served from the file")
 	}
 }
@@ -102,15 +102,15 @@ func TestRecentBatchesEndWithTheLeaderEpoch(t *testing.T) {
 	n, peers := withFakePeers(t)
 	p := n.create(self, 2, 3)
 	stream := replica.Stream{BrokerEpoch: 1, Number: 1}
-	p.Receive(2, replica.Message{Kind: replica.Position, Stream: stream, Epoch: 2, LastEpoch: model.NoLeaderEpoch}, nil)
+	p.Streams.Receive(2, replica.Message{Kind: replica.Position, Stream: stream, Epoch: 2, LastEpoch: model.NoLeaderEpoch}, nil)
 	n.append(p, AcksNone, "truncated")
 	n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: 3})
 	m := replica.Message{Kind: replica.Agreed, Stream: peers.await(t, replica.Position).Stream, Epoch: 1}
-	p.Receive(3, m, nil)
+	p.Streams.Receive(3, m, nil)
 	m.Kind = replica.Data
-	p.Receive(3, m, stamped(0, 1, "kept"))
+	p.Streams.Receive(3, m, stamped(0, 1, "kept"))
 	n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: self})
-	p.Receive(2, replica.Message{Kind: replica.Ack, Stream: stream, Epoch: 2}, nil)
+	p.Streams.Receive(2, replica.Message{Kind: replica.Ack, Stream: stream, Epoch: 2}, nil)
 	wantSentAsLogged(t, p, 1000)
 }
 

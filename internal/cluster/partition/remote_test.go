@@ -52,9 +52,9 @@ func (n *node) uploadBatches(end model.Offset, batches ...[]byte) *meta.RemoteLo
 func replicate(t *testing.T, p *Partition, peers *fakePeers, start, end model.Offset, batches []byte) {
 	position := peers.await(t, replica.Position)
 	m := replica.Message{Kind: replica.Agreed, Stream: position.Stream, Epoch: position.Epoch, End: start, StartOver: start > 0}
-	p.Receive(2, m, nil)
+	p.Streams.Receive(2, m, nil)
 	m.Kind, m.Start, m.HighWatermark = replica.Data, start, end
-	p.Receive(2, m, batches)
+	p.Streams.Receive(2, m, batches)
 }
 
 func anyReplicaFrom(from model.Offset) Read {
@@ -147,7 +147,7 @@ func TestAFollowerKeepsItsLogUntilTheMetadataHasTheLeadersStart(t *testing.T) {
 	n, peers := withBucket(t)
 	p := n.create(2, self)
 	replicate(t, p, peers, 0, 1, stamped(0, 0, "a"))
-	p.Reconnect(2)
+	p.Streams.Reconnect(2)
 	replicate(t, p, peers, 5, 6, stamped(5, 0, "f"))
 	n.expectBatchAt(p, 0, 0)
 	p.mu.Lock()

@@ -2,6 +2,7 @@ package partition
 
 import (
 	"errors"
+	"sync"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -10,89 +11,29 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// Peers carries messages to the other replicas. Its methods are called with a partition's lock
-// held: they must neither block nor call the partition. Messages may be lost; then Peers calls
-// Reconnect.
-type Peers interface {
-	// Send sends a message to the partition's replica on a node. It replaces an earlier message
-	// to that replica that has not been sent yet.
-	Send(to model.NodeID, p *Partition, m replica.Message, by Sender)
-	// SendStartOver is Send for a leader's Agreed that has the follower start over with these producers.
-	SendStartOver(to model.NodeID, p *Partition, m replica.Message, producers []byte)
-	// Wake says that Next has something for a follower.
-	Wake(follower model.NodeID, p *Partition, due Due, by Sender)
-	// PushToFollower and PushToLeader send what Send and Wake were called for with CallerSends.
-	// They are called with none of the partition's locks held, and do not wait: what cannot be
-	// sent at once is left to the stream.
-	PushToFollower(model.NodeID)
-	PushToLeader(model.NodeID)
-	// Opened says that a partition can be found from now on. It is called with no lock held, and
-	// may call the partition.
-	Opened(p *Partition)
-	// Resigned says that this node's leadership of a partition has ended, also if a new one
-	// begins: followers will not acknowledge what they were sent.
-	Resigned(p *Partition)
-	// Forget says that a partition is deleted.
-	Forget(p *Partition)
+// Streams is a partition's end of the replication streams: it takes the other replicas' messages, and gives followers their batches.
+type Streams struct {
+	p *Partition
+	// receiving is held while a leader's message is applied, disk included: one at a time, even
+	// if an older stream has not quite ended.
+	receiving sync.Mutex
+
+	// Partition.mu guards the rest.
+
+	// pausedUntil is the time until which this follower ignores its leader, after data that it could not append.
+	pausedUntil time.Time
+	// startOvers has the replies to followers that still need a producer snapshot. It is not nil while the
+	// partition is in Set.startOvers.
+	startOvers map[model.NodeID]replica.Message
 }
-
-// Sender says which goroutine sends something to another node.
-type Sender uint8
-
-const (
-	// StreamSends wakes the stream's own goroutine.
-	StreamSends Sender = iota
-	// CallerSends wakes nobody: the caller pushes once it has released its lock. On an idle
-	// machine that saves 40 µs of the 640 in which three nodes sync a record.
-	CallerSends
-)
-
-// Due says what Next has for a follower.
-type Due struct {
-	// Batches is set if there are batches. Otherwise there is only a new high watermark or log
-	// start, which may wait for the next batches for a while.
-	Batches bool
-	// Outside is set if no commit waits for the follower (replica.Outside). Every change of it is
-	// reported while there are batches.
-	Outside bool
-}
-
-// Controller takes a partition's ISR changes and election answers to the controller. Its methods are called with the
-// partition's lock held and must not block. Delivery is not guaranteed.
-type Controller interface {
-	// Propose proposes another ISR.
-	Propose(topic model.TopicID, partition model.Partition, change replica.Change)
-	// Answer answers an election.
-	Answer(topic model.TopicID, partition model.Partition, answer replica.Answer)
-}
-
-// singleNode is the Peers and the Controller of a single node, which has nothing to send: an ISR of one never changes, and
-// its leader is elected without being asked.
-type singleNode struct{}
-
-func (singleNode) Send(model.NodeID, *Partition, replica.Message, Sender) {}
-
-// SendStartOver is Send for an Agreed message that tells the follower to start over, with the producer snapshot to
-// start from.
-func (singleNode) SendStartOver(model.NodeID, *Partition, replica.Message, []byte) {}
-func (singleNode) Wake(model.NodeID, *Partition, Due, Sender)                      {}
-func (singleNode) PushToFollower(model.NodeID)                                     {}
-func (singleNode) PushToLeader(model.NodeID)                                       {}
-func (singleNode) Opened(*Partition)                                               {}
-
-// Resigned says that this node's leader epoch of a partition has ended, even if it leads the next one too. Followers
-// will not acknowledge what they were sent in the old epoch.
-func (singleNode) Resigned(*Partition)                                    {}
-func (singleNode) Forget(*Partition)                                      {}
-func (singleNode) Propose(model.TopicID, model.Partition, replica.Change) {}
-func (singleNode) Answer(model.TopicID, model.Partition, replica.Answer)  {}
 
 // Receive applies a message from another replica. The payload has the batches of Data, or the producers
 // of an Agreed that says to start over. What cannot be used is asked for again.
-func (p *Partition) Receive(from model.NodeID, m replica.Message, payload []byte) {
+func (s *Streams) Receive(from model.NodeID, m replica.Message, payload []byte) {
+	p := s.p
 	switch m.Kind {
 	case replica.Position, replica.Ack:
-		p.receiveAsLeader(from, m)
+		s.receiveAsLeader(from, m)
 		return
 	case replica.Diverged, replica.Agreed, replica.Data:
 	}
@@ -100,18 +41,18 @@ func (p *Partition) Receive(from model.NodeID, m replica.Message, payload []byte
 	if m.Kind == replica.Data {
 		m.NewestEpoch, err = newestEpoch(payload)
 	}
-	p.receiving.Lock()
-	defer p.receiving.Unlock()
+	s.receiving.Lock()
+	defer s.receiving.Unlock()
 	p.role.RLock()
 	defer p.role.RUnlock()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
-	if p.mu.failed != nil || now.Before(p.mu.pausedUntil) {
+	if p.mu.failed != nil || now.Before(s.pausedUntil) {
 		return
 	}
 	if m.StartOver && p.Eviction.delayStartOverLocked(m.End, now) {
-		p.pauseLocked(from, now)
+		s.pauseLocked(from, now)
 		return
 	}
 	if err == nil {
@@ -119,7 +60,7 @@ func (p *Partition) Receive(from model.NodeID, m replica.Message, payload []byte
 		err = p.applyLocked(payload, StreamSends, now)
 	}
 	if err != nil {
-		p.refuseLocked(from, err, now)
+		s.refuseLocked(from, err, now)
 	}
 }
 
@@ -129,22 +70,22 @@ const refusedPause = time.Second
 
 // refuseLocked handles data that could not be appended: after a pause the follower asks the leader for it again.
 // Other partitions keep using the stream meanwhile.
-func (p *Partition) refuseLocked(leader model.NodeID, err error, now time.Time) {
-	if errors.Is(err, storage.ErrFenced) || errors.Is(err, storage.ErrClosed) || p.pauseIfFullLocked(err, now) {
+func (s *Streams) refuseLocked(leader model.NodeID, err error, now time.Time) {
+	if errors.Is(err, storage.ErrFenced) || errors.Is(err, storage.ErrClosed) || s.pauseIfFullLocked(err, now) {
 		return // a fenced or full disk is reported elsewhere
 	}
 	if _, damaged := errors.AsType[*storage.CorruptError](err); damaged { // of the log's file, not of the batches
-		p.reportDamage(err)
+		s.p.reportDamage(err)
 	}
-	p.set.logger.Warn("The follower cannot append the leader's batches; it asks for them again",
-		"partition", p.name, "leader", leader, "error", err)
-	p.pauseLocked(leader, now)
+	s.p.set.logger.Warn("The follower cannot append the leader's batches; it asks for them again",
+		"partition", s.p.name, "leader", leader, "error", err)
+	s.pauseLocked(leader, now)
 }
 
 // pauseLocked makes the follower ignore its leader for refusedPause, and then send its position again.
-func (p *Partition) pauseLocked(leader model.NodeID, now time.Time) {
-	p.mu.pausedUntil = now.Add(refusedPause)
-	time.AfterFunc(refusedPause, func() { p.Reconnect(leader) })
+func (s *Streams) pauseLocked(leader model.NodeID, now time.Time) {
+	s.pausedUntil = now.Add(refusedPause)
+	time.AfterFunc(refusedPause, func() { s.Reconnect(leader) })
 }
 
 // newestEpoch returns the greatest leader epoch of whole batches.
@@ -160,7 +101,8 @@ func newestEpoch(batches []byte) (model.LeaderEpoch, error) {
 	return newest, nil
 }
 
-func (p *Partition) receiveAsLeader(from model.NodeID, m replica.Message) {
+func (s *Streams) receiveAsLeader(from model.NodeID, m replica.Message) {
+	p := s.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.failed != nil {
@@ -178,7 +120,8 @@ func (p *Partition) receiveAsLeader(from model.NodeID, m replica.Message) {
 
 // Reconnect says that the stream to a node is a new one. If that node leads the partition, the
 // follower sends its position again.
-func (p *Partition) Reconnect(leader model.NodeID) {
+func (s *Streams) Reconnect(leader model.NodeID) {
+	p := s.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.failed != nil || p.mu.replica.View().Leader != leader {
@@ -216,7 +159,8 @@ type NextFor struct {
 
 // Next returns what to send to a follower, and counts it as sent. ok is false if there is
 // nothing, or if the leadership has just ended.
-func (p *Partition) Next(n NextFor) (o Outgoing, ok bool) {
+func (s *Streams) Next(n NextFor) (o Outgoing, ok bool) {
+	p := s.p
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	o.Message, ok = p.mu.replica.Next(n.Follower)
@@ -226,14 +170,14 @@ func (p *Partition) Next(n NextFor) (o Outgoing, ok bool) {
 	o.End = o.Message.End
 	end := p.log().EndOffset()
 	if o.End >= o.Message.Start && o.End < end {
-		err := p.fillLocked(&o, n, end)
+		err := s.fillLocked(&o, n, end)
 		switch {
 		case errors.Is(err, storage.ErrOffsetOutOfRange):
 			return o, false // truncated or deleted meanwhile, which wakes the stream
 		case errors.Is(err, storage.ErrClosed), errors.Is(err, storage.ErrFenced):
 			return o, false // the topic is deleted, or the disk is fenced, which is reported elsewhere
 		case err != nil:
-			p.pauseSendingLocked(n.Follower, o.Message.Stream, err)
+			s.pauseSendingLocked(n.Follower, o.Message.Stream, err)
 			return o, false
 		}
 	}
@@ -251,32 +195,32 @@ func (p *Partition) Next(n NextFor) (o Outgoing, ok bool) {
 
 // fillLocked fills o with the batches from o.End on: from memory if they are recent, and otherwise from the log, with
 // mu released meanwhile.
-func (p *Partition) fillLocked(o *Outgoing, n NextFor, end model.Offset) error {
-	if batches, next := p.mu.recent.read(&p.set.recent, n.Buffer[:0], o.End, n.BytesMax); next > o.End {
+func (s *Streams) fillLocked(o *Outgoing, n NextFor, end model.Offset) error {
+	if batches, next := s.p.mu.recent.read(&s.p.set.recent, n.Buffer[:0], o.End, n.BytesMax); next > o.End {
 		o.Batches, o.End = batches, next
 		return nil
 	}
-	p.mu.Unlock()
-	defer p.mu.Lock()
-	return p.readForFollower(o, n, end)
+	s.p.mu.Unlock()
+	defer s.p.mu.Lock()
+	return s.readForFollower(o, n, end)
 }
 
 // readForFollower fills o with the batches from o.End on. It verifies their CRCs, except for FileRecords, which never
 // came from the disk. The follower verifies all.
-func (p *Partition) readForFollower(o *Outgoing, n NextFor, end model.Offset) error {
+func (s *Streams) readForFollower(o *Outgoing, n NextFor, end model.Offset) error {
 	r := storage.Read{From: o.End, To: end, MaxBytes: n.BytesMax, MinOneBatch: true, Verify: true, Buffer: n.Buffer}
-	if n.Files && o.End > p.log().LatestEpochStart() {
-		lent, err := onLog(p, func(l *storage.Log) (*storage.FileRecords, error) { return l.ReadFileRecords(r) })
+	if n.Files && o.End > s.p.log().LatestEpochStart() {
+		lent, err := onLog(s.p, func(l *storage.Log) (*storage.FileRecords, error) { return l.ReadFileRecords(r) })
 		if lent != nil && err == nil { // Read finds what else there is, errors too
 			o.File, o.End = lent, lent.NextOffset
 			return nil
 		}
 	}
-	read, err := onLog(p, func(l *storage.Log) (storage.ReadResult, error) { return l.Read(r) })
+	read, err := onLog(s.p, func(l *storage.Log) (storage.ReadResult, error) { return l.Read(r) })
 	if err != nil {
 		return err
 	}
-	o.Batches, o.End = p.log().MarkEpochs(o.End, read.Batches), read.NextOffset
+	o.Batches, o.End = s.p.log().MarkEpochs(o.End, read.Batches), read.NextOffset
 	return nil
 }
 

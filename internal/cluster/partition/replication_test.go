@@ -75,7 +75,7 @@ func TestFollowerAppendsWhatItsLeaderSends(t *testing.T) {
 	to := func(m replica.Message, batches []byte) {
 		t.Helper()
 		m.Stream, m.Epoch = position.Stream, position.Epoch
-		p.Receive(2, m, batches)
+		p.Streams.Receive(2, m, batches)
 	}
 	to(replica.Message{Kind: replica.Agreed}, nil)
 	if ack := peers.await(t, replica.Ack); ack.End != 0 {
@@ -101,15 +101,15 @@ func TestFollowerRefusesADamagedBatch(t *testing.T) {
 	p := n.create(2, self)
 	position := peers.await(t, replica.Position)
 	agreed := replica.Message{Kind: replica.Agreed, Stream: position.Stream, Epoch: position.Epoch}
-	p.Receive(2, agreed, nil)
+	p.Streams.Receive(2, agreed, nil)
 	damaged := stamped(0, 0, "a")
 	damaged[len(damaged)-1] ^= 1
 	data := replica.Message{Kind: replica.Data, Stream: position.Stream, Epoch: position.Epoch}
-	p.Receive(2, data, damaged)
+	p.Streams.Receive(2, data, damaged)
 	if end := p.Offsets().End; end != 0 {
 		t.Errorf("the log ends at %d", end)
 	}
-	p.Reconnect(2)
+	p.Streams.Reconnect(2)
 	if again := peers.await(t, replica.Position); again.Stream == position.Stream {
 		t.Error("no new stream was started")
 	}
@@ -125,24 +125,24 @@ func TestLeaderWaitsForAQuorum(t *testing.T) {
 		t.Fatalf("acknowledged by the leader alone: %v", err)
 	}
 	position := replica.Message{Kind: replica.Position, Stream: replica.Stream{BrokerEpoch: 1, Number: 1}, LastEpoch: model.NoLeaderEpoch}
-	p.Receive(2, position, nil)
+	p.Streams.Receive(2, position, nil)
 	if agreed := peers.await(t, replica.Agreed); agreed.End != 0 {
 		t.Fatalf("agreed at %d", agreed.End)
 	}
-	if _, ok := p.Next(NextFor{Follower: 2, BytesMax: 1000}); ok {
+	if _, ok := p.Streams.Next(NextFor{Follower: 2, BytesMax: 1000}); ok {
 		t.Fatal("data for a follower that has not said that it has cut its log")
 	}
 	ack := replica.Message{Kind: replica.Ack, Stream: position.Stream}
-	p.Receive(2, ack, nil)
+	p.Streams.Receive(2, ack, nil)
 	if follower := <-peers.woken; follower != 2 {
 		t.Fatalf("woke node %d", follower)
 	}
-	next, ok := p.Next(NextFor{Follower: 2, BytesMax: 1000})
+	next, ok := p.Streams.Next(NextFor{Follower: 2, BytesMax: 1000})
 	if !ok || next.Message.End != 0 || next.End != 2 {
 		t.Fatalf("next: %+v, %v", next, ok)
 	}
 	ack.End, ack.Normal = 2, true
-	p.Receive(2, ack, nil)
+	p.Streams.Receive(2, ack, nil)
 	require.NoError(t, n.wait(&pending))
 }
 
@@ -219,11 +219,11 @@ func TestNextOfAClosedLogIsNothing(t *testing.T) {
 	p := n.create(self, 2)
 	n.append(p, AcksNone, "a")
 	position := replica.Message{Kind: replica.Position, Stream: replica.Stream{BrokerEpoch: 1, Number: 1}, LastEpoch: model.NoLeaderEpoch}
-	p.Receive(2, position, nil)
-	p.Receive(2, replica.Message{Kind: replica.Ack, Stream: position.Stream}, nil)
+	p.Streams.Receive(2, position, nil)
+	p.Streams.Receive(2, replica.Message{Kind: replica.Ack, Stream: position.Stream}, nil)
 	<-peers.woken
 	require.NoError(t, p.log().Close())
-	if next, ok := p.Next(NextFor{Follower: 2, BytesMax: 1000}); ok {
+	if next, ok := p.Streams.Next(NextFor{Follower: 2, BytesMax: 1000}); ok {
 		t.Errorf("next: %+v, %v", next, ok)
 	}
 	if err := p.failure(); err != nil {

@@ -20,7 +20,7 @@ func cutByAnElection(t *testing.T, version meta.Version, decisions ...meta.Recor
 	p := n.create(self, 2, 3)
 	n.append(p, AcksNone, "in doubt")
 	n.apply(append([]meta.Record{&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: 3}}, decisions...)...)
-	p.Receive(3, replica.Message{Kind: replica.Agreed, Stream: peers.await(t, replica.Position).Stream, Epoch: 1}, nil)
+	p.Streams.Receive(3, replica.Message{Kind: replica.Agreed, Stream: peers.await(t, replica.Position).Stream, Epoch: 1}, nil)
 	if end := p.log().EndOffset(); end != 0 {
 		t.Fatalf("the log ends at %d", end)
 	}

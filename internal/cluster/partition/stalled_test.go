@@ -43,18 +43,18 @@ func withLaggingFollower(t *testing.T, name string, scenario func(*laggingFollow
 // beginStream starts a stream with an empty log at an offset.
 func (l *laggingFollower) beginStream(at model.Offset) {
 	l.stream.Number++
-	l.p.Receive(2, replica.Message{Kind: replica.Position, Stream: l.stream, Start: at, End: at, LastEpoch: model.NoLeaderEpoch}, nil)
+	l.p.Streams.Receive(2, replica.Message{Kind: replica.Position, Stream: l.stream, Start: at, End: at, LastEpoch: model.NoLeaderEpoch}, nil)
 	l.acknowledges(at)
 }
 
 func (l *laggingFollower) acknowledges(end model.Offset) {
-	l.p.Receive(2, replica.Message{Kind: replica.Ack, Stream: l.stream, End: end}, nil)
+	l.p.Streams.Receive(2, replica.Message{Kind: replica.Ack, Stream: l.stream, End: end}, nil)
 }
 
 // sendBatch has the leader send one batch, and returns its end.
 func (l *laggingFollower) sendBatch() model.Offset {
 	l.t.Helper()
-	o, ok := l.p.Next(NextFor{Follower: 2, BytesMax: 1})
+	o, ok := l.p.Streams.Next(NextFor{Follower: 2, BytesMax: 1})
 	if !ok {
 		l.t.Fatal("nothing is sent")
 	}

@@ -21,7 +21,7 @@ func completeStartOvers(ctx context.Context, waiting *workQueue[*Partition]) {
 	for partitions := range waiting.batches(ctx) {
 		for _, p := range partitions {
 			if ctx.Err() == nil {
-				p.sendStartOvers()
+				p.Streams.sendStartOvers()
 			}
 		}
 	}
@@ -29,18 +29,18 @@ func completeStartOvers(ctx context.Context, waiting *workQueue[*Partition]) {
 
 // awaitsProducersLocked holds back a message if it needs a producer snapshot, and reports whether it did. Any later
 // message to the same node replaces it.
-func (p *Partition) awaitsProducersLocked(to model.NodeID, m *replica.Message) bool {
+func (s *Streams) awaitsProducersLocked(to model.NodeID, m *replica.Message) bool {
 	// A follower of an older release accepts no snapshot, and at offset 0 there is no producer state yet.
 	needsSnapshot := m.StartOver && m.TakesProducers && m.End != 0
 	if !needsSnapshot {
-		delete(p.mu.startOvers, to)
+		delete(s.startOvers, to)
 		return false
 	}
-	if p.mu.startOvers == nil {
-		p.mu.startOvers = make(map[model.NodeID]replica.Message)
-		p.set.startOvers.add(p)
+	if s.startOvers == nil {
+		s.startOvers = make(map[model.NodeID]replica.Message)
+		s.p.set.startOvers.add(s.p)
 	}
-	p.mu.startOvers[to] = *m
+	s.startOvers[to] = *m
 	return true
 }
 
@@ -48,13 +48,14 @@ func (p *Partition) awaitsProducersLocked(to model.NodeID, m *replica.Message) b
 // and its follower asks again, if the log start offset has moved since the reply was made. It is also dropped if
 // compaction has removed tombstones or markers while the snapshot was computed: the snapshot could have an open
 // transaction whose marker the follower would never get.
-func (p *Partition) sendStartOvers() {
+func (s *Streams) sendStartOvers() {
+	p := s.p
 	_, removalsBefore := p.log().RemovedTombstones()
 	state, err := onLog(p, (*storage.Log).StartState)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	replies := p.mu.startOvers
-	p.mu.startOvers = nil
+	replies := s.startOvers
+	s.startOvers = nil
 	switch {
 	case isDamage(err):
 		p.reportDamage(err) // the followers ask again

@@ -39,6 +39,6 @@ func (f *leaderEnd) deliverEarly(p *partition.Partition) {
 	delete(f.mu.early, key)
 	f.mu.Unlock()
 	if kept {
-		p.Receive(f.follower, m, nil)
+		p.Streams.Receive(f.follower, m, nil)
 	}
 }

@@ -101,7 +101,7 @@ func (in *followerEnd) follow(ctx context.Context, stream Stream) error {
 		in.sender.setStream(nil)
 	}()
 	for p := range in.streams.options.Partitions.All() {
-		p.Reconnect(in.leader)
+		p.Streams.Reconnect(in.leader)
 	}
 	var buffer []byte
 	for {
@@ -127,7 +127,7 @@ func (in *followerEnd) receive(frame []byte) error {
 			return err
 		}
 		if p := in.streams.options.Partitions.Find(e.topic, e.partition); p != nil {
-			p.Receive(in.leader, e.message, e.batches)
+			p.Streams.Receive(in.leader, e.message, e.batches)
 			in.count(p, &e)
 		}
 		frame = rest
@@ -141,7 +141,7 @@ func (in *followerEnd) count(p *partition.Partition, e *entry) {
 		return
 	}
 	in.streams.options.Received(len(e.batches))
-	if len(e.batches) > 0 && p.ThrottledHere() {
+	if len(e.batches) > 0 && p.Streams.ThrottledHere() {
 		in.streams.options.ReceivedThrottled(len(e.batches))
 	}
 }

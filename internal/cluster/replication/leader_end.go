@@ -133,7 +133,7 @@ func (f *leaderEnd) receive(e entry) {
 		f.holdEarly(e)
 		return
 	}
-	p.Receive(f.follower, e.message, nil)
+	p.Streams.Receive(f.follower, e.message, nil)
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	switch e.message.Kind {
@@ -282,7 +282,7 @@ func (f *leaderEnd) gather(to *frame, bytesMax int) {
 			break
 		}
 		to.bytes = append(to.bytes, make([]byte, entryHeaderBytes)...)
-		next, ok := d.partition.Next(partition.NextFor{
+		next, ok := d.partition.Streams.Next(partition.NextFor{
 			Follower: f.follower, BytesMax: most, Buffer: to.bytes[len(to.bytes):len(to.bytes):cap(to.bytes)],
 			Files: f.files && bytesMax > pushBytesMax,
 		})

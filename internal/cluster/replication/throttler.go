@@ -102,7 +102,7 @@ func (t *throttler) apply(delta meta.Delta, image *meta.Image) {
 // flow returns which throttles apply to what a follower outside the ISR is sent.
 func (t *throttler) flow(p *partition.Partition, follower model.NodeID) throttle.Flow {
 	f := throttle.Flow{Follower: follower}
-	f.AsLeader, f.AsFollower = p.Throttled(follower)
+	f.AsLeader, f.AsFollower = p.Streams.Throttled(follower)
 	t.mu.Lock()
 	f.Paced = t.mu.moves.Has(p.Name(), follower, time.Now())
 	t.mu.Unlock()

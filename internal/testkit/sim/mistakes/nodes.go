@@ -13,7 +13,7 @@ func nodes() []Mistake {
 			Edit{storageDir + "/append_follower.go", `case want == l.start &&`, `case false &&`},
 		),
 		modelled("epochs-not-marked", "lets a follower assume that an epoch begins at the first batch left by compaction", "epoch",
-			Edit{partitionDir + "/replication.go", `p.log().MarkEpochs(o.End, read.Batches)`, `read.Batches`},
+			Edit{partitionDir + "/replication.go", `s.p.log().MarkEpochs(o.End, read.Batches)`, `read.Batches`},
 		),
 		modelled("tombstones-missed", "lets a follower continue that has missed a tombstone which the leader removed", "deleted-key",
 			Edit{replicaDir + "/position.go", `reply.End < removedTo && !p.continues`, `reply.End < removedTo && false`},
