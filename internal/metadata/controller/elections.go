@@ -381,11 +381,14 @@ func MinInsync(image *meta.Image, t *meta.Topic) (int, error) {
 	return values.MinInsyncReplicas, err
 }
 
-// best returns the member with the most up-to-date log. Among equals it prefers the fittest, one that is not leaving, and the first.
+// best returns the member with the most up-to-date log. Among equals it prefers one that is not leaving, the fittest, and the first.
 func best(answered []*member) *member {
 	winner := answered[0]
 	for _, m := range answered[1:] {
-		order := cmp.Or(compareLogs(&m.answer, &winner.answer), cmp.Compare(winner.grade, m.grade))
+		order := compareLogs(&m.answer, &winner.answer)
+		if order == 0 && winner.leaving == m.leaving {
+			order = cmp.Compare(winner.grade, m.grade)
+		}
 		if order > 0 || order == 0 && winner.leaving && !m.leaving {
 			winner = m
 		}

@@ -130,17 +130,22 @@ func (v Verdicts) grade(ref PartitionRef, p *meta.Partition, node model.NodeID) 
 	return grade
 }
 
-// hasBetter reports whether a member of the ISR that can be elected, and is not shutting down, has a better grade than a node.
+// staysElectable reports whether a member of the ISR can be elected, and is neither shutting down nor about to be removed.
+func staysElectable(image *meta.Image, p *meta.Partition, node model.NodeID) bool {
+	return mayLead(image, p, node) && !image.Brokers.ByID(node).Leaving && !(p.Replaced() && slices.Contains(p.Removing, node))
+}
+
+// hasBetter reports whether a member of the ISR that stays electable has a better grade than a node.
 func (v Verdicts) hasBetter(image *meta.Image, ref PartitionRef, p *meta.Partition, node model.NodeID) bool {
 	grade := v.grade(ref, p, node)
 	return grade != Fit && slices.ContainsFunc(p.ISR, func(n model.NodeID) bool {
-		return mayLead(image, p, n) && !image.Brokers.ByID(n).Leaving && v.grade(ref, p, n) < grade
+		return staysElectable(image, p, n) && v.grade(ref, p, n) < grade
 	})
 }
 
-// decidableBelow reports whether the members whose grade is better than a limit are enough to decide an election.
+// decidableBelow reports whether the members that stay, with a better grade than a limit, are enough to decide an election.
 func (v Verdicts) decidableBelow(image *meta.Image, ref PartitionRef, p *meta.Partition, limit Grade) bool {
-	better := filter(p.ISR, func(n model.NodeID) bool { return mayLead(image, p, n) && v.grade(ref, p, n) < limit })
+	better := filter(p.ISR, func(n model.NodeID) bool { return staysElectable(image, p, n) && v.grade(ref, p, n) < limit })
 	return len(better) >= isr.ElectionAnswers(len(p.ISR))
 }
 
@@ -173,8 +178,8 @@ func (v Verdicts) defersShrink(image *meta.Image, c *ISRChange, p *meta.Partitio
 	}
 	ref := PartitionRef{c.Topic, c.Partition}
 	dropsSuccessor := slices.ContainsFunc(p.ISR, func(n model.NodeID) bool {
-		return !slices.ContainsFunc(c.ISR, func(m ISRMember) bool { return m.Node == n }) && !slices.Contains(p.Removing, n) &&
-			mayLead(image, p, n) && !image.Brokers.ByID(n).Leaving && v.grade(ref, p, n) < Unreachable
+		return !slices.ContainsFunc(c.ISR, func(m ISRMember) bool { return m.Node == n }) &&
+			staysElectable(image, p, n) && v.grade(ref, p, n) < Unreachable
 	})
 	unreachable := v.grade(ref, p, p.Leader) >= Unreachable && v.decidableBelow(image, ref, p, Unreachable)
 	return dropsSuccessor && (v[p.Leader].doubted || unreachable)

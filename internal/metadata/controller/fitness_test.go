@@ -163,6 +163,14 @@ func TestEquallyBadBrokersKeepTheirLeaders(t *testing.T) {
 	}
 }
 
+func TestALeaderThatStopsHandsOverToAWorseReplica(t *testing.T) {
+	st := newFitnessScenario(t, "a 0 1")
+	st.said[1] = Fitness{Grade: Slow}
+	st.run(time.Second)
+	st.submit(LeaveBroker{Node: 0, Epoch: st.epoch(0)})
+	st.settlesOn("a", 1)
+}
+
 // Some faults show only while a replica leads.
 func TestAReplicaThatKeepsFailingReturnsEverLater(t *testing.T) {
 	st := newFitnessScenario(t, "a 0 1 2")
@@ -283,6 +291,8 @@ func TestHarmlessDelaysOfMetadataFenceNobody(t *testing.T) {
 	f("all are stuck", "0 1 2", func(st *fitnessScenario) {
 		st.stuckAt[1], st.stuckAt[2], st.stuckAt[3] = st.stuckAt[0], st.stuckAt[0], st.stuckAt[0]
 		st.run(time.Minute)
+		st.stuckAt = map[model.NodeID]uint64{0: st.stuckAt[0]} // it is the last to finish
+		st.run(time.Second)
 	})
 	f("a pause", "0 1 2", func(st *fitnessScenario) {
 		st.run(beatInterval)

@@ -88,7 +88,7 @@ func (s *Supervisor) allHaveReported() bool {
 }
 
 // hangs reports whether the broker's disk hangs while those of others do not.
-func (f *fitnessSession) hangs() bool { return f.slowDisk && f.disk.State == health.Hung }
+func (f *fitnessSession) hangs() bool { return f.slowDisk && f.disk != nil && f.disk.State == health.Hung }
 
 // judge takes the report in a heartbeat, and updates the broker's verdict. It is derived from the newest reports each time, and so
 // ends with its cause.
@@ -99,7 +99,7 @@ func (s *Supervisor) judge(now time.Time, h *Heartbeat, w *brokerSession) Verdic
 		report = *h.Fitness
 	}
 	f.slowDisk = s.hasWorseDisk(h, f.slowDisk || h.Yielding)
-	f.trackProgress(now, h, &report, s.image.Index)
+	s.trackProgress(now, h, &report, f)
 	f.leaseless += min(now.Sub(f.at), stallStepMax)
 	if !h.First || w.fenced || f.at.IsZero() {
 		f.leaseless = 0
@@ -177,16 +177,17 @@ func (s *Supervisor) hasWorseDisk(h *Heartbeat, had bool) bool {
 	return h.Disk.WorseThanMost(disks)
 }
 
-// trackProgress notes whether a broker has advanced towards the controller's image, which has the index newest.
-func (f *fitnessSession) trackProgress(now time.Time, h *Heartbeat, report *Fitness, newest uint64) {
-	switch {
+// trackProgress notes whether a broker has advanced towards the controller's image. Time in which the others have not applied that
+// either does not count: an image may keep all of them busy.
+func (s *Supervisor) trackProgress(now time.Time, h *Heartbeat, report *Fitness, f *fitnessSession) {
+	switch newest := s.image.Index; {
 	case f.at.IsZero() && report.Stale: // an earlier controller has waited long enough
 		f.awaited, f.stalled = newest, staleAfterSlow
 	case h.Applied >= f.awaited:
 		f.awaited, f.stalled = newest, 0
 	case h.Applied > f.applied, report.Applying != 0 && report.Applying != f.report.Applying:
 		f.stalled = 0
-	default:
+	case f.hangs(), s.othersAreAhead(h.Node, f):
 		f.stalled += min(now.Sub(f.at), stallStepMax)
 	}
 }
@@ -202,7 +203,11 @@ func (s *Supervisor) isStale(h *Heartbeat, f *fitnessSession) bool {
 	case h.Fitness == nil, f.stalled < staleAfter, f.stalled < staleAfterSlow && f.disk != nil && f.disk.State != health.Fine:
 		return false
 	}
-	return s.halfOfOthers(h.Node, func(other *fitnessSession) bool { return other.applied >= f.awaited })
+	return s.othersAreAhead(h.Node, f)
+}
+
+func (s *Supervisor) othersAreAhead(node model.NodeID, f *fitnessSession) bool {
+	return s.halfOfOthers(node, func(other *fitnessSession) bool { return other.applied >= f.awaited })
 }
 
 // missesAnswers reports whether a broker's heartbeats arrive, and their answers do not. It then hears of no metadata either.

@@ -95,6 +95,8 @@ type watchedVolume struct {
 
 func (v watchedVolume) Sync() error {
 	defer v.disk.begin(&v.disk.chores).Add(-1)
+	v.disk.volumeSyncs.Add(1)
+	defer v.disk.volumeSyncs.Add(-1)
 	return v.Volume.Sync()
 }
 

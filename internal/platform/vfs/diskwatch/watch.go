@@ -44,6 +44,7 @@ type disk struct {
 
 	// readOverdue is the number of consecutive samples in which the same read was under way.
 	readOverdue atomic.Int32
+	volumeSyncs atomic.Int32 // under way
 
 	timed, chores, reads inFlight
 	written, syncing     atomic.Int64
@@ -169,6 +170,7 @@ func (w *Watch) sample(now time.Time) (again bool) {
 		if wanted && !s.Pending && !s.Synced {
 			signal(d.probe)
 		}
+		w.changes.Add(uint64(d.volumeSyncs.Load()))
 		reading := d.sampleReads()
 		again = again || wanted || reading || s != health.Sample{}
 	}
@@ -213,6 +215,7 @@ func (w *Watch) Compare() {
 }
 
 // Changes returns how many files and directories have been created, opened for writing, renamed or removed, other than by probes.
+// The sync of a whole volume, which may take long on a healthy disk, counts once for each sample.
 func (w *Watch) Changes() uint64 { return w.changes.Load() }
 
 // noteChange counts an operation on a path for Changes, if it has succeeded.
