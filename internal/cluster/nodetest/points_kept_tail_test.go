@@ -34,7 +34,7 @@ func TestAKeptTailRefillsALostDisk(t *testing.T) {
 		n.uncover(copyDisabled())
 		n.loseDisk()
 		n.start()
-		wantReadable(t, n.Node, "0:first 1:second 2:third 3:new")
+		wantReadable(t, n.Node, "0:first 1:second 2:third 1000000003:new")
 	})
 }
 

@@ -50,7 +50,7 @@ func TestARefillPutsBackWhatACompactedLogHas(t *testing.T) {
 		n := newOutdatedNode(t, "compact")
 		n.deleteObjects("alpha")
 		n.start()
-		wantRecords(t, n.Node, n.store, "0:alpha 1:bravo 2:charlie 3:delta 4:new")
+		wantRecords(t, n.Node, n.store, "0:alpha 1:bravo 2:charlie 3:delta 1000000004:new")
 	})
 }
 
@@ -72,7 +72,7 @@ func TestARefillKeepsItsPartOfALostObject(t *testing.T) {
 		n := newOutdatedNode(t, policy)
 		n.deleteObjects("charlie")
 		n.start("remote.log.refill.timeout.ms=0")
-		wantRecords(t, n.Node, n.store, "0:alpha 1:bravo 3:delta 4:new")
+		wantRecords(t, n.Node, n.store, "0:alpha 1:bravo 3:delta 1000000004:new")
 	})
 }
 

@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
+	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
@@ -158,7 +159,7 @@ func TestALostDiskIsRefilledOnceTheStoreIsBack(t *testing.T) {
 		n.start()
 		awaitAlarm(t, n.Node, "waits to get")
 		n.store.SetHook(nil)
-		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:fourth 4:new")
+		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:fourth 1000000004:new")
 		require.Eventually(t, func() error {
 			if got, err := kadm.NewClient(n.Client()).FetchOffsets(t.Context(), "g"); got["t"][0].At != 2 {
 				return fmt.Errorf("the group has %v: %w", got, err)
@@ -170,7 +171,8 @@ func TestALostDiskIsRefilledOnceTheStoreIsBack(t *testing.T) {
 
 func TestARefillGivesUpOnlyWhatIsLostAndOnlyWhenAllowed(t *testing.T) {
 	for lost, want := range map[string]string{
-		"second": "0:first 2:third 3:new", "third": "0:first 1:second 3:new", "first": "1:second 2:third 3:new", "/points/": "0:first 1:new",
+		"second": "0:first 2:third 1000000003:new", "third": "0:first 1:second 1000000003:new",
+		"first": "1:second 2:third 1000000003:new", "/points/": "0:first 1000000001:new",
 	} {
 		virtual.Run(t, lost, func(t *testing.T) {
 			n := newSoleNode(t, "compact")
@@ -193,7 +195,7 @@ func TestARefillNeedsNoManifest(t *testing.T) {
 		n.loseDisk()
 		require.NoError(t, n.store.Delete(t.Context(), []string{root}))
 		n.start()
-		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:new")
+		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 1000000003:new")
 	})
 }
 
@@ -208,7 +210,7 @@ func TestRecordsWrittenAfterGivingUpOutliveAnOlderPoint(t *testing.T) {
 		n.store.SetHook(nil)
 		logger, lines := newLog(t)
 		n.Node = virtual.Start(t, broker.Options{FS: n.disk, Logger: logger, Store: n.store}, settings(never, "log.dirs="+logDir)...)
-		wantRecords(t, n.Node, n.store, "0:first 1:kept 2:new")
+		wantRecords(t, n.Node, n.store, "0:first 1000000001:kept 1000000002:new")
 		require.Until(t, "the loss is named", func() bool { return lines.Count("has gone on without records") > 0 })
 	})
 }
@@ -226,7 +228,7 @@ func TestACompactedLogOutlastsAnAbsentStore(t *testing.T) {
 		}
 		n.store = store
 		n.start()
-		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:new")
+		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 1000000003:new")
 	})
 }
 
@@ -243,7 +245,7 @@ func TestAShortenedLogWaitsForTheStore(t *testing.T) {
 		n.start()
 		awaitAlarm(t, n.Node, "waits to get")
 		n.store.SetHook(nil)
-		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:fourth 4:new")
+		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:fourth 1000000004:new")
 	})
 }
 
@@ -264,7 +266,7 @@ func TestARestoredClusterRefillsBeforeItsFirstPoint(t *testing.T) {
 		require.NoError(t, err)
 		n.loseDisk()
 		n.start()
-		if next := write(t, n.Client(producing()...), "new"); next != 3 {
+		if next := write(t, n.Client(producing()...), "new"); next != 3+storage.SkippedOffsets {
 			t.Errorf("the log goes on at %d", next)
 		}
 	})
@@ -311,7 +313,7 @@ func TestARefillTakesLostMarkersFromTheRemoteLog(t *testing.T) {
 		})
 		n.loseDisk()
 		n.start()
-		wantRecords(t, n.Node, n.store, "0:committed 4:new")
+		wantRecords(t, n.Node, n.store, "0:committed 1000000004:new")
 	})
 }
 
@@ -327,7 +329,7 @@ func TestARefillLeavesALargeRemoteLogInTheStore(t *testing.T) {
 		n.loseDisk()
 		n.start()
 		next := write(t, n.Client(producing()...), "new")
-		if topic := n.Image().Topics.ByName("t"); next != 24 || topic.StartOf(0) != 0 || topic.RemoteOf(0).LocalStart != 22 {
+		if topic := n.Image().Topics.ByName("t"); next != 24+storage.SkippedOffsets || topic.StartOf(0) != 0 || topic.RemoteOf(0).LocalStart != 22 {
 			t.Errorf("the log goes on at %d, and has %+v", next, topic.RemoteOf(0))
 		}
 	})
@@ -382,7 +384,7 @@ func TestAnOldCopyOfALogDirectoryIsRefilled(t *testing.T) {
 		n.start()
 		awaitAlarm(t, n.Node, "waits to get")
 		n.store.SetHook(nil)
-		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:fourth 4:new")
+		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:fourth 1000000004:new")
 	})
 }
 

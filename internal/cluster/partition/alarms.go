@@ -13,7 +13,7 @@ import (
 
 // Alarms returns the replicas that lack records, and the records that were set aside, in a fixed order.
 func (s *Set) Alarms() []nodeinfo.Alarm {
-	var all []nodeinfo.Alarm
+	all := possibleLossAlarms(s.options.PossibleLosses, s.image.Load())
 	for name, e := range s.table.troubled() {
 		if e.loss.kind != lifecycle.NoLoss {
 			all = append(all, s.Losses.alarm(name, e.loss))
@@ -23,7 +23,7 @@ func (s *Set) Alarms() []nodeinfo.Alarm {
 		all = append(all, r.alarm())
 	}
 	for _, a := range s.Asides.all() {
-		all = append(all, s.Asides.alarm(a))
+		all = append(all, a.Alarm())
 	}
 	slices.SortFunc(all, func(a, b nodeinfo.Alarm) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Path, b.Path))

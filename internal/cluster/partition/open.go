@@ -78,7 +78,7 @@ func (r *reconciler) open(s *subject) (*Partition, error) {
 		return nil, err
 	}
 	committed := r.normalEpochs.committedBefore(s.id)
-	if err := r.checkEnd(to, log.EndOffset(), committed); err != nil {
+	if err := r.checkEnd(to, at, log.EndOffset(), committed); err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
 	if recovered.BytesCut > 0 || recovered.SegmentsCut > 0 {
@@ -104,11 +104,14 @@ func (r *reconciler) open(s *subject) (*Partition, error) {
 var errEndsEarly = errors.New("the log ends too early")
 
 // checkEnd returns errEndsEarly if an election would rely on a log that lacks committed records. A mirror's cut may have removed them.
-// The only replica is left to storage.Open, since flush.ms and flush.messages allow it to lose its end.
-func (r *reconciler) checkEnd(to *placement, end, committed model.Offset) error {
+// An only replica goes on, with a possible loss.
+func (r *reconciler) checkEnd(to *placement, at *directory, end, committed model.Offset) error {
 	cut := to.view.Cut.Epoch > max(r.normalEpochs.of(to.id()), 0)
-	if end >= committed || cut || !to.next.Trusts(r.node) || to.next.ReplicaCount() == 1 {
+	if end >= committed || cut || !to.next.Trusts(r.node) {
 		return nil
+	}
+	if to.next.ReplicaCount() == 1 {
+		return noteShortOnlyReplica(r.options.PossibleLosses, to, at.CleanShutdown)
 	}
 	return fmt.Errorf("%w: at offset %d, and it had committed records up to %d", errEndsEarly, end, committed)
 }

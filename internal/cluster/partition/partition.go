@@ -183,6 +183,9 @@ func (p *Partition) applyRole(to *placement) error {
 	if err != nil {
 		return err
 	}
+	if err := skipLostOffsets(p, to); err != nil {
+		return err
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.failed != nil {

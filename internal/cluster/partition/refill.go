@@ -108,9 +108,7 @@ func (f *refiller) mayHaveLostEnd(to *placement) bool {
 	if p.log().EndOffset() < p.set.normalEpochs.committedBefore(p.id()) {
 		return true
 	}
-	unreplayed := func(a storage.Aside) bool { return a.Kind == storage.AsideUnreplayed }
-	return p.dir.Load().Rebooted &&
-		(settings.FlushRelaxed(to.values.FlushMessages, to.values.FlushInterval) || slices.ContainsFunc(p.set.Asides.all(), unreplayed))
+	return hasUnskippedLoss(p) || p.dir.Load().Rebooted && settings.FlushRelaxed(to.values.FlushMessages, to.values.FlushInterval)
 }
 
 // holdForRefill returns the placement to apply: to itself, or one without a leader while the log has to be refilled. It

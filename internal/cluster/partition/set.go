@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -60,6 +61,8 @@ type Options struct {
 	// Incomplete has to record durably that any replica may lack its newest records. Load calls it if the normal epochs are
 	// damaged, and fails if it is nil.
 	Incomplete func(why error) error
+	// PossibleLosses has the only replicas that may lack records; see possible_loss.go. It may be nil.
+	PossibleLosses *datadir.PossibleLosses
 	// DiskLost is set if an operator has declared a log directory lost. Partitions without a directory then begin anew.
 	DiskLost bool
 	// Damaged, if not nil, is called for a log that other replicas can replace, if the controller is too old to have that done.
@@ -185,7 +188,9 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	s.startsInMetadata.Store(s.options.Metadata != nil && image.Version.HasLogStarts())
 	s.image.Store(image)
 	s.Moves.setRate(image)
+	listPossibleLosses(s.host, image)
 	s.reconciler.apply(delta, image)
+	listPossibleLosses(s.host, image) // those that opening the logs has shown
 	if delta.Mirrors && s.options.Bucket != nil {
 		s.notifyTieredMirrors()
 	}

@@ -6,7 +6,6 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/cluster/replica"
-	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 )
@@ -61,23 +60,6 @@ func (r *Asides) mayBeNeeded(a storage.Aside) bool {
 		return e.offline != nil || e.loss.kind != lifecycle.NoLoss ||
 			e.partition != nil && (!e.partition.State().Trusts(r.node) || e.partition.log().LacksRecords())
 	})
-}
-
-func (r *Asides) alarm(a storage.Aside) nodeinfo.Alarm {
-	if a.Kind == storage.AsideUnreplayed && !r.hasOnlyReplica() {
-		a.Kind = storage.AsideDamaged // other replicas have its records
-	}
-	return a.Alarm()
-}
-
-// hasOnlyReplica reports whether this node has a partition that no other node has.
-func (r *Asides) hasOnlyReplica() bool {
-	for p := range r.table.all() {
-		if p.state.Load().ReplicaCount() == 1 {
-			return true
-		}
-	}
-	return false
 }
 
 // Unconfirmed returns the evicted records that wait for the object store to confirm them.

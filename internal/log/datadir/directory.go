@@ -190,6 +190,16 @@ func (d *Directory) RenewID() error {
 	return d.write(func(i *identity) { i.id = model.NewUUID() })
 }
 
+// CheckPresent returns an error if the directory has been removed, renamed or emptied.
+func (d *Directory) CheckPresent() error {
+	for _, name := range []string{MetaFile, MetaCopyFile} {
+		if _, err := d.fs.Stat(filepath.Join(d.Path, name)); !errors.Is(err, fs.ErrNotExist) {
+			return nil
+		}
+	}
+	return fmt.Errorf("%s was removed, renamed or emptied while the node was running: put it back", d.Path)
+}
+
 // Empty reports whether the node has not begun or joined a cluster yet.
 func (d *Directory) Empty() (bool, error) {
 	_, err := d.fs.Stat(filepath.Join(d.Path, MetadataLog))

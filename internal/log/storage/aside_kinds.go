@@ -21,8 +21,7 @@ type AsideKind uint8
 
 // The kinds, which asideRules describes.
 const (
-	AsideUnreplayed AsideKind = iota + 1
-	AsideDamaged
+	AsideDamaged AsideKind = iota + 1
 	AsideDiverged
 	AsideTruncated
 	AsideUnconfirmed
@@ -38,7 +37,6 @@ const (
 	divergedDirSuffix    = "-diverged"
 	strayDirSuffix       = "-stray"
 	unconfirmedDirSuffix = "-unconfirmed"
-	unreplayedDirSuffix  = "-unreplayed" + damagedDirSuffix
 
 	// MirroredAsideDir is the folder in the data directory where mirrors save the records that they truncate.
 	MirroredAsideDir = "mirror.truncated"
@@ -61,12 +59,6 @@ type asideRule struct {
 func asideRules() [asideKindsEnd]asideRule {
 	const produceAgain = "Produce again what is needed"
 	return [...]asideRule{
-		AsideUnreplayed: {
-			suffix: unreplayedDirSuffix, alarm: nodeinfo.DamagedReplica,
-			reason: "The journal was damaged or missing after a power loss. Partitions without another replica may have lost the " +
-				"records that were acknowledged last, and give their offsets to new ones.",
-			remedy: "Check the disk. Produce again what is missing, and then remove the directory.",
-		},
 		AsideDamaged: {
 			suffix: damagedDirSuffix, expires: true, alarm: nodeinfo.DamagedCopyKept,
 			reason: "Damaged files were set aside.",
@@ -136,7 +128,7 @@ func parseAside(name string) (a Aside, ok bool) {
 	if tp, ok := ParsePartitionDir(name[:dot]); ok && name[:dot] != MetadataLogDir {
 		a.Of = tp
 	}
-	for a.Kind = AsideUnreplayed; a.Kind <= AsideForeign; a.Kind++ {
+	for a.Kind = AsideDamaged; a.Kind <= AsideForeign; a.Kind++ {
 		rest, ok := strings.CutSuffix(name[dot+1:], a.Kind.rule().suffix)
 		if a.Kind.rule().expires {
 			a.Expires = parseExpiry(rest)

@@ -47,8 +47,11 @@ type DiskOptions struct {
 	OnLowSpace func()
 	// CleanShutdown is set if the directory had the mark of a clean shutdown.
 	CleanShutdown bool
-	// Rebooted is set if the machine has gone down under the last process, so that segments may lack what only the journal had.
-	Rebooted bool
+	// PowerLost is set if the machine has gone down under the last process, so that segments may lack what only the journal had.
+	PowerLost bool
+	// CheckDataDir is for a log directory beside the data directory, without which its logs cannot be used again. It is called before
+	// appends, at most once a millisecond, and an error fences the disk. It may be nil.
+	CheckDataDir func() error
 	// CountWith, if not nil, is the Disk of another directory, whose CommitStats include this
 	// one's.
 	CountWith *Disk
@@ -88,7 +91,7 @@ type Disk struct {
 	volumes            chan vfs.Volume // those not in use; nil if the file system cannot be synced as a whole; set by Run
 	separateSyncsUntil atomic.Int64    // until then logs are synced one by one, not by volume; Unix nanoseconds
 	cleanShutdown      bool            // DiskOptions.CleanShutdown
-	rebooted           bool            // DiskOptions.Rebooted
+	powerLost          bool            // DiskOptions.PowerLost
 	syncedAtStart      bool            // ReplayJournal has synced the whole file system
 	indexBytesRead     atomic.Int64    // see startIndexBytes
 	handles            handleCache
@@ -130,7 +133,7 @@ type Disk struct {
 // NewDisk makes a Disk; it starts nothing.
 func NewDisk(o DiskOptions) *Disk {
 	d := &Disk{
-		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown, rebooted: o.Rebooted,
+		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown, powerLost: o.PowerLost,
 		fenced: make(chan struct{}), commits: newCommits(),
 		commit: newQueue(), report: newQueue(), checkpointing: newQueue(),
 		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
@@ -142,6 +145,7 @@ func NewDisk(o DiskOptions) *Disk {
 		d.commits = o.CountWith.commits
 	}
 	d.producers, d.damaged = o.Producers, newDamagedLogs()
+	d.placeChecks.dataDir = o.CheckDataDir
 	d.journal.init(d)
 	d.handles.fs, d.handles.max = o.FS, cmp.Or(o.ReadFilesMax, readFilesMax)
 	d.space.setting, d.space.filled = o.Reserve, make(chan struct{}, 1)

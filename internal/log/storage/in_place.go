@@ -21,6 +21,9 @@ const (
 type placeChecks struct {
 	at    atomic.Int64 // the millisecond that count is about
 	count atomic.Int32
+	// dataDir is DiskOptions.CheckDataDir, and dataDirAt the millisecond of its last call.
+	dataDir   func() error
+	dataDirAt atomic.Int64
 }
 
 // take reports whether there is room for another check at this time.
@@ -43,6 +46,11 @@ func (l *Log) checkPlaceIfDue(now model.Timestamp) error {
 	p := &l.write.place
 	if since := now - p.checked; !l.disk.placeChecks.take(now) && !p.lost && max(since, -since) < placeCheckMillisecondsMax {
 		return nil
+	}
+	if c := &l.disk.placeChecks; c.dataDir != nil && c.dataDirAt.Swap(int64(now)) != int64(now) {
+		if err := c.dataDir(); err != nil {
+			return l.disk.fail("look for the data directory", err)
+		}
 	}
 	err := l.checkPlace()
 	news := err != nil && !p.lost

@@ -107,3 +107,14 @@ func TestRecordsBehindSealedDamageSurviveACrash(t *testing.T) {
 		t.Errorf("the log ends at %d in %d segments, after %d bytes were cut", end, len(after.log.segments), after.found.BytesCut)
 	}
 }
+
+func TestNothingIsAppendedWithoutTheDataDirectory(t *testing.T) {
+	b := newFixture(t, vfs.NewMem(), bigSegments())
+	b.disk.placeChecks.dataDir = func() error { _, err := b.fs.Stat("metadata"); return err }
+	b.must(b.fs.MkdirAll("metadata"))
+	b.append(1)
+	b.must(b.fs.Remove("metadata"))
+	if _, err := b.log.Append(values(1, "v"), Append{Now: testNow + 1}); !errors.Is(err, ErrFenced) {
+		t.Errorf("the append returns %v", err)
+	}
+}

@@ -66,7 +66,7 @@ func (d *Disk) readJournal() (*journal.Contents, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := contents.CheckComplete(); err != nil && !d.lacksManifests() && (!d.cleanShutdown || !contents.Empty()) {
+	if err := contents.CheckComplete(); err != nil && !d.replayedByRelease04(contents) && (!d.cleanShutdown || !contents.Empty()) {
 		return nil, err
 	}
 	if d.cleanShutdown {
@@ -75,7 +75,13 @@ func (d *Disk) readJournal() (*journal.Contents, error) {
 	return contents, nil
 }
 
-// lacksManifests reports whether most logs have no manifest. Then release 0.4 has run since this one, and has replayed the journal.
+// replayedByRelease04 reports whether that release has run since this one. It removes the manifests, but so does a copy without *.tmp
+// files. So where records are at stake, only a journal that it has written counts.
+func (d *Disk) replayedByRelease04(contents *journal.Contents) bool {
+	return d.lacksManifests() && (!d.powerLost || contents.IsOfRelease04())
+}
+
+// lacksManifests reports whether most logs have no manifest.
 func (d *Disk) lacksManifests() bool {
 	entries, _ := d.fs.ReadDir(d.dir) // in doubt it has not
 	lacking := 0                      // less those that have one
@@ -123,30 +129,10 @@ func (d *Disk) setJournalAside(damage error, lost func() error) error {
 	if err := lost(); err != nil {
 		return err
 	}
-	var err error
-	if d.rebooted {
-		err = d.keepUnreplayed()
-	}
-	if err == nil {
-		err = d.discardJournal(damagedDirSuffix)
-	}
-	if err != nil {
+	if err := d.discardJournal(damagedDirSuffix); err != nil {
 		return fmt.Errorf("set the damaged journal aside: %w", err)
 	}
 	return nil
-}
-
-// keepUnreplayed durably renames the journal's directory, or an empty one if it is missing. The name raises an alarm, so it has to
-// exist before the journal is retired.
-func (d *Disk) keepUnreplayed() error {
-	dir := filepath.Join(d.dir, journal.Dir)
-	if err := d.fs.MkdirAll(dir); err != nil {
-		return err
-	}
-	if err := d.fs.Rename(dir, fmt.Sprintf("%s.%s%s", dir, model.NewUUID(), unreplayedDirSuffix)); err != nil {
-		return err
-	}
-	return d.fs.SyncDir(d.dir)
 }
 
 // journalReplay is the state of ReplayJournal.

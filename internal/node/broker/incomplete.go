@@ -4,11 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
@@ -21,6 +24,40 @@ func (b *Broker) Alarms() []nodeinfo.Alarm {
 func (b *Broker) markIncomplete(why error) error {
 	b.logger.Warn("The data directory is damaged; replicas that have a leader elsewhere count again when they have caught up", "error", why)
 	return b.dir.MarkIncomplete()
+}
+
+// markJournalLost durably records that a log directory's journal cannot be replayed. The segments have its records unless the
+// machine has gone down.
+func (b *Broker) markJournalLost(dir *datadir.Directory) error {
+	if b.dir.Rebooted {
+		if err := b.addJournalLoss(dir); err != nil {
+			return err
+		}
+	}
+	return b.dir.MarkIncomplete()
+}
+
+func (b *Broker) addJournalLoss(dir *datadir.Directory) error {
+	reason := "The journal of " + dir.Absolute() + " was damaged or missing, and the machine may have lost power"
+	return b.dir.Losses.Add(reason, datadir.LossScope{LogDir: dir.Path})
+}
+
+// takeOverJournalAlarms turns the directories by which earlier releases record such a loss into possible losses.
+func (b *Broker) takeOverJournalAlarms() error {
+	for _, dir := range b.dirs.All() {
+		entries, err := b.fs.ReadDir(dir.Path)
+		for i := 0; i < len(entries) && err == nil; i++ {
+			if name, ok := strings.CutSuffix(entries[i].Name, "-unreplayed-damaged"); ok {
+				if err = b.addJournalLoss(dir); err == nil {
+					err = b.fs.Rename(filepath.Join(dir.Path, entries[i].Name), filepath.Join(dir.Path, name+"-damaged"))
+				}
+			}
+		}
+		if err != nil {
+			return fmt.Errorf("look for damaged journals in %s: %w", dir.Path, err)
+		}
+	}
+	return nil
 }
 
 // reportIncomplete has the replicas marked as lost if the data directory says that they may be incomplete. The node is registered
@@ -63,7 +100,9 @@ func (b standalone) leadLostPartitions(ctx context.Context) error {
 	if len(command.Elections) == 0 {
 		return nil
 	}
-	b.logger.Warn("Partitions that may lack their newest records are served again: there is no other replica", "partitions", len(command.Elections))
+	if err := b.dir.Losses.Add("An earlier release has found the data directory damaged", datadir.LossScope{}); err != nil {
+		return err
+	}
 	_, err := b.router.Submit(ctx, command)
 	return err
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"maps"
 	"slices"
-	"sync"
 
 	"golang.org/x/sync/errgroup"
 
@@ -30,10 +29,10 @@ func (b *Broker) newDisks() {
 			ReadFilesMax: max(b.files.reading()/len(all), 1), SendFilesMax: max(b.files.sending()/len(all), 1), WriteFiles: writeFiles,
 			SmallSegmentsMax:   b.smallSegmentsMax(dir.Path),
 			FollowerCacheBytes: b.config.Memory.AvailableBytes / followedShare / int64(len(all)), Failed: b.fail,
-			CleanShutdown: dir.Clean, Rebooted: b.dir.Rebooted, Producers: b.producers,
+			CleanShutdown: dir.Clean, PowerLost: b.dir.PowerLost, Producers: b.producers,
 		}
 		if len(b.disks) > 0 {
-			o.CountWith = b.disks[0]
+			o.CountWith, o.CheckDataDir = b.disks[0], b.dir.CheckPresent
 		}
 		b.disks = append(b.disks, storage.NewDisk(o))
 		if dir.KeepsKafkaFiles() {
@@ -47,10 +46,12 @@ func (b *Broker) newDisks() {
 // replayJournals completes the segments after a crash. If a journal is damaged or missing, any replica may lack its
 // newest records.
 func (b *Broker) replayJournals() error {
+	if err := b.takeOverJournalAlarms(); err != nil {
+		return err
+	}
 	var g errgroup.Group
-	lost := sync.OnceValue(b.dir.MarkIncomplete)
-	for _, disk := range b.disks {
-		g.Go(func() error { return disk.ReplayJournal(lost) })
+	for _, dir := range b.dirs.All() {
+		g.Go(func() error { return b.diskOf(dir).ReplayJournal(func() error { return b.markJournalLost(dir) }) })
 	}
 	return g.Wait()
 }

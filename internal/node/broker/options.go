@@ -35,7 +35,8 @@ func (b *Broker) partitionOptions() partition.Options {
 		},
 		LagMax:      b.config.Replication.LagMax,
 		RoleChanged: b.roleChanged, Metadata: b.router, DiskLost: b.dirs.DiskLost(), Incomplete: b.markIncomplete,
-		Shrunk: b.observability.replication.Shrunk, Expanded: b.observability.replication.Expanded,
+		PossibleLosses: b.dir.Losses,
+		Shrunk:         b.observability.replication.Shrunk, Expanded: b.observability.replication.Expanded,
 	}
 	if b.tiered != nil {
 		o.Bucket = b.tiered.bucket

@@ -36,7 +36,7 @@ func logs() []Mistake {
 		),
 		tested("sealed-at-point-believed", "trusts a segment that ends at the recovery point, although its end may be lost",
 			storageDir, "TestASegmentSealedAtTheRecoveryPointIsNotTrusted",
-			Edit{storageDir + "/recover.go", `segments[i+1].base < r.checkedPoint()`, `segments[i+1].base <= r.checkedPoint()`},
+			Edit{storageDir + "/recover.go", `return end < r.checkedPoint() ||`, `return end <= r.checkedPoint() ||`},
 		),
 	}
 }

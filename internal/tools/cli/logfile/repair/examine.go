@@ -19,10 +19,6 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/logfile/inspect"
 )
 
-// skippedOffsets is how many offsets are left out after a lost end that was not recorded exactly. A node records it about once a
-// minute, and no partition takes that many records meanwhile.
-const skippedOffsets = 1_000_000_000
-
 // plan is what a repair does.
 type plan struct {
 	report   Report
@@ -339,7 +335,7 @@ func (x *examination) findEnd(s *segmentPlan) error {
 	s.limit = max(known, x.End)
 	exact := x.End != model.NoOffset || x.clean && x.evidence.End == known
 	if !exact && (s.size < 0 || x.next < known || x.damage >= 0 && (x.clean || !x.isTorn(s))) {
-		s.limit += skippedOffsets
+		s.limit += storage.SkippedOffsets // a node records the end about once a minute
 		x.report.Skipped = &Range{known, s.limit - 1}
 	}
 	x.lose(s, s.limit)

@@ -349,7 +349,7 @@ func TestALostEnd(t *testing.T) {
 	h.repair(t, "clean", h.fs.Clone(), Range{0, h.end - 1})
 
 	remove(t, h.fs, "data/"+datadir.CleanFile)
-	if r := h.repair(t, "crashed", h.fs.Clone(), Range{0, h.end - 1}); r.End != h.end+skippedOffsets || r.Skipped.First != h.end {
+	if r := h.repair(t, "crashed", h.fs.Clone(), Range{0, h.end - 1}); r.End != h.end+storage.SkippedOffsets || r.Skipped.First != h.end {
 		t.Errorf("after a crash: %+v", r)
 	}
 	o := options(h.fs)
