@@ -150,7 +150,8 @@ func (n *Node) askNodes(ctx context.Context, all bool) (answers map[model.NodeID
 				h, err := n.askNode(ctx, node, address)
 				mu.Lock()
 				defer mu.Unlock()
-				if complete = complete && err == nil && len(h.Voters) > 0; err == nil {
+				complete = complete && err == nil && len(h.Voters) > 0
+				if err == nil {
 					answers[node] = h
 				}
 			})

@@ -91,6 +91,7 @@ func (n *Node) mayTakePart(ctx context.Context, answers map[model.NodeID]peer.He
 			if slices.Contains(newest.Voters, n.o.Node) {
 				_ = n.quorum.Outdated(ctx, fmt.Sprintf("node %d has applied entry %d, which no voter has", newest.Node, newest.Applied))
 			}
+			_ = retry.Sleep(ctx, surveyBackoff) // a survey makes the nodes that are asked take one too
 			return false
 		}
 		if wait := s.electionWait(!n.o.Dir.Clean); wait == 0 || n.start.waited(&n.start.electable) >= wait {

@@ -309,7 +309,7 @@ func (f *ActiveController) logUncleanElection(e *controller.UncleanElection) {
 
 const (
 	uncleanBySetting = "unclean.leader.election.enable"
-	uncleanByRequest = "requested by an operator"
+	uncleanByRequest = "requested by an operator, or by a cluster that was started from copies"
 )
 
 // logFencedLeadersLocked logs the partitions whose leader was fenced without a controlled shutdown. Every node

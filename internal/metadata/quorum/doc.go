@@ -49,7 +49,8 @@
 // older than what it has acknowledged, withdraws: it handles no message until it has replaced them with a copy from the
 // leader (withdraw.go; Quorum.Copy says why that is safe). It stays a voter or learner throughout. While it waits, one
 // more goroutine calls Repair.Fetch. Files that become unreadable after they were applied are replaced by a snapshot
-// from memory.
+// from memory. If most voters are outdated there is no leader, and the copy comes from the newest node (Quorum.CopyApplied). A node
+// that finds another history than its own stops (history.go).
 //
 // The only member has nobody to ask. It keeps a second copy of the image, and rebuilds its files from that (spare.go); one more
 // goroutine writes large copies. Where neither helps, Examine reads what is left, and a Replacement goes on from there.
