@@ -141,6 +141,16 @@ func (c *segmented) wantServed(from int, except ...int) {
 	}
 }
 
+func (c *segmented) trim(start int64) {
+	c.t.Helper()
+	var before kadm.Offsets
+	before.AddOffset("t", 0, start, -1)
+	require.Eventually(c.t, func() error {
+		results, err := kadm.NewClient(c.client).DeleteRecords(c.t.Context(), before)
+		return errors.Join(err, results.Error())
+	})
+}
+
 // failReads restarts a node on a disk that cannot read a segment while the result is set.
 func (c *segmented) failReads(node, base int) *atomic.Bool {
 	failing := new(atomic.Bool)
@@ -223,11 +233,55 @@ func TestRecordsThatAllReplicasLackAreReportedAndWritesGoOn(t *testing.T) {
 		c.Start(1)
 		c.awaitFault(lost, 1)
 
-		var before kadm.Offsets
-		before.AddOffset("t", 0, 6, -1)
-		_, err := kadm.NewClient(c.client).DeleteRecords(t.Context(), before)
-		require.NoError(t, err)
+		c.trim(6)
 		c.awaitFault("", 1, 2, 3)
+	})
+}
+
+// The second trim ends inside the damaged segment.
+func TestAnOnlyReplicaReportsItsDamageUntilThatIsTrimmed(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := newSegmented(t, nil, []int32{1})
+		c.remove(0, 1)
+		c.flip(1, 7)
+		c.awaitFault("2 segments are damaged", 1)
+		c.write(1)
+		c.Stop(1)
+		c.Start(1)
+		c.awaitFault("offsets 0 to 2 cannot be read", 1)
+		if remedy := c.Nodes[0].Alarms()[0].Remedy; !strings.Contains(remedy, "chronik log repair") || !strings.Contains(remedy, "--before 3") {
+			t.Errorf("the remedy is %q", remedy)
+		}
+		c.trim(3)
+		c.awaitFault("offsets 7 to 7 cannot be read", 1)
+		c.trim(8)
+		c.awaitFault("", 1)
+		c.wantServed(8)
+	})
+}
+
+// The other replicas have compacted the segment too, but have their own files.
+func TestACompactedSegmentIsRepaired(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := newSegmented(t, nil, []int32{1, 2, 3}, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01")
+		for range 2 {
+			time.Sleep(1100 * time.Millisecond)
+			require.NoError(t, c.client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("1"), Value: recordText(c.end)}).FirstErr())
+			c.end++
+		}
+		has := func(offset int) bool {
+			data, _ := vfs.ReadFile(c.Nodes[0].Disk, segmentAt(0), 1<<20) // it may be missing
+			return bytes.Contains(data, recordText(offset))
+		}
+		time.Sleep(time.Minute)
+		if has(1) || !has(2) {
+			t.Fatal("the first segment is not compacted")
+		}
+		c.remove(0, 1)
+		require.Until(t, "the segment is back", func() bool { return has(2) })
+		c.awaitFault("", 1)
+		c.wantServed(0, 1)
+		c.wantSetAside(1, 0)
 	})
 }
 
