@@ -15,7 +15,8 @@ func (r *Asides) MakeRoom() {
 				continue
 			}
 			if bytes, err := a.RemoveSegmentsBelow(Repairable{p}.Committed()); bytes > 0 || err != nil {
-				r.logger.Info("Removed damaged files that are copied again, since the disk is low on space", "dir", a.Path, "bytes", bytes, "error", err)
+				r.logger.Info("Removed damaged files that are copied again, since the disk is low on space",
+					"dir", a.Path, "bytes", bytes, "error", err)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func (r *reconciler) changeLog(s *subject) error {
 	return nil
 }
 
-// setDamageAside sets a damaged log aside. The segments before the damage stay if that is possible, and the log then needs no new directory.
+// setDamageAside sets a damaged log aside. The segments before the damage stay if that is possible, and then need no new directory.
 func (r *reconciler) setDamageAside(s *subject) error {
 	r.closeLog(s)
 	dir, shortened, err := s.at.Disk.SetDamagedEndAside(s.name, s.loss.cause)

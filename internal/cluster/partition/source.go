@@ -83,7 +83,8 @@ func (p *Partition) ReportDamage(err error) error {
 	if err == nil || !isDamage(err) {
 		return err
 	}
-	if p.reportDamage(err); p.State().ReplicaCount() > 1 {
+	p.reportDamage(err)
+	if p.State().ReplicaCount() > 1 {
 		return ErrOffline
 	}
 	return err

@@ -50,7 +50,8 @@ func (s *Service) alarmOf(replica partition.Repairable, log *storage.Log) []node
 			reasons = append(reasons, fmt.Sprintf("%d segments are damaged in all.", len(damage)))
 		}
 	}
-	if alarm.Reason = strings.Join(reasons, " "); len(reasons) == 0 {
+	alarm.Reason = strings.Join(reasons, " ")
+	if len(reasons) == 0 {
 		return nil
 	}
 	return []nodeinfo.Alarm{alarm}

@@ -107,7 +107,8 @@ func (a *attempt) rebuild(ctx context.Context) (decision, error) {
 	}
 	a.logger.Warn("Repaired a damaged segment", "partition", a.replica.Name(), "offsets", describe(a.offsets),
 		"bytes_fetched", b.fetched, "damaged_file_in", aside)
-	if _, a.failsAgain = a.log.NoteDamage(a.recheck(ctx)); a.failsAgain {
+	_, a.failsAgain = a.log.NoteDamage(a.recheck(ctx))
+	if a.failsAgain {
 		return decision{}, errFailsAgain
 	}
 	return decision{}, nil

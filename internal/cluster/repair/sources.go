@@ -81,14 +81,16 @@ func (s *sources) ask(ctx context.Context, n *need, want storage.Range, bytesMax
 		a := answer{source: from}
 		if !slices.Contains(s.silent, from) {
 			piece, err := s.askOne(ctx, from, want, bytesMax)
-			if a.tooOld = isTooOld(err); err == nil {
+			a.tooOld = isTooOld(err)
+			if err == nil {
 				a.piece = &piece
 			} else if !a.tooOld {
 				s.service.logger.Debug("a source of a repair has not answered", "partition", s.replica.Name(), "source", from, "error", err)
 				s.silent = append(s.silent, from)
 			}
 		}
-		if answers = append(answers, a); n.suffices(a.piece) {
+		answers = append(answers, a)
+		if n.suffices(a.piece) {
 			break
 		}
 	}

@@ -134,4 +134,5 @@
 // The first write or sync that fails fences the Disk. Every later operation of every log on it
 // returns ErrFenced, and so do all waits. Nothing is tried again: after a failed sync nobody knows
 // what is on the disk. A read that fails is damage of one segment, and the rest of the log goes on (damage.go).
+// repair.go replaces such a segment.
 package storage

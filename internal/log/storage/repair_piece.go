@@ -145,7 +145,8 @@ func (l *Log) readByName(v *view, i int, from model.Offset, bytesMax int) ([]byt
 		if err != nil {
 			return nil, err
 		}
-		if size = s.size.Load(); info.Size > 0 && s.damage.Load() != nil && l.checkLastBatch(s) != nil {
+		size = s.size.Load()
+		if info.Size > 0 && s.damage.Load() != nil && l.checkLastBatch(s) != nil {
 			size = info.Size
 		}
 	}

@@ -13,7 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// withTransactions returns a checkpointed log of several segments. Transactions of three producers span them, and every other one is aborted.
+// withTransactions returns a checkpointed log of several segments. Transactions of three producers span them; half are aborted.
 func withTransactions(t *testing.T, fs vfs.FS) *fixture {
 	b := newFixture(t, fs, txnConfig())
 	var sequences [3]model.Sequence
@@ -52,10 +52,12 @@ func (b *fixture) repairFrom(base model.Offset, other *fixture) error {
 	b.must(err)
 	for want := r.Remaining(); want.From < want.To && err == nil; want = r.Remaining() {
 		piece, readErr := b.log.ReadPiece(want, 200)
-		if b.must(readErr); piece.Lacks && other != nil {
+		b.must(readErr)
+		if piece.Lacks && other != nil {
 			piece, readErr = other.log.ReadPiece(want, 0)
 		}
-		if b.must(readErr); piece.Lacks {
+		b.must(readErr)
+		if piece.Lacks {
 			err = r.GiveUp(piece.Next)
 			continue
 		}
@@ -99,7 +101,8 @@ func TestARepairSurvivesEveryCrash(t *testing.T) {
 			return nil
 		}))
 		s := b.log.segments[2]
-		if b.flipIn(s, 150); missing {
+		b.flipIn(s, 150)
+		if missing {
 			b.must(errors.Join(mem.Remove(s.logPath), mem.Remove(s.aborted.path), mem.SyncDir(b.log.dir)))
 		}
 		watching = true
@@ -108,7 +111,8 @@ func TestARepairSurvivesEveryCrash(t *testing.T) {
 		for i, crashed := range append(crashes, mem.Crash()) {
 			after, err := keepingDamage(t, crashed)
 			b.must(err)
-			if after.log.NoteDamage(new(Scrubber).Check(after.log, 0, func(ScrubStep) error { return nil })); len(after.log.Damage()) > 0 {
+			after.log.NoteDamage(new(Scrubber).Check(after.log, 0, func(ScrubStep) error { return nil }))
+			if len(after.log.Damage()) > 0 {
 				if i == len(crashes) {
 					t.Fatalf("after the repair: %v", after.log.Damage()[0].Cause)
 				}
@@ -196,11 +200,13 @@ func TestAReadErrorIsDamageUntilItPasses(t *testing.T) {
 	failure = syscall.EIO
 	piece, err := b.log.ReadPiece(want, 100)
 	recheck := func() error { return new(Scrubber).Recheck(b.log, s.base, func(ScrubStep) error { return nil }) }
-	if b.must(err); !piece.Lacks || !piece.ReadFailed || piece.Next != want.To || recheck() == nil || len(b.log.Damage()) != 1 {
+	b.must(err)
+	if !piece.Lacks || !piece.ReadFailed || piece.Next != want.To || recheck() == nil || len(b.log.Damage()) != 1 {
 		t.Fatalf("got %+v, and the damage %v", piece, b.log.Damage())
 	}
 	failure = nil
-	if b.must(recheck()); len(b.log.Damage()) > 0 {
+	b.must(recheck())
+	if len(b.log.Damage()) > 0 {
 		t.Error("the damage stays")
 	}
 }
@@ -210,7 +216,8 @@ func TestALogThatLacksItsEndKeepsTheSegmentsBefore(t *testing.T) {
 	last, want := b.log.active(), b.all()
 	b.must(errors.Join(b.log.Close(), b.disk.Checkpoint(), setFileSize(b.fs, last.logPath, 10, true)))
 	aside, ok, err := b.disk.SetDamagedEndAside(testPartition, b.openKeepingDamage())
-	if b.must(err); !ok {
+	b.must(err)
+	if !ok {
 		t.Fatal("the whole log would be set aside")
 	}
 	_, err = b.fs.Stat(segmentPath(aside, last.base) + logSuffix)
@@ -259,7 +266,8 @@ func TestSetAsideSegmentsGoOnlyBelowWhatIsCopied(t *testing.T) {
 	for _, step := range []struct{ end, first model.Offset }{{segments[2].base - 1, segments[1].base}, {1000, b.log.active().base}} {
 		_, err := aside.RemoveSegmentsBelow(step.end)
 		var left dirListing
-		if b.must(errors.Join(err, left.list(b.fs, aside.Path))); left.segments[0] != step.first {
+		b.must(errors.Join(err, left.list(b.fs, aside.Path)))
+		if left.segments[0] != step.first {
 			t.Errorf("below %d: %v are left, want those from %d on", step.end, left.segments, step.first)
 		}
 	}
