@@ -94,7 +94,8 @@ func (w *stateWriter) flags(values ...bool) {
 func (w *stateWriter) age(t time.Time) { w.num(int64(min(max(w.now.Sub(t), 0), w.lagMax))) }
 
 func (w *stateWriter) deadline(t time.Time) {
-	if w.flags(t.IsZero()); !t.IsZero() {
+	w.flags(t.IsZero())
+	if !t.IsZero() {
 		w.num(int64(max(t.Sub(w.now), 0)))
 	}
 }

@@ -54,7 +54,8 @@ func (r *Replica) RequestAck(end model.Offset, now time.Time) {
 		return
 	}
 	r.acks.requested = max(r.acks.requested, end)
-	if r.grantAcks(); r.acks.granted < r.acks.requested {
+	r.grantAcks()
+	if r.acks.granted < r.acks.requested {
 		r.checkISR(now)
 	}
 }

@@ -17,7 +17,8 @@ func leadsWithMinInsync(t *testing.T, minInsync int, members ...string) *scenari
 	s.log.starts[1] = 0
 	s.saved(1)
 	for _, m := range v.Members[1:] {
-		if s.r.Take(); m.InSync && !m.Down {
+		s.r.Take()
+		if m.InSync && !m.Down {
 			s.followsEmpty(m.Node)
 		}
 	}

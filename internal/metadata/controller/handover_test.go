@@ -111,7 +111,8 @@ func TestAnUnfitLeaderGetsOneShortCatchUp(t *testing.T) {
 			st.answersAsLeader(0, led, 9)
 			st.answers(1, "a 0 8")
 		}
-		if yield(0); catchUp {
+		yield(0)
+		if catchUp {
 			st.expect("elect a=0")
 			st.now = st.now.Add(unfitCatchUpWait)
 			yield(2)
