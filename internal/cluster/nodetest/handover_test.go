@@ -110,62 +110,66 @@ func (c *handoverCluster) wantNothingLost() {
 }
 
 func TestPlannedWorkKeepsWhatAcksOneHasAcknowledged(t *testing.T) {
-	for name, work := range map[string]func(c *handoverCluster){
-		"the leader stops": func(c *handoverCluster) {
-			c.fallBehind(time.Second)
-			c.Stop(c.leader)
-			c.wantLeader(c.follower)
-			c.Start(c.leader)
-		},
-		"the leader stops, and its follower never catches up": func(c *handoverCluster) {
-			c.fallBehind(10 * time.Second)
-			began := time.Now()
-			c.Stop(c.leader)
-			if took := time.Since(began); took > 5*time.Second {
-				c.t.Errorf("the stop took %s", took)
-			}
-			time.Sleep(10 * time.Second)
-			c.wantLeader(int(model.NoNode))
-			c.Start(c.leader)
-		},
-		"the follower returns, and the leader stops at once": func(c *handoverCluster) {
-			c.Stop(c.follower)
-			time.Sleep(500 * time.Millisecond)
-			c.fallBehind(10 * time.Second)
-			c.Start(c.follower)
-			if p := c.partition(); slices.Contains(p.ISR, model.NodeID(c.follower)) {
-				c.t.Errorf("the follower is in sync without the records: %+v", p)
-			}
-			c.Stop(c.leader)
-			c.Start(c.leader)
-		},
-		"all stop, and the leader starts last": func(c *handoverCluster) {
-			c.fallBehind(10 * time.Second)
-			c.Stop(1, 2, 3)
-			c.Start(c.follower, c.controller)
-			time.Sleep(10 * time.Second)
-			c.Start(c.leader)
-		},
-		"the follower is preferred": func(c *handoverCluster) {
-			c.reassign(int32(c.follower), int32(c.leader))
-			c.fallBehind(time.Second)
-			results, err := c.admin.ElectLeaders(c.t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {0: {}}})
-			require.NoError(c.t, err)
-			require.NoError(c.t, results["t"][0].Err)
-			time.Sleep(100 * time.Millisecond)
-			c.wantLeader(c.follower)
-		},
-		"the leader's replica is removed": func(c *handoverCluster) {
-			c.fallBehind(time.Second)
-			c.reassign(int32(c.follower))
-			time.Sleep(2 * time.Second)
-			c.wantLeader(c.follower)
-		},
-	} {
-		virtual.Run(t, name, func(t *testing.T) {
-			c := startHandoverCluster(t)
-			work(c)
-			c.wantNothingLost()
-		})
-	}
+	virtual.Run(t, "the leader stops", func(t *testing.T) {
+		c := startHandoverCluster(t)
+		c.fallBehind(time.Second)
+		c.Stop(c.leader)
+		c.wantLeader(c.follower)
+		c.Start(c.leader)
+		c.wantNothingLost()
+	})
+	virtual.Run(t, "the leader stops, and its follower never catches up", func(t *testing.T) {
+		c := startHandoverCluster(t)
+		c.fallBehind(10 * time.Second)
+		began := time.Now()
+		c.Stop(c.leader)
+		if took := time.Since(began); took > 5*time.Second {
+			t.Errorf("the stop took %s", took)
+		}
+		time.Sleep(10 * time.Second)
+		c.wantLeader(int(model.NoNode))
+		c.Start(c.leader)
+		c.wantNothingLost()
+	})
+	virtual.Run(t, "the follower returns, and the leader stops at once", func(t *testing.T) {
+		c := startHandoverCluster(t)
+		c.Stop(c.follower)
+		time.Sleep(500 * time.Millisecond)
+		c.fallBehind(10 * time.Second)
+		c.Start(c.follower)
+		if p := c.partition(); slices.Contains(p.ISR, model.NodeID(c.follower)) {
+			t.Errorf("the follower is in sync without the records: %+v", p)
+		}
+		c.Stop(c.leader)
+		c.Start(c.leader)
+		c.wantNothingLost()
+	})
+	virtual.Run(t, "all stop, and the leader starts last", func(t *testing.T) {
+		c := startHandoverCluster(t)
+		c.fallBehind(10 * time.Second)
+		c.Stop(1, 2, 3)
+		c.Start(c.follower, c.controller)
+		time.Sleep(10 * time.Second)
+		c.Start(c.leader)
+		c.wantNothingLost()
+	})
+	virtual.Run(t, "the follower is preferred", func(t *testing.T) {
+		c := startHandoverCluster(t)
+		c.reassign(int32(c.follower), int32(c.leader))
+		c.fallBehind(time.Second)
+		results, err := c.admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {0: {}}})
+		require.NoError(t, err)
+		require.NoError(t, results["t"][0].Err)
+		time.Sleep(100 * time.Millisecond)
+		c.wantLeader(c.follower)
+		c.wantNothingLost()
+	})
+	virtual.Run(t, "the leader's replica is removed", func(t *testing.T) {
+		c := startHandoverCluster(t)
+		c.fallBehind(time.Second)
+		c.reassign(int32(c.follower))
+		time.Sleep(2 * time.Second)
+		c.wantLeader(c.follower)
+		c.wantNothingLost()
+	})
 }
