@@ -49,6 +49,7 @@ type node struct {
 	registered  bool         // the publisher's
 	slow        atomic.Int64 // how long an image takes to be carried out, in nanoseconds
 	lapsed      atomic.Int32 // how often the lease has lapsed
+	older       atomic.Bool  // as a controller, it does not know Heartbeat.Fitness
 
 	stop  func() // ends what runs; what is durable stays
 	begin func() // begins Member.Run
@@ -208,6 +209,10 @@ func (n *node) request(ctx context.Context, from model.NodeID, kind peer.Kind, b
 	case KindCommand:
 		return n.router.HandleCommand(ctx, body)
 	case KindHeartbeat:
+		if beat, err := decode[controller.Heartbeat](body); err == nil && n.older.Load() {
+			beat.Fitness = nil
+			body = encode(beat)
+		}
 		return n.member.HandleHeartbeat(ctx, body)
 	case KindConfirmedIndex:
 		return n.router.HandleConfirmedIndex(ctx)

@@ -65,6 +65,9 @@ func TestNodesAndVoters(t *testing.T) {
 	expect(t, Degraded, func(c cluster) {
 		c.Nodes[2].State, c.Nodes[2].Unheard, c.p.ISR, c.r.Machine.HungNodes = survey.Down, true, c.p.ISR[:2], []int32{3}
 	}, "node 3 runs, but its disk hangs", "Check the disk of node 3.", "!Start", "!systemctl start")
+	expect(t, Degraded, func(c cluster) {
+		c.Nodes[2].State, c.Nodes[2].Unheard, c.p.ISR, c.r.Machine.StaleNodes = survey.Down, true, c.p.ISR[:2], []int32{3}
+	}, "node 3 runs, but cannot lead: it applies no metadata", "!Start", "!systemctl start")
 	expect(t, Unavailable, func(c cluster) { c.Nodes[0].State = survey.Unreachable }, "without a leader")
 	expect(t, Degraded, func(c cluster) { c.Nodes[0].State, c.TrustFencing = survey.Unreachable, true }, "node 1 does not answer")
 	expect(t, Unavailable, func(c cluster) { c.Nodes[1].State, c.Nodes[2].State = survey.Unreachable, survey.Down },
@@ -128,6 +131,7 @@ func TestAlarms(t *testing.T) {
 	expect(t, Degraded, raise(nodeinfo.DamagedReplica, 1), "critical node 1 has a damaged replica in partition t-0 Why. How.", "!more")
 	expect(t, Degraded, raise(nodeinfo.CommittedRecordsKept, 10_000), "and 9995 more")
 	expect(t, Degraded, raise(nodeinfo.SlowDisk, 1), "warning node 1 has a slow disk")
+	expect(t, Degraded, raise(nodeinfo.CannotLead, 1), "warning node 1 cannot lead")
 	expect(t, Degraded, raise("of_a_later_release", 1), "has the alarm of_a_later_release")
 	expect(t, Healthy, raise(nodeinfo.RecordsSetAside, 1), "note node 1 keeps records")
 	expect(t, Healthy, raise(nodeinfo.DamagedCopyKept, 1), "note node 1 keeps a damaged copy")
