@@ -79,7 +79,7 @@ func (n *eventLogger) logNodeChanges(image *meta.Image, now time.Time) {
 
 // logNodeDown logs why a node is down, how many partitions lack a replica, and how many are unavailable.
 func (n *eventLogger) logNodeDown(image *meta.Image, b *meta.Broker, known model.BrokerEpoch) {
-	why := "silent, gone, or its disk is full"
+	why := "silent, gone, or stuck"
 	switch {
 	case b.Epoch != known:
 		why = "started again"

@@ -85,7 +85,7 @@ func (r *logFixture) inSync(isr ...model.NodeID) []meta.Record {
 func TestANodeThatGoesIsOneLine(t *testing.T) {
 	r := newLogFixture(t)
 	r.wantLog(brokerIs(2, true, false),
-		`level=WARN msg="Node is down" node=2 reason="silent, gone, or its disk is full" partitions=100 unavailable=0`)
+		`level=WARN msg="Node is down" node=2 reason="silent, gone, or stuck" partitions=100 unavailable=0`)
 	r.wantLog(r.inSync(1, 3), `level=INFO msg="ISR updated" partition=many-0 isr="[1 3]" before="[1 2 3]" others=99`)
 	r.now = r.now.Add(time.Minute)
 	r.wantLog(brokerIs(2, false, false), `level=INFO msg="Node is back" node=2 away=1m0s`)
@@ -108,7 +108,7 @@ func TestUnfencedNodeLogsOnlyWhatIsStillTrue(t *testing.T) {
 	r.wantLog(brokerIs(2, false, false))
 	r.wantLog(brokerIs(3, true, false))
 	r.wantLog(brokerIs(1, false, false),
-		`level=WARN msg="Node is down" node=3 reason="silent, gone, or its disk is full" partitions=100 unavailable=0`)
+		`level=WARN msg="Node is down" node=3 reason="silent, gone, or stuck" partitions=100 unavailable=0`)
 }
 
 // Partitions with one replica that are created or deleted change what a node's death would take.

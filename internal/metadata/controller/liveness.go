@@ -103,7 +103,7 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	}
 	verdict := s.judge(now, &h, w)
 	answer := HeartbeatAnswer{Known: true, Fenced: b.Fenced, Yield: w.fitness.slowDisk, Hung: s.mustBeFenced(now, h.Node, w)}
-	answer.Compare, answer.CheckPeers = s.wantedChecks()
+	answer.Compare, answer.CheckPeers = s.wantedChecks(now)
 	if h.Fitness != nil {
 		answer.Verdict = &verdict
 	}

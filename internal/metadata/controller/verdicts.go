@@ -259,11 +259,13 @@ func (f *fitnessSession) awaitsCheck(now time.Time) bool {
 }
 
 // wantedChecks returns what all brokers have to check because one of them is in trouble: their idle disks, until it has a verdict,
-// and whom they reach.
-func (s *Supervisor) wantedChecks() (disks, peers bool) {
-	for _, f := range s.others(model.NoNode) {
-		disks = disks || !f.slowDisk && f.disk != nil && f.disk.Troubled()
-		peers = peers || f.report.Silence || len(f.report.Unreached) > 0
+// and whom they reach. A broker whose disk hangs may be fenced before it finds the controller, and needs its verdict all the same.
+func (s *Supervisor) wantedChecks(now time.Time) (disks, peers bool) {
+	for _, w := range s.brokers {
+		f := &w.fitness
+		runs := !w.fenced || now.Sub(f.at) <= s.timing.Session
+		disks = disks || runs && !f.slowDisk && f.disk != nil && f.disk.Troubled()
+		peers = peers || !w.fenced && (f.report.Silence || len(f.report.Unreached) > 0)
 	}
 	return disks, peers
 }

@@ -155,6 +155,16 @@ func TestAHungBrokerIsFencedWhileItHangs(t *testing.T) {
 	st.expect("unfence 0")
 }
 
+func TestABrokerThatWasFencedBeforeItsReportIsComparedWhileItRuns(t *testing.T) {
+	st := newDiskScenario(t, "a 0 1 2")
+	st.reports(1, health.Report{}, HeartbeatAnswer{})
+	st.reports(2, health.Report{}, HeartbeatAnswer{})
+	st.fences(0)
+	st.reports(0, hungDisk, HeartbeatAnswer{Fenced: true, Compare: true})
+	st.now = st.now.Add(2 * time.Hour)
+	st.reports(1, fineDisk, HeartbeatAnswer{})
+}
+
 func TestAHungBrokerThatLeadsAloneIsFencedOnlyOnceItIsStale(t *testing.T) {
 	st := newDiskScenario(t, "alone 0")
 	st.reports(0, hungDisk, HeartbeatAnswer{Yield: true})

@@ -60,6 +60,6 @@ func TestANodeOutageLogsOneWarning(t *testing.T) {
 			}
 		}
 	}
-	f(`"silent, gone, or its disk is full"`, func(p *Process) error { p.Kill(); return nil })
+	f(`"silent, gone, or stuck"`, func(p *Process) error { p.Kill(); return nil })
 	f("stopped", func(p *Process) error { return p.Interrupt(Context(t)) })
 }
