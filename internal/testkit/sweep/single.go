@@ -49,10 +49,10 @@ func (t *trial) checkLostJournal() error {
 	for _, e := range h.committed[len(t.past.history.committed):] {
 		h.named[e.topic] = append(h.named[e.topic], repair.Range{First: model.Offset(e.offset), Last: model.Offset(e.offset)})
 	}
-	return inOrder(t.awaitInSync, t.verify)
+	return inOrder(t.awaitInSync, t.markEnds, t.verify)
 }
 
-// markEnds adds a record to each topic. A repaired log may end with lost offsets, and the client does not say when it has passed them.
+// markEnds adds a record to each topic. A log may end with lost or skipped offsets, and the client does not say when it has passed them.
 func (t *trial) markEnds() error {
 	return t.withClient(func(ctx context.Context, client *kgo.Client) error {
 		written, err := t.history.produce(ctx, client, entry{topic: plain}, entry{topic: compacted, key: "end"}, entry{topic: transactional})
