@@ -15,7 +15,7 @@ import (
 // ahead of the candidate. A majority would do for one bad disk, but not for snapshots of all disks. It learns the ends from their
 // requests for votes. This only drops messages, so Raft's guarantees are not affected.
 
-// unconfirmedTicks is how long an unconfirmed voter waits for further voters after it has heard from the first. It is more than two
+// unconfirmedTicks is how long an unconfirmed voter waits for further voters after it has heard from a new one. It is more than two
 // election timeouts, within which every voter without a leader asks for votes.
 const unconfirmedTicks = 30
 
@@ -28,8 +28,16 @@ func (a logEnd) isBehind(b logEnd) bool {
 
 // unconfirmed is the state of an unconfirmed voter.
 type unconfirmed struct {
-	ticks int               // since ends got its first entry
+	ticks int               // since ends last got a new entry
 	ends  map[uint64]logEnd // of other voters; zero for one that is only known not to be ahead of this node
+}
+
+// note records where a voter's log ends. A new voter restarts the wait: it may have the best log, and need several rounds to win.
+func (u *unconfirmed) note(voter uint64, end logEnd) {
+	if _, known := u.ends[voter]; !known {
+		u.ticks = 0
+	}
+	u.ends[voter] = end
 }
 
 var errUnconfirmed = errors.New("this node has crashed, and waits for more voters before it votes")
@@ -47,7 +55,7 @@ func (m *Machine) checkConfirmed(message *Message) error {
 	switch kind := message.GetType(); {
 	case kind == raftpb.MsgPreVote:
 		candidate = logEnd{message.GetLogTerm(), message.GetIndex()}
-		u.ends[message.GetFrom()] = candidate
+		u.note(message.GetFrom(), candidate)
 	case kind == raftpb.MsgPreVoteResp && !message.GetReject():
 		last := m.lastIndex()
 		term, err := m.storage.Term(last)
@@ -55,7 +63,7 @@ func (m *Machine) checkConfirmed(message *Message) error {
 			return err
 		}
 		candidate = logEnd{term, last}
-		u.ends[message.GetFrom()] = logEnd{}
+		u.note(message.GetFrom(), logEnd{})
 	default:
 		return nil
 	}
