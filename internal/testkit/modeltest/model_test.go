@@ -30,6 +30,7 @@ var (
 	schemas  = flag.Bool("model.schemas", false, "skip the seeds without the schema registry")
 	adopted  = flag.Bool("model.adopted", false, "skip the seeds that do not begin with Kafka's directories")
 	disks    = flag.Bool("model.disks", false, "skip the seeds without faulty disks")
+	harmless = flag.Bool("model.harmless", false, "skip the seeds with faults")
 	replay   = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
 )
 
@@ -85,7 +86,7 @@ func TestSeeds(t *testing.T) {
 		if *shrinks {
 			t.Logf("shrunk; save it, and run make model REPLAY=file\n%s", shrink(Generate(failed[0]), first.Kind))
 		}
-	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted && !*disks && !*staged:
+	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted && !*disks && !*staged && !*harmless:
 		for _, o := range allOperations() {
 			if found.effective[o.name] == 0 {
 				t.Errorf("%s has never had an effect", o.name)
@@ -117,7 +118,7 @@ func runSeeds(t *testing.T, count uint64) *tally {
 				}
 				seed := *from + n - 1
 				if *tiered && !Tiered(seed) || *mirrored && !Mirrored(seed) || *schemas && !HasSchemas(seed) || *adopted && !Adopted(seed) ||
-					*disks && !FaultyDisks(seed) || *staged && !Staged(seed) {
+					*disks && !FaultyDisks(seed) || *staged && !Staged(seed) || *harmless && !Harmless(seed) {
 					continue
 				}
 				for _, f := range found.add(seed, w.run(Generate(seed))) {

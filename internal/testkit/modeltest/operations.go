@@ -143,7 +143,7 @@ func diskOperations() []*operation {
 		row("replace-disk", 35, 2, (*world).replaceDisk, append([]parameter{oneOf("old", 0, 1, 2)}, outage...)...),
 		row("fill-disk", 35, 2, (*world).fillDisk, node, oneOf("to", exhausted, onlyReserve)),
 		row("slow-disk", 45, 2, (*world).slowDisk, node, oneOf("ms", 200, 5, 30, 1500, hung)),
-		outlastRow("outlast-disk", 20, hungDisk),
+		outlastRow("outlast-disk", 40, hungDisk, slowSyncs, fullDisk, badSegment, badSegment, badDisk),
 	}
 }
 

@@ -117,8 +117,11 @@ func HasSchemas(seed uint64) bool { return seed%5 == 1 || seed%5 == 3 }
 // FaultyDisks reports whether a seed may have damaged, replaced, full and slow disks. None of these is mirrored.
 func FaultyDisks(seed uint64) bool { return seed%2 == 1 && !Mirrored(seed) || seed%12 == 8 }
 
+// Harmless reports whether a seed has only the work of clients and operators. None of these is mirrored, or has faulty disks.
+func Harmless(seed uint64) bool { return seed%24 == 10 || seed%48 == 6 || seed%48 == 26 }
+
 // Adopted reports whether a seed's cluster continues one of Kafka. None of these has Windows' rules.
-func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 }
+func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 && !Harmless(seed) }
 
 // Generate returns a seed's scenario. In one of three, settings of the nodes change now and then. If it is adopted, Kafka has
 // created its first topic. Half of the clusters with more than three nodes have racks, and lose one. One in four has topic policies.
@@ -141,7 +144,9 @@ func Generate(seed uint64) Scenario {
 	}
 	if s.cluster.args["nodes"] > 3 && g.rand.IntN(2) == 0 {
 		s.cluster.args["racks"] = 3
-		s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(crashRack))
+		if !Harmless(seed) {
+			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(crashRack))
+		}
 	}
 	if s.cluster.args["mirrored"] == 0 && g.rand.IntN(8) == 0 { // a mirror would pause for good
 		s.cluster.args["producer-states"] = 1 + g.rand.IntN(4)
@@ -151,7 +156,21 @@ func Generate(seed uint64) Scenario {
 			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(policyOperation()))
 		}
 	}
+	if !Mirrored(seed) && !Harmless(seed) {
+		s.steps = g.withAvailability(s.steps)
+	}
 	return s
+}
+
+// withAvailability adds serve after one step in eight, and outlast to every other scenario.
+func (g *generator) withAvailability(steps []step) []step {
+	for range 1 + len(steps)/8 {
+		steps = slices.Insert(steps, 1+g.rand.IntN(len(steps)), g.step(serveOperation()))
+	}
+	if g.rand.IntN(2) == 0 {
+		steps = slices.Insert(steps, 1+g.rand.IntN(len(steps)), g.step(outlastOperation()))
+	}
+	return steps
 }
 
 // generateSteps returns a scenario that begins with create. Each seed uses only a subset of the operations and of each
@@ -182,6 +201,10 @@ func generateSteps(seed uint64) Scenario {
 			g.values["policy"], g.values["segment-ms"] = []int{policyDelete, policyDelete, policyDelete, policyBoth}, []int{1, 100}
 		}
 	}
+	if Harmless(seed) {
+		all = slices.DeleteFunc(append(all, plannedOperations()...), func(o *operation) bool { return !o.harmless() })
+		g.values["write acks"], g.values["create replicas"] = []int{1, 1, -1}, []int{1, 2, 2, 3}
+	}
 	for _, o := range all {
 		named[o.name] = o
 		if g.rand.IntN(100) < o.share {
@@ -210,6 +233,9 @@ func generateSteps(seed uint64) Scenario {
 		}
 		add("create")
 		some(3 + g.rand.IntN(20))
+		if Harmless(seed) {
+			continue
+		}
 		if Tiered(seed) && g.rand.IntN(2) == 0 {
 			add("damage-object", "damage-object", "damage-object", "lose-object", "lose-replica", "clone", "move-bucket", "replace-bucket",
 				"switch-off", "switch-default-off")

@@ -87,7 +87,7 @@ func Situations() []Situation {
 		restorePastDamage, storeRepaired, lossLogged, bucketMoved, bucketReplaced, folderShared, outdatedClusterRuns, replicaLost,
 		mirrorHalts, mirrorTruncates, mirrorReadsFromStore, promotedAtOnce, failoverCutsTransaction,
 		mirrorMissesTombstone, sourceLosesRecords, commandInterrupted, fenceLeftBehind, failoverKeepsAll,
-		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, writeFindsNoSpace,
+		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, readFails, writeFindsNoSpace,
 		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied, faultyLeaderReplaced, servedDuringFault, leaderAloneAcknowledged,
 	}
 	for how := range damageNames() {
