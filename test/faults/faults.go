@@ -30,7 +30,7 @@ func (s *injector) kill(ctx context.Context, b activeFault, imp *impact) error {
 	victims := s.victims(b, map[plan.Kind]int{plan.KillOne: 1, plan.KillTwo: 2, plan.KillAll: 3}[b.Kind])
 	killed, err := killAll(victims)
 	imp.effective, imp.what = killed > 0, fmt.Sprintf("%d killed", killed)
-	sleepUntil(ctx, b.end)
+	b.hold(ctx)
 	return errors.Join(err, up(victims))
 }
 
@@ -77,7 +77,7 @@ func up(nodes []*cluster.Node) error {
 func (s *injector) pause(ctx context.Context, b activeFault, imp *impact) error {
 	began := time.Now()
 	stopped, err := b.node.Pause()
-	sleepUntil(ctx, b.end)
+	b.hold(ctx)
 	imp.effective, imp.what = stopped, fmt.Sprintf("stood still for %.1f s", time.Since(began).Seconds())
 	return errors.Join(err, b.node.Resume())
 }
@@ -85,21 +85,21 @@ func (s *injector) pause(ctx context.Context, b activeFault, imp *impact) error 
 // cut drops packets.
 func (s *injector) cut(ctx context.Context, b activeFault, imp *impact) error {
 	var links []nets.Link
+	begin := func() (func() error, error) { return s.cluster.Cut(links) }
 	switch victim := b.node.ID; b.Kind {
 	case plan.Isolate:
 		links = nets.Between([]int{victim}, b.others)
 	case plan.Unplug:
 		links = s.cluster.Unplug(victim)
-	case plan.OneWay:
-		out := b.rng.IntN(2) == 0
-		for _, other := range b.others {
-			if out {
-				links = append(links, nets.Link{From: victim, To: other})
-			} else {
-				links = append(links, nets.Link{From: other, To: victim})
-			}
+	case plan.OneWay, plan.OneWayNoVote:
+		switch b.rng.IntN(3) {
+		case 0:
+			imp.what, links = "nothing gets out, ", []nets.Link{{From: victim, To: b.others[0]}, {From: victim, To: b.others[1]}}
+		case 1:
+			imp.what, links = "nothing gets in, ", []nets.Link{{From: b.others[0], To: victim}, {From: b.others[1], To: victim}}
+		default:
+			imp.what, begin = "nothing gets to its cluster port, ", func() (func() error, error) { return s.cluster.BlockPeers(victim) }
 		}
-		imp.what = map[bool]string{true: "nothing gets out, ", false: "nothing gets in, "}[out]
 	default:
 		controller, err := s.admin.Controller(ctx)
 		if err != nil || controller == victim {
@@ -112,8 +112,8 @@ func (s *injector) cut(ctx context.Context, b activeFault, imp *impact) error {
 	if err != nil {
 		return err
 	}
-	heal, err := s.cluster.Cut(links)
-	sleepUntil(ctx, b.end)
+	heal, err := begin()
+	b.hold(ctx)
 	err = errors.Join(err, heal())
 	after, failed := s.cluster.Dropped()
 	imp.effective, imp.what = after > before, fmt.Sprintf("%s%d packets dropped", imp.what, after-before)
@@ -132,7 +132,7 @@ func (s *injector) fillDisk(ctx context.Context, b activeFault, imp *impact) err
 	if err = errors.Join(err, b.node.Fill(left)); err != nil {
 		return err
 	}
-	sleepUntil(ctx, b.end)
+	b.hold(ctx)
 	after, err := b.node.ErrorCounts()
 	refused := after.NoSpace - before.NoSpace
 	imp.effective, imp.what = refused > 0, fmt.Sprintf("%d bytes left, %d times no space", left, refused)
@@ -166,7 +166,7 @@ func (s *injector) refuseSyncs(ctx context.Context, b activeFault, imp *impact) 
 	if err = errors.Join(err, b.node.RefuseSyncs(true)); err != nil {
 		return err
 	}
-	sleepUntil(ctx, b.end)
+	b.hold(ctx)
 	after, err := b.node.ErrorCounts()
 	if err != nil {
 		return err
@@ -204,7 +204,7 @@ func (s *injector) losePower(ctx context.Context, b activeFault, imp *impact) er
 		sum.Names, sum.Files, sum.Bytes = sum.Names+loss.Names, sum.Files+loss.Files, sum.Bytes+loss.Bytes
 	}
 	imp.effective, imp.what = sum != disk.Loss{}, lost(sum)
-	sleepUntil(ctx, b.end)
+	b.hold(ctx)
 	return errors.Join(err, heal(), up(victims))
 }
 
@@ -224,7 +224,7 @@ func (s *injector) rollingRestart(ctx context.Context, b activeFault, imp *impac
 			return err
 		}
 		in, cancel := context.WithTimeout(ctx, backMax)
-		if s.admin.AwaitInSync(in) == nil {
+		if s.awaitBack(in) == nil {
 			back++
 		}
 		cancel()
@@ -233,4 +233,12 @@ func (s *injector) rollingRestart(ctx context.Context, b activeFault, imp *impac
 		len(codes), plan.Nodes, codes, back)
 	sleepUntil(ctx, b.end)
 	return nil
+}
+
+// awaitBack waits for a restarted node. Without other faults it asks for the cluster's health, as the manual does.
+func (s *injector) awaitBack(ctx context.Context) error {
+	if s.harmless {
+		return s.admin.AwaitNoFindings(ctx)
+	}
+	return s.admin.AwaitInSync(ctx)
 }

@@ -8,10 +8,12 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/test/faults/admin"
 	"github.com/chronik/chronik/test/faults/cluster"
+	"github.com/chronik/chronik/test/faults/load"
 	"github.com/chronik/chronik/test/faults/plan"
 
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -23,6 +25,7 @@ type impact struct {
 	victim    int
 	effective bool
 	what      string
+	service   service
 }
 
 // String is a line of the report.
@@ -35,15 +38,21 @@ func (b impact) String() string {
 	if !b.fault.Kind.HasVictim() {
 		whom = "      "
 	}
-	return fmt.Sprintf("%5.1f s  %-17s %s  %s: %s", b.fault.Begin.Seconds(), b.fault.Kind, whom, mark, b.what)
+	return fmt.Sprintf("%5.1f s  %-17s %s  %s: %s%s", b.fault.Begin.Seconds(), b.fault.Kind, whom, mark, b.what, b.service)
 }
 
 // injector injects the faults of a plan into a cluster. Each fault runs in its own goroutine, because faults overlap.
 type injector struct {
-	target  cluster.Target
-	cluster *cluster.Cluster
-	admin   *admin.Admin
-	store   *store // nil unless the run is tiered
+	target   cluster.Target
+	cluster  *cluster.Cluster
+	admin    *admin.Admin
+	store    *store      // nil unless the run is tiered
+	probe    *load.Probe // nil unless the target is chronik
+	harmless bool        // as the plan
+	// judging is held while a fault's effect on availability is measured. No other fault begins meanwhile.
+	judging sync.Mutex
+	// active counts the running faults, apart from the store's.
+	active atomic.Int32
 	// disks is shared by the faults that make a disk full, slow or failing, and held exclusively by those that destroy data.
 	// It is taken after voting, and before syncing and filling.
 	disks sync.RWMutex
@@ -74,12 +83,17 @@ func newInjector(t cluster.Target, c *cluster.Cluster, a *admin.Admin) *injector
 // run injects the plan's faults, and returns when all are healed.
 func (s *injector) run(ctx context.Context, p plan.Plan, began time.Time) ([]impact, error) {
 	var running sync.WaitGroup
-	for _, fault := range p.Faults {
-		if !sleepUntil(ctx, began.Add(fault.Begin)) {
+	for i, fault := range p.Faults {
+		if p.Harmless { // an operator finishes one thing first
+			running.Wait()
+		}
+		if !sleepUntil(ctx, began.Add(fault.Begin)) || p.Harmless && time.Since(began) > p.Length {
 			break
 		}
+		ended := s.admit(fault)
 		running.Go(func() {
-			b, err := s.inject(ctx, fault, began.Add(fault.End))
+			defer ended()
+			b, err := s.inject(ctx, fault, began.Add(fault.End), p.NextAfter(i) >= aloneMin)
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.impacts = append(s.impacts, b)
@@ -91,6 +105,12 @@ func (s *injector) run(ctx context.Context, p plan.Plan, began time.Time) ([]imp
 	running.Wait()
 	sleepUntil(ctx, began.Add(p.Length))
 	return s.impacts, errors.Join(s.err, ctx.Err())
+}
+
+// hold keeps a fault up until its planned end, and until its effect on availability is known.
+func (b activeFault) hold(ctx context.Context) {
+	b.awaitService()
+	sleepUntil(ctx, b.end)
 }
 
 // sleepUntil reports whether the time came before ctx ended.
@@ -105,14 +125,17 @@ type activeFault struct {
 	others []int // in order
 	end    time.Time
 	rng    *rand.Rand
+	alone  bool // the plan leaves it some time before the next fault
+	// awaitService is called once the fault has begun. If availability is judged, it returns when clients are served, or after serviceMax.
+	awaitService func()
 }
 
 // inject injects one fault and heals it.
-func (s *injector) inject(ctx context.Context, inject plan.Fault, end time.Time) (impact, error) {
+func (s *injector) inject(ctx context.Context, inject plan.Fault, end time.Time, alone bool) (impact, error) {
 	victim := s.victim(ctx, inject)
 	b := impact{fault: inject, victim: victim}
 	err := s.handler(inject.Kind)(ctx, activeFault{Fault: inject, node: s.cluster.Node(victim), others: plan.Others(victim),
-		end: end, rng: rand.New(rand.NewPCG(inject.Seed, 0))}, &b)
+		end: end, rng: rand.New(rand.NewPCG(inject.Seed, 0)), alone: alone, awaitService: func() {}}, &b)
 	return b, err
 }
 
@@ -121,12 +144,14 @@ type handler func(context.Context, activeFault, *impact) error
 
 // handler returns the function that injects a kind of fault.
 func (s *injector) handler(kind plan.Kind) handler {
-	damage := s.destroy(s.damageFiles)
+	damage, cut, stall := s.destroy(s.damageFiles), s.judged(s.cut), s.judged(s.stallDisk)
+	unreadable := s.destroy(s.judged(s.failReads))
 	return map[plan.Kind]handler{
-		plan.KillOne: s.kill, plan.KillTwo: s.kill, plan.KillAll: s.kill, plan.Pause: s.pause,
-		plan.Isolate: s.cut, plan.Unplug: s.cut, plan.OneWay: s.cut, plan.FromController: s.cut,
-		plan.DiskFull: s.fillDisk, plan.SyncErrors: s.refuseSyncs, plan.PowerOne: s.losePower, plan.PowerAll: s.losePower,
-		plan.SlowDisk: s.stallDisk, plan.HungDisk: s.stallDisk,
+		plan.KillOne: s.judged(s.kill), plan.KillTwo: s.kill, plan.KillAll: s.kill, plan.Pause: s.judged(s.pause),
+		plan.Isolate: cut, plan.Unplug: cut, plan.OneWay: cut, plan.FromController: cut, plan.OneWayNoVote: s.judged(s.withoutVote(s.cut)),
+		plan.DiskFull: s.judged(s.fillDisk), plan.SyncErrors: s.judged(s.refuseSyncs),
+		plan.PowerOne: s.judged(s.losePower), plan.PowerAll: s.losePower,
+		plan.SlowDisk: stall, plan.HungDisk: stall, plan.BadSegment: unreadable, plan.BadDisk: unreadable,
 		plan.BitFlips: damage, plan.Truncations: damage, plan.MissingFiles: damage, plan.MissingDirs: damage,
 		plan.OldDisk: s.destroy(s.restoreOldDisk), plan.LostDisk: s.destroy(s.loseDisk), plan.RollingRestart: s.rollingRestart,
 		plan.Move: s.move, plan.ElectPreferred: s.electPreferred, plan.Votes: s.toggleVoter,
@@ -163,7 +188,7 @@ func (s *injector) tryLockForDeletion() (release func(), ok bool) {
 	return func() { s.filling.Unlock(); s.moving.Unlock() }, true
 }
 
-// checkExits reports nodes that exited unexpectedly, unless their disk was full or had failed an fsync.
+// checkExits reports nodes that exited unexpectedly, unless their disk was full, unreadable, or had failed an fsync.
 func (s *injector) checkExits(res *result) {
 	for _, n := range s.cluster.Nodes {
 		ended := n.Ended()

@@ -4,6 +4,8 @@ package faults
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -27,6 +29,9 @@ func (s *injector) readLast(ctx context.Context, o load.Options, res *result) {
 	}
 	if o.Schemas {
 		names = append(names, history.SchemasTopic)
+	}
+	if s.probe != nil {
+		names = slices.AppendSeq(names, maps.Keys(load.ProbeTopics()))
 	}
 	for _, node := range plan.All() {
 		leading, cancel := context.WithTimeout(ctx, attemptTimeout)

@@ -44,3 +44,24 @@ func (s *injector) toggleVoter(ctx context.Context, b activeFault, imp *impact) 
 func (s *injector) restoreVoters(ctx context.Context) error {
 	return s.admin.AddVoters(ctx, plan.All()...)
 }
+
+// withoutVote runs a fault on a node that is no voter meanwhile.
+func (s *injector) withoutVote(do handler) handler {
+	return func(ctx context.Context, b activeFault, imp *impact) error {
+		s.voting.Lock()
+		defer s.voting.Unlock()
+		within, cancel := context.WithTimeout(ctx, restoreMax)
+		defer cancel()
+		if s.restoreVoters(within) != nil || s.admin.RemoveVoter(within, b.node.ID) != nil {
+			imp.what = "the voters cannot be changed"
+			return ctx.Err()
+		}
+		err := do(ctx, b, imp)
+		restore, cancel := context.WithTimeout(ctx, restoreMax)
+		defer cancel()
+		if s.restoreVoters(restore) != nil {
+			imp.what += "; then it has no vote"
+		}
+		return err
+	}
+}

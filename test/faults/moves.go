@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/test/faults/admin"
+	"github.com/chronik/chronik/test/faults/load"
 	"github.com/chronik/chronik/test/faults/plan"
 )
 
@@ -37,7 +38,7 @@ func (s *injector) move(ctx context.Context, b activeFault, imp *impact) error {
 	topics, err := s.admin.Sizes(within)
 	for err == nil && within.Err() == nil {
 		s.moved = true // even if the request fails
-		to := randomAssignment(b.rng, topics, s.damagedNode)
+		to := s.narrowProbes(randomAssignment(b.rng, topics, s.damagedNode))
 		if s.admin.Move(within, to) != nil {
 			break
 		}
@@ -56,7 +57,7 @@ func (s *injector) move(ctx context.Context, b activeFault, imp *impact) error {
 	imp.effective, imp.what = asked > 0, fmt.Sprintf("%d moves asked for, %d cancelled, %d ended in time", asked, cancelled, done)
 	restore, cancel := context.WithTimeout(ctx, restoreMax)
 	defer cancel()
-	if s.moved && s.admin.Move(restore, fullAssignment(b.rng, topics)) != nil {
+	if s.moved && s.admin.Move(restore, s.narrowProbes(fullAssignment(b.rng, topics))) != nil {
 		imp.what += "; restoring the replicas failed"
 	}
 	return nil
@@ -114,15 +115,30 @@ func cancels(moves admin.Replicas) admin.Replicas {
 	return to
 }
 
-// restoreReplicas reassigns all partitions to all nodes, if any were moved, and waits for the new replicas. The
-// caller must hold moving, unless no fault is running.
+// narrowProbes leaves the probe's topics their own numbers of replicas, unless a node has damaged files.
+func (s *injector) narrowProbes(to admin.Replicas) admin.Replicas {
+	for name, replicas := range load.ProbeTopics() {
+		for p, nodes := range to[name] {
+			if s.damagedNode == 0 && replicas < len(nodes) {
+				to[name][p] = nodes[:replicas]
+			}
+		}
+	}
+	return to
+}
+
+// restoreReplicas reassigns all partitions to all nodes, if any were moved, and otherwise those of the probe. It waits for the new
+// replicas. The caller must hold moving, unless no fault is running.
 func (s *injector) restoreReplicas(ctx context.Context, rng *rand.Rand) error {
-	if !s.moved {
+	if !s.moved && s.probe == nil {
 		return nil
 	}
 	topics, err := s.admin.Sizes(ctx)
 	if err != nil {
 		return err
+	}
+	if !s.moved {
+		topics = probeSizes()
 	}
 	if err := s.admin.Move(ctx, fullAssignment(rng, topics)); err != nil {
 		return err

@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/test/faults/checker"
 	"github.com/chronik/chronik/test/faults/cluster"
 	"github.com/chronik/chronik/test/faults/history"
+	"github.com/chronik/chronik/test/faults/load"
 	"github.com/chronik/chronik/test/faults/plan"
 )
 
@@ -22,6 +23,7 @@ type report struct {
 	out    io.Writer
 	target cluster.Target
 
+	judged                      int // faults during which availability was checked
 	runs, broken, expected      int
 	acked, unknown, read, final int
 	injected, effective         map[plan.Kind]int
@@ -42,6 +44,9 @@ func (r *report) add(res *result) {
 	for _, b := range res.impacts {
 		fmt.Fprintln(r.out, "  ", b)
 		r.injected[b.fault.Kind]++
+		if b.service.partitions > 0 {
+			r.judged++
+		}
 		if b.effective {
 			r.effective[b.fault.Kind]++
 		}
@@ -67,6 +72,9 @@ func (r *report) add(res *result) {
 	if r.target.SyncsFirst() {
 		fmt.Fprintf(r.out, "   journal: %s\n", &res.journal)
 		r.journal.add(res.journal)
+	}
+	if res.probed != (load.ProbeCounts{}) {
+		fmt.Fprintf(r.out, "   probe: %d records acknowledged with acks=all, %d with acks=1\n", res.probed.ByAll, res.probed.ByLeader)
 	}
 	if res.store != nil {
 		fmt.Fprintf(r.out, "   tiered storage: the final read got %d offsets from the store\n", res.remoteOnly)
@@ -138,6 +146,7 @@ func (r *report) summary() {
 	}
 	if r.target.SyncsFirst() {
 		fmt.Fprintf(r.out, "  journal: %s\n", &r.journal)
+		fmt.Fprintf(r.out, "  availability was checked during %d faults\n", r.judged)
 	}
 	for _, line := range r.findings { // again, for whoever sees only the end of the output
 		fmt.Fprintln(r.out, "  ", line)

@@ -55,6 +55,8 @@ type result struct {
 	remoteOnly int64
 	// mirrored counts the records that the cluster has mirrored.
 	mirrored int64
+	// probed counts the probe's records that were acknowledged.
+	probed load.ProbeCounts
 }
 
 // ok reports whether all guarantees held.
@@ -184,6 +186,11 @@ func formCluster(ctx context.Context, c *cluster.Cluster, a *admin.Admin, tiered
 
 // injectUnderLoad is the main part of a run, from the first record to the final read.
 func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a *admin.Admin, o load.Options, res *result) error {
+	s := newInjector(e.target, c, a)
+	s.store = res.store
+	if err := s.prepareProbe(ctx, o, res.plan); err != nil {
+		return err
+	}
 	clients, err := load.Start(ctx, o)
 	if err != nil {
 		return err
@@ -194,13 +201,13 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	}
 	began := time.Now()
 	w := watchLeaders(ctx, a)
-	s := newInjector(e.target, c, a)
-	s.store = res.store
 	op := &operator{injector: s, history: o.History, seed: o.Seed, cli: e.cli, dir: res.dir}
 	stopOperating := op.start(ctx)
+	stopWriting := s.writeUnreplicated(ctx, s.harmless)
 	res.impacts, err = s.run(ctx, res.plan, began)
 	healed := time.Now()
-	err = errors.Join(err, stopOperating())
+	err = errors.Join(err, stopOperating(), stopWriting())
+	s.checkService(ctx, res)
 	if err == nil {
 		err = s.awaitHealthy(ctx, op.restoreTopics, res)
 		res.recovery = time.Since(healed)
@@ -226,7 +233,12 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	if err := checkMirrors(o); err != nil {
 		res.problem("the mirrors: %v", err)
 	}
+	stopWriting = s.writeUnreplicated(ctx, s.damagedNode == 0) // readLast's elections are planned work too
 	s.readLast(ctx, o, res)
+	if err := stopWriting(); err != nil {
+		return err
+	}
+	s.checkProbed(ctx, res)
 	if e.target.StopsClean() {
 		if err := c.StopAll(); err != nil {
 			res.problem("%v", err)

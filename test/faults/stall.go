@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/chronik/chronik/test/faults/admin"
@@ -21,19 +22,28 @@ const slowSync = 200 * time.Millisecond
 func (s *injector) stallDisk(ctx context.Context, b activeFault, imp *impact) error {
 	defer s.lockSyncs(b.node.ID)()
 	began := time.Now()
-	each, length := slowSync, b.end.Sub(began)
+	each, longest := slowSync, time.Until(b.end)+serviceMax
 	if b.Kind == plan.HungDisk {
-		each = length
+		each = longest
 	}
 	before, err := b.node.ErrorCounts()
-	if err = errors.Join(err, b.node.Stall(each, length)); err != nil {
+	if err = errors.Join(err, b.node.Stall(each, longest)); err != nil {
 		return err
 	}
 	within, cancel := context.WithDeadline(ctx, b.end)
 	defer cancel()
 	leading := "it leads to the end"
-	if s.awaitLeadingNothing(within, b.node.ID) {
-		leading = fmt.Sprintf("it leads nothing after %.1f s", time.Since(began).Seconds())
+	var watching sync.WaitGroup
+	watching.Go(func() {
+		if s.awaitLeadingNothing(within, b.node.ID) {
+			leading = fmt.Sprintf("it leads nothing after %.1f s", time.Since(began).Seconds())
+		}
+	})
+	b.awaitService()
+	err = b.node.Stall(each, time.Until(b.end))
+	watching.Wait()
+	if err != nil {
+		return err
 	}
 	sleepUntil(ctx, b.end)
 	after, err := b.node.ErrorCounts()

@@ -29,8 +29,9 @@ const (
 
 // Admin is an administrative client.
 type Admin struct {
-	client *kgo.Client
-	admin  *kadm.Client
+	client    *kgo.Client
+	admin     *kadm.Client
+	bootstrap []string
 }
 
 // New makes a client of a cluster.
@@ -40,7 +41,7 @@ func New(bootstrap []string) (*Admin, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Admin{client: client, admin: kadm.NewClient(client)}, nil
+	return &Admin{client: client, admin: kadm.NewClient(client), bootstrap: bootstrap}, nil
 }
 
 // Close closes its connections.
@@ -48,12 +49,17 @@ func (a *Admin) Close() { a.client.Close() }
 
 // CreateTopic creates a topic of three replicas, and tries until ctx ends.
 func (a *Admin) CreateTopic(ctx context.Context, topic string, partitions int32, settings map[string]string) error {
+	return a.CreateWithReplicas(ctx, topic, partitions, replicationFactor, settings)
+}
+
+// CreateWithReplicas is CreateTopic with any number of replicas.
+func (a *Admin) CreateWithReplicas(ctx context.Context, topic string, partitions int32, replicas int, settings map[string]string) error {
 	configs := map[string]*string{}
 	for name, value := range settings {
 		configs[name] = &value
 	}
 	err := withRetries(ctx, func(asked context.Context) error {
-		_, err := a.admin.CreateTopic(asked, partitions, replicationFactor, configs, topic)
+		_, err := a.admin.CreateTopic(asked, partitions, int16(replicas), configs, topic)
 		if errors.Is(err, kerr.TopicAlreadyExists) {
 			return nil
 		}

@@ -157,6 +157,11 @@ func (c *Cluster) Cut(links []nets.Link) (heal func() error, err error) {
 	}, err
 }
 
+// BlockPeers drops all that is sent to a node's cluster port, until heal is called.
+func (c *Cluster) BlockPeers(node int) (heal func() error, err error) {
+	return c.net.Block(node, peerPort)
+}
+
 // Unplug returns all links of a node.
 func (c *Cluster) Unplug(node int) []nets.Link { return c.net.Unplug(node) }
 

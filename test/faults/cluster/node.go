@@ -223,6 +223,13 @@ func (n *Node) RefuseSyncs(refuse bool) error {
 	return n.disk.RefuseSyncs(refuse)
 }
 
+// FailReads makes the reads of some files fail with EIO, or of all with disk.AllFiles. With no files, all reads succeed again.
+func (n *Node) FailReads(files ...uint64) error {
+	n.diskMu.Lock()
+	defer n.diskMu.Unlock()
+	return n.disk.FailReads(files)
+}
+
 // Stall makes every fsync on the disk take the time each, one after the other, for a length of time.
 func (n *Node) Stall(each, length time.Duration) error {
 	n.diskMu.Lock()

@@ -190,6 +190,10 @@ func (d *Disk) Read(id uint64, to []byte, offset int64) (int, error) {
 	if err != nil {
 		return 0, err
 	}
+	if d.faults.failsRead(id) {
+		d.faults.unread.Add(1)
+		return 0, syscall.EIO
+	}
 	return f.read(to, offset)
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -236,6 +237,9 @@ type faults struct {
 	noSpace  atomic.Int64
 	unsynced atomic.Int64
 	stall    stall
+	// unreadable has the ids of the files whose reads fail, or AllFiles; nil: none.
+	unreadable atomic.Pointer[[]uint64]
+	unread     atomic.Int64
 }
 
 // unlimited is as much as the machine has.
@@ -268,16 +272,40 @@ func (d *Disk) Empty() { d.faults.free.Store(unlimited) }
 // later fsync, because the kernel has marked its pages clean.
 func (d *Disk) RefuseSyncs(refuse bool) { d.faults.refuse.Store(refuse) }
 
-// ErrorCounts counts the calls that failed with ENOSPC, and the fsyncs that failed or were delayed.
+// AllFiles stands for the ids of all files, also of those that are made later.
+const AllFiles = 0
+
+// FailReads makes every read of some files fail with EIO, and those of all others succeed. It returns the ids of the files that it
+// affects at present.
+func (d *Disk) FailReads(files []uint64) (affected []uint64) {
+	d.faults.unreadable.Store(&files)
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	for id, n := range d.nodes {
+		if n.content != nil && d.faults.failsRead(id) {
+			affected = append(affected, id)
+		}
+	}
+	return affected
+}
+
+func (f *faults) failsRead(id uint64) bool {
+	files := f.unreadable.Load()
+	return files != nil && (slices.Contains(*files, id) || slices.Contains(*files, AllFiles))
+}
+
+// ErrorCounts counts the calls that failed with ENOSPC, the reads that failed, and the fsyncs that failed or were delayed.
 type ErrorCounts struct {
 	NoSpace  int64 `json:"no_space"`
 	Unsynced int64 `json:"unsynced"`
 	Delayed  int64 `json:"delayed"`
+	Unread   int64 `json:"unread"`
 }
 
 // ErrorCounts returns the counts so far.
 func (d *Disk) ErrorCounts() ErrorCounts {
-	return ErrorCounts{NoSpace: d.faults.noSpace.Load(), Unsynced: d.faults.unsynced.Load(), Delayed: d.faults.stall.count()}
+	f := &d.faults
+	return ErrorCounts{NoSpace: f.noSpace.Load(), Unsynced: f.unsynced.Load(), Delayed: f.stall.count(), Unread: f.unread.Load()}
 }
 
 // Free returns how many bytes can still be taken, or false where there is no limit.

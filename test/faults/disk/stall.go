@@ -17,16 +17,31 @@ type stall struct {
 }
 
 // Stall makes the disk serve one fsync at a time for the given length of time, each in the time each. If that is the whole
-// length, the disk hangs. At the end all waiting fsyncs complete.
+// length, the disk hangs. At the end all waiting fsyncs complete. A later call may bring that end forward.
 func (d *Disk) Stall(each, length time.Duration) {
 	s := &d.faults.stall
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.each, s.end = each, time.Now().Add(length)
+	if s.busy.After(s.end) {
+		s.busy = s.end
+	}
 }
 
 // wait blocks an fsync until it has had its turn. Like a real one, it cannot be interrupted.
-func (s *stall) wait() { time.Sleep(s.enqueue(time.Now())) }
+func (s *stall) wait() {
+	const lookEvery = 50 * time.Millisecond
+	now := time.Now()
+	for done := now.Add(s.enqueue(now)); now.Before(done) && s.lastsAt(now); now = time.Now() {
+		time.Sleep(min(done.Sub(now), lookEvery))
+	}
+}
+
+func (s *stall) lastsAt(now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return now.Before(s.end)
+}
 
 // enqueue returns how long an fsync that begins now takes.
 func (s *stall) enqueue(now time.Time) time.Duration {

@@ -39,6 +39,13 @@ func New(d *disk.Disk, dir string) (*Mount, error) {
 // Unmount takes the disk away from processes. No file may be open.
 func (m *Mount) Unmount() error { return m.server.Unmount() }
 
+// evict drops files from the kernel's page cache, so that their next reads reach the disk.
+func (m *Mount) evict(files []uint64) {
+	for _, id := range files {
+		m.server.InodeNotify(id, 0, 0) // it fails for a file that the kernel has forgotten
+	}
+}
+
 // Detach removes a stale mount that a dead process has left on dir, if there is one.
 func Detach(dir string) { _ = syscall.Unmount(dir, syscall.MNT_DETACH) }
 

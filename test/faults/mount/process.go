@@ -99,6 +99,12 @@ func (p *Process) RefuseSyncs(refuse bool) error {
 	return err
 }
 
+// FailReads makes the reads of some files fail, as disk.Disk.FailReads does, although the kernel may have cached them.
+func (p *Process) FailReads(files []uint64) error {
+	_, err := p.ask(request{Do: failReads, Files: files})
+	return err
+}
+
 // Stall delays fsyncs for a length of time, as disk.Disk.Stall does.
 func (p *Process) Stall(each, length time.Duration) error {
 	_, err := p.ask(request{Do: stall, Each: each, Length: length})

@@ -6,10 +6,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/test/faults/disk"
 )
 
 // The test binary also acts as the disk's process.
@@ -34,6 +36,13 @@ func TestADiskRunsInAProcessOfItsOwn(t *testing.T) {
 	}
 	require.NoError(t, p.MakeRoom())
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "file"), []byte("text"), 0o600))
+	for _, unreadable := range [][]uint64{nil, {disk.AllFiles}, {disk.RootID}, {disk.RootID + 1}, nil} { // each good read fills the cache
+		require.NoError(t, p.FailReads(unreadable))
+		_, err := os.ReadFile(filepath.Join(dir, "file"))
+		if fails := len(unreadable) > 0 && unreadable[0] != disk.RootID; errors.Is(err, syscall.EIO) != fails {
+			t.Errorf("with the unreadable files %v: %v", unreadable, err)
+		}
+	}
 	require.NoError(t, errors.Join(p.RefuseSyncs(true), p.Stall(time.Microsecond, time.Hour)))
 	f, err := os.Open(dir)
 	require.NoError(t, err)
@@ -41,7 +50,7 @@ func TestADiskRunsInAProcessOfItsOwn(t *testing.T) {
 		t.Error("a sync succeeds")
 	}
 	require.NoError(t, errors.Join(f.Close(), p.RefuseSyncs(false)))
-	if felt, err := p.ErrorCounts(); err != nil || felt.NoSpace == 0 || felt.Unsynced == 0 || felt.Delayed != 1 {
+	if felt, err := p.ErrorCounts(); err != nil || felt.NoSpace == 0 || felt.Unsynced == 0 || felt.Delayed != 1 || felt.Unread == 0 {
 		t.Errorf("error counts %+v, %v", felt, err)
 	}
 	if loss, err := p.LosePower(3); err != nil || loss.Names != 1 {

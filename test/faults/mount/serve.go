@@ -18,6 +18,7 @@ type request struct {
 	Do     string        `json:"do"`
 	Seed   uint64        `json:"seed,omitempty"`
 	Left   int64         `json:"left,omitempty"`
+	Files  []uint64      `json:"files,omitempty"`
 	Each   time.Duration `json:"each,omitempty"`
 	Length time.Duration `json:"length,omitempty"`
 }
@@ -36,6 +37,7 @@ const (
 	makeRoom         = "make-room"
 	refuseSyncs      = "refuse-syncs"
 	allowSyncs       = "allow-syncs"
+	failReads        = "fail-reads"
 	stall            = "stall"
 	askErrorCounts   = "felt"
 	askJournalCounts = "journal"
@@ -93,6 +95,8 @@ func perform(r request, d *disk.Disk, m *Mount, dir string, a *answer) (*Mount, 
 		d.Empty()
 	case refuseSyncs, allowSyncs:
 		d.RefuseSyncs(r.Do == refuseSyncs)
+	case failReads:
+		m.evict(d.FailReads(r.Files))
 	case stall:
 		d.Stall(r.Each, r.Length)
 	case askErrorCounts:

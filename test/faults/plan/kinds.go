@@ -20,8 +20,10 @@ const (
 	Isolate Kind = "isolate"
 	// Unplug cuts a node off from everybody.
 	Unplug Kind = "unplug"
-	// OneWay drops a node's packets to or from the other nodes, in one direction.
+	// OneWay drops a node's packets to the other nodes, those from them, or those to its cluster port.
 	OneWay Kind = "one-way"
+	// OneWayNoVote does the same to a node that is no voter meanwhile.
+	OneWayNoVote Kind = "one-way-no-vote"
 	// FromController cuts a node off from the controller only.
 	FromController Kind = "from-controller"
 	// DiskFull leaves hardly any space.
@@ -39,6 +41,9 @@ const (
 	Truncations  Kind = "truncations"
 	MissingFiles Kind = "missing-files"
 	MissingDirs  Kind = "missing-dirs"
+	// BadSegment makes the reads of a segment fail with EIO on such a node while it runs, and BadDisk all reads.
+	BadSegment Kind = "bad-segment"
+	BadDisk    Kind = "bad-disk"
 	// OldDisk starts such a node on an earlier copy of its disk.
 	OldDisk Kind = "old-disk"
 	// RollingRestart cleanly restarts one node after the other.
@@ -63,19 +68,24 @@ const (
 func Kinds() []Kind {
 	return []Kind{KillOne, KillTwo, KillAll, Pause, Isolate, Unplug, OneWay, FromController, DiskFull, SyncErrors,
 		PowerOne, PowerAll, SlowDisk, HungDisk, BitFlips, Truncations, MissingFiles, MissingDirs, OldDisk,
-		RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown, StoreUnmounted, LostObjects}
+		RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown, StoreUnmounted, LostObjects, OneWayNoVote, BadSegment, BadDisk}
 }
 
 // HitsStore reports whether the fault is one of the object store. Those come on top of the others, in tiered runs.
 func (k Kind) HitsStore() bool { return k == StoreDown || k == StoreUnmounted || k == LostObjects }
 
 // ChangesMembers reports whether the fault needs a quorum with dynamic membership.
-func (k Kind) ChangesMembers() bool { return k == Votes || k == LostDisk }
+func (k Kind) ChangesMembers() bool { return k == Votes || k == LostDisk || k == OneWayNoVote }
 
-// DestroysData reports whether the fault destroys fsynced data.
+// DestroysData reports whether the fault destroys fsynced data, or makes it unreadable.
 func (k Kind) DestroysData() bool {
-	return slices.Contains([]Kind{BitFlips, Truncations, MissingFiles, MissingDirs, OldDisk, LostDisk}, k)
+	return slices.Contains([]Kind{BitFlips, Truncations, MissingFiles, MissingDirs, OldDisk, LostDisk, BadSegment, BadDisk}, k)
 }
+
+// harmlessKinds lists the ordinary work of an operator.
+func harmlessKinds() []Kind { return []Kind{RollingRestart, Move, ElectPreferred, Votes} }
+
+func (k Kind) harms() bool { return !slices.Contains(harmlessKinds(), k) }
 
 // HasVictim reports whether the fault hits a node. Administrative requests and the store's faults do not.
 func (k Kind) HasVictim() bool { return k != Move && k != ElectPreferred && !k.HitsStore() }
@@ -83,11 +93,11 @@ func (k Kind) HasVictim() bool { return k != Move && k != ElectPreferred && !k.H
 // durationRange returns the minimum and maximum duration of the fault. Kafka needs nine seconds to notice a silent broker.
 func (k Kind) durationRange() (least, most time.Duration) {
 	switch k {
-	case Pause, Isolate, Unplug, OneWay, FromController:
+	case Pause, Isolate, Unplug, OneWay, OneWayNoVote, FromController:
 		return 4 * time.Second, 15 * time.Second
 	case BitFlips, Truncations, MissingFiles, MissingDirs: // the node is started again at once
 		return 3 * time.Second, 6 * time.Second
-	case SyncErrors, DiskFull, SlowDisk, HungDisk, OldDisk, LostDisk, ElectPreferred, Votes, StoreDown, StoreUnmounted:
+	case SyncErrors, DiskFull, SlowDisk, HungDisk, OldDisk, LostDisk, ElectPreferred, Votes, StoreDown, StoreUnmounted, BadSegment, BadDisk:
 		return 5 * time.Second, 12 * time.Second
 	case Move:
 		return 8 * time.Second, 20 * time.Second

@@ -57,6 +57,8 @@ type Plan struct {
 	Tiered bool
 	// Mirrored is set, for two seeds in five, if the cluster is to be the source of one mirror and the target of another.
 	Mirrored bool
+	// Harmless is set if the plan has only an operator's ordinary work, one step after the other.
+	Harmless bool
 	Faults   []Fault // ordered by Begin
 }
 
@@ -80,10 +82,15 @@ const (
 	pauseMax = 4 * time.Second
 )
 
-// New returns the plan for a seed. All given kinds of faults but the store's occur equally often.
+// New returns the plan for a seed. All given kinds of faults but the store's occur equally often. One seed in seven has
+// only the harmless ones, if all of those are given.
 func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Length: length, Tiered: seed%2 == 1, Mirrored: seed%5 == 4 || seed%5 == 0}
+	if seed%7 == 4 && !slices.ContainsFunc(harmlessKinds(), func(k Kind) bool { return !slices.Contains(kinds, k) }) {
+		kinds = harmlessKinds()
+	}
+	p.Harmless = !slices.ContainsFunc(kinds, Kind.harms)
 	if ofStore := slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return !k.HitsStore() }); p.Tiered && len(ofStore) > 0 {
 		p.Faults = storeOutages(ofStore, length, rand.New(rand.NewPCG(seed, 1)))
 	}
@@ -98,12 +105,22 @@ func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 		s.End = min(s.End, length)
 		p.Faults = append(p.Faults, s)
 		at = s.End + between(pauseMin, pauseMax, rng)
-		if rng.IntN(3) == 0 { // the next fault overlaps this one
+		if rng.IntN(3) == 0 && !p.Harmless { // the next fault overlaps this one
 			at = between(s.Begin+time.Second, s.End+time.Second, rng)
 		}
 	}
 	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.Begin, b.Begin) })
 	return p
+}
+
+// NextAfter returns how long after the fault with an index the next one begins that is not the store's, or the plan ends.
+func (p Plan) NextAfter(i int) time.Duration {
+	for _, next := range p.Faults[i+1:] {
+		if !next.Kind.HitsStore() {
+			return next.Begin - p.Faults[i].Begin
+		}
+	}
+	return p.Length - p.Faults[i].Begin
 }
 
 // storeUpMin and storeUpMax bound how long the store works before it fails.

@@ -68,3 +68,21 @@ func TestOthersFollowTheVictim(t *testing.T) {
 		}
 	}
 }
+
+// One seed in seven has only an operator's ordinary work, and no step of it overlaps another.
+func TestSomePlansAreHarmless(t *testing.T) {
+	for seed := range uint64(70) {
+		p := New(seed, time.Minute, Kinds())
+		if p.Harmless != (seed%7 == 4) {
+			t.Errorf("seed %d: harmless is %t", seed, p.Harmless)
+		}
+		for i, s := range p.Faults {
+			if p.Harmless && (s.Kind.harms() || p.NextAfter(i) < s.End-s.Begin) {
+				t.Errorf("%s in\n%s", s, p)
+			}
+		}
+	}
+	if New(4, time.Minute, []Kind{Pause, Move}).Harmless || !New(1, time.Minute, []Kind{Move}).Harmless {
+		t.Error("the given kinds do not decide")
+	}
+}

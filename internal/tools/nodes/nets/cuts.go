@@ -35,9 +35,11 @@ func (n *Network) addRules(node int) error {
 	return n.nft(node, `add table inet faults; `+
 		`add set inet faults from { type ipv4_addr; }; `+
 		`add set inet faults to { type ipv4_addr; }; `+
+		`add set inet faults ports { type inet_service; }; `+
 		`add chain inet faults in { type filter hook input priority -300; }; `+
 		`add chain inet faults out { type filter hook output priority -300; }; `+
 		`add rule inet faults in ip saddr @from counter drop; `+
+		`add rule inet faults in tcp dport @ports counter drop; `+
 		`add rule inet faults out ip daddr @to counter drop`)
 }
 
@@ -49,6 +51,14 @@ func (n *Network) nft(node int, commands string) error {
 func (n *Network) Cut(links []Link) (heal func() error, err error) {
 	err = n.change(links, 1)
 	return func() error { return n.change(links, -1) }, err
+}
+
+// Block drops all that is sent to a port of a node until heal is called, as a firewall does. The node's own connections go on
+// working. Unlike cuts, blocks are not counted.
+func (n *Network) Block(node, port int) (heal func() error, err error) {
+	element := fmt.Sprintf("element inet faults ports { %d }", port)
+	// Adding it again lets the second of two heals succeed.
+	return func() error { return n.nft(node, "add "+element+"; delete "+element) }, n.nft(node, "add "+element)
 }
 
 // change adds by to each link's count of cuts, and updates the rules of links that become cut or healed.
