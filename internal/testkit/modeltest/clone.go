@@ -44,21 +44,26 @@ func (w *world) onClone(c *clone, f func()) {
 	f()
 }
 
+// launchClone starts a clone's nodes together, and waits until they serve. It is called within onClone.
+func (w *world) launchClone(c *clone) {
+	for i, n := range w.nodes {
+		w.launchOn(n, c.disks[i])
+	}
+	w.heal()
+}
+
+func (c *clone) end() {
+	for _, n := range c.site.nodes {
+		n.process.crash(false, 0)
+	}
+	c.client.host.Detach(false)
+}
+
 // runClone starts a clone, and lets it write and delete records for as long as it takes to sweep those. It calls meanwhile
 // every second. The clone is gone afterwards.
 func (w *world) runClone(c *clone, meanwhile func()) {
-	defer func() {
-		for _, n := range c.site.nodes {
-			n.process.crash(false, 0)
-		}
-		c.client.host.Detach(false)
-	}()
-	w.onClone(c, func() {
-		for i, n := range w.nodes {
-			w.launchOn(n, c.disks[i])
-		}
-		w.heal()
-	})
+	defer c.end()
+	w.onClone(c, func() { w.launchClone(c) })
 	for range 3 + w.cluster.duration("points-ms")/time.Second {
 		w.onClone(c, func() {
 			for _, p := range w.partitions() {

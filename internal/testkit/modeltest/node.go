@@ -35,15 +35,16 @@ const (
 
 // node is a machine with a disk. It runs one broker process after another.
 type node struct {
-	id       int
-	config   *config.Config
-	process  *process            // the last one that was started
-	kafkas   map[string][]string // the files that Kafka has left, by log directory; nil: it was not adopted, or is damaged
-	earlier  *vfs.Mem            // a copy of the disk before the last start; nil: there was none, or the scenario needs none
-	fullness atomic.Int32
-	harmed   atomic.Bool // its disk has ever been damaged or replaced
-	cloned   bool        // it belongs to a clone
-	outdated bool        // see runOutdated
+	id        int
+	config    *config.Config
+	process   *process            // the last one that was started
+	kafkas    map[string][]string // the files that Kafka has left, by log directory; nil: it was not adopted, or is damaged
+	earlier   *vfs.Mem            // a copy of the disk before the last start; nil: there was none, or the scenario needs none
+	fullness  atomic.Int32
+	harmed    atomic.Bool // its disk has ever been damaged or replaced
+	cloned    bool        // it belongs to a clone
+	outdated  bool        // see runOutdated
+	olderCopy bool        // its clone's other nodes were copied at other moments, which it may log as an error
 }
 
 func (n *node) String() string { return strconv.Itoa(n.id) }
@@ -260,7 +261,7 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 		begins("Moving a partition to another log directory failed")
 	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged") ||
 		l.world.harmsDisks && begins("Refused to drop committed records")
-	failed := l.process.failed.Load() != nil || l.process.readFailed.Load()
+	failed := l.process.failed.Load() != nil || l.process.readFailed.Load() || l.node.olderCopy
 	if r.Level >= slog.LevelError && !l.expectedOfStore(text) && !damaged && !provoked && !l.process.Killed() && !failed {
 		l.world.report(kindNode, "node %d has logged an error: %s", l.node.id, text)
 	}

@@ -52,7 +52,7 @@ func (w *world) outlast(a arguments) bool {
 		w.check(nil)
 	}
 	all := placements(w.stabilize())
-	at := all[slices.IndexFunc(all, func(at placement) bool { return at.topic == p.topic.name && at.Partition == p.number })]
+	at := p.among(all)
 	n, voters := w.victim(at, a["victim"]), w.nodes
 	if a["vote"] == 0 {
 		voters = slices.DeleteFunc(slices.Clone(voters), func(v *node) bool { return v == n })

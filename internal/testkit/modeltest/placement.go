@@ -34,6 +34,11 @@ func placements(topics []kmsg.MetadataResponseTopic) []placement {
 	return all
 }
 
+// among returns a partition's placement, which has to be there.
+func (p *partition) among(all []placement) placement {
+	return all[slices.IndexFunc(all, func(at placement) bool { return at.topic == p.topic.name && at.Partition == p.number })]
+}
+
 // metadata returns a node's Metadata response for all topics, sorted by name.
 func (w *world) metadata(n *node) (*kmsg.MetadataResponse, error) {
 	resp, err := ask[*kmsg.MetadataResponse](w, n, 12, &kmsg.MetadataRequest{})
