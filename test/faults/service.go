@@ -20,7 +20,7 @@ import (
 
 const (
 	// serviceMax is how long that may take. It is generous, because the machine may be busy; the model test has the tight bound.
-	serviceMax = 30 * time.Second
+	serviceMax = time.Minute
 	// aloneMin is how long the plan must leave a fault to itself. Faults that are planned to meet an election are not delayed.
 	aloneMin = 5 * time.Second
 	// inSyncMax is how long a fault waits for the cluster to recover from the one before, and preparedMax for all that precedes its
