@@ -109,6 +109,7 @@ func (w *world) awaitService(due []*partition, bound time.Duration, whole bool) 
 }
 
 func (w *world) writeAndRead(p *partition, whole bool) error {
+	p.lastLeader = nil // a deposed leader may not know it yet
 	return w.atLeader(p, func(l leader) error {
 		b := w.newBatch(p, arguments{"key": 9}, nil, nil)
 		err := w.produce(l, b, -1)

@@ -171,7 +171,7 @@ func outlastOperation() *operation {
 
 func outlastRow(name string, share int, faults ...int) *operation {
 	return row(name, share, 1, (*world).outlast, shared("partition", 0, 0, 1, 2), oneOf("fault", faults...),
-		oneOf("victim", theLeader, theLeader, theLeader, aFollower, theController), oneOf("vote", 1, 1, 0), oneOf("lasts-ms", 1000, 1000, 6000))
+		oneOf("victim", theLeader, theLeader, theLeader, aFollower, theController), oneOf("vote", 1, 1, 0), oneOf("longer-ms", 0, 0, 6000))
 }
 
 // plannedOperations returns the operations that only harmless scenarios have.

@@ -64,11 +64,12 @@ func (w *world) outlast(a arguments) bool {
 	w.markFaulty(arguments{"node": n.id})
 	due := w.duePartitions(voters)
 	w.inject(a["fault"], n, p)
+	settled := time.Now().Add(handoverMax) // a fault may take a while to show
 	w.awaitService(due, handoverMax, true)
 	if int(at.Leader) == n.id && slices.Contains(due, p) && p.lastLeader != n {
 		w.count(faultyLeaderReplaced)
 	}
-	time.Sleep(a.duration("lasts-ms"))
+	time.Sleep(time.Until(settled) + a.duration("longer-ms"))
 	w.electPreferred(all...)
 	time.Sleep(electionMax)
 	w.awaitService(due, electionMax, true)
