@@ -134,7 +134,7 @@ func (w *world) awaitHealth(unwanted int) {
 	defer c.Close()
 	var found []string
 	healthy := w.within(healthyTimeout, func() bool {
-		found = findings(c, unwanted)
+		found = w.findings(c, unwanted)
 		return len(found) == 0
 	})
 	if !healthy {
@@ -142,7 +142,11 @@ func (w *world) awaitHealth(unwanted int) {
 	}
 }
 
-func findings(c *client.Cluster, unwanted int) []string {
+// strayNotice begins the notice about a replica that was moved or deleted while its node was down. The node cannot tell that from a loss
+// of metadata, so it keeps the files until they expire.
+const strayNotice = "The metadata no longer has this replica"
+
+func (w *world) findings(c *client.Cluster, unwanted int) []string {
 	s, err := survey.Take(context.Background(), c, clientTimeout)
 	if err != nil {
 		return []string{err.Error()}
@@ -154,7 +158,8 @@ func findings(c *client.Cluster, unwanted int) []string {
 	verdict := health.Examine(s)
 	found := verdict.Reasons()
 	for _, f := range verdict.Findings {
-		if f.Status == health.Healthy {
+		stray := w.result.Effective["roll"] > 0 && strings.HasPrefix(f.Meaning, strayNotice)
+		if f.Status == health.Healthy && !stray {
 			found = append(found, f.Reason+": "+f.Meaning)
 		}
 	}

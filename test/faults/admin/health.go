@@ -11,6 +11,7 @@ import (
 )
 
 // AwaitNoFindings waits until "chronik cluster health" would call the cluster healthy, and show no notice about the nodes' storage.
+// A replica that was moved while its node was down is no such case: the node rightly keeps its files for a while.
 func (a *Admin) AwaitNoFindings(ctx context.Context) error {
 	c, err := client.New(client.Options{Servers: a.bootstrap, Timeout: requestTimeout})
 	if err != nil {
@@ -29,7 +30,7 @@ func findings(ctx context.Context, c *client.Cluster) error {
 	verdict := health.Examine(s)
 	found := verdict.Reasons()
 	for _, f := range verdict.Findings {
-		if f.Status == health.Healthy && f.Area == health.Storage {
+		if f.Status == health.Healthy && f.Area == health.Storage && !strings.HasPrefix(f.Meaning, "The metadata no longer has this replica") {
 			found = append(found, f.Reason)
 		}
 	}
