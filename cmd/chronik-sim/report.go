@@ -24,6 +24,8 @@ func statRows(s sim.Stats) []row {
 		{"faults at protocol steps", s.Ambushes},
 		{"crashes", s.Crashes},
 		{"clean shutdowns", s.CleanStops},
+		{"acks=1 batches in planned work", s.AckedByLeader},
+		{"catch-ups before a handover", s.CatchUps},
 		{"batches lost in power losses", s.LostBatches},
 		{"disks emptied", s.EmptiedDisks},
 		{"disks failed or full", s.DiskErrors},
