@@ -26,6 +26,7 @@ func statRows(s sim.Stats) []row {
 		{"clean shutdowns", s.CleanStops},
 		{"acks=1 batches in planned work", s.AckedByLeader},
 		{"catch-ups before a handover", s.CatchUps},
+		{"yields of unfit leaders", s.Yields},
 		{"batches lost in power losses", s.LostBatches},
 		{"disks emptied", s.EmptiedDisks},
 		{"disks failed or full", s.DiskErrors},
