@@ -125,7 +125,7 @@ func (s *injector) dueWithout(ctx context.Context, victim int) (due []load.Place
 		return nil
 	}
 	_, _ = s.admin.ElectPreferred(ctx, probeSizes()) // if it fails, the victim may have nothing to hand over
-	all, _ := s.admin.Partitions(ctx) // none if it fails
+	all, _ := s.admin.Partitions(ctx)                // none if it fails
 	for _, p := range all {
 		well := slices.DeleteFunc(slices.Clone(p.ISR), func(n int) bool { return n == victim })
 		if load.ProbeTopics()[p.Topic] > 0 && 2*len(well) > len(p.Nodes) {

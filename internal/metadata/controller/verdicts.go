@@ -88,7 +88,9 @@ func (s *Supervisor) allHaveReported() bool {
 }
 
 // hangs reports whether the broker's disk hangs while those of others do not.
-func (f *fitnessSession) hangs() bool { return f.slowDisk && f.disk != nil && f.disk.State == health.Hung }
+func (f *fitnessSession) hangs() bool {
+	return f.slowDisk && f.disk != nil && f.disk.State == health.Hung
+}
 
 // judge takes the report in a heartbeat, and updates the broker's verdict. It is derived from the newest reports each time, and so
 // ends with its cause.
