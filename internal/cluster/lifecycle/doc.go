@@ -9,7 +9,8 @@
 // The tests check these for every combination of facts (ADR 39):
 //
 //   - A log is deleted only if this process has seen the metadata take it away. Any other log that nobody needs is set aside, or left.
-//   - A damaged log is set aside only while another replica leads, in an epoch in which this one was never counted.
+//   - A damaged log is set aside only while another replica leads, in an epoch in which this one was never counted. It loses its
+//     normal epoch first.
 //   - A replica that an election would trust never begins empty after it has acknowledged records, unless an operator has given
 //     them up or they belong to an earlier copy of the topic.
 //   - A log that lacks its end, or cannot be opened, does not serve while an election would trust it.

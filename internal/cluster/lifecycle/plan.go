@@ -165,7 +165,8 @@ func (p *Plan) replace(f *Facts) {
 	switch {
 	case p.Kept == Undelete: // the damage was in another directory
 	case f.Log != NoLog:
-		p.Log, f.Log = SetAsideDamaged, NoLog
+		// The segments before the damage may stay. With the old epoch they would win an unclean election against a whole log.
+		p.ForgetEpoch, p.Log, f.Log = p.ForgetEpoch || f.HasEpoch, SetAsideDamaged, NoLog
 	}
 }
 

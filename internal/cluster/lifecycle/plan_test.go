@@ -70,6 +70,7 @@ func TestEveryCombinationKeepsTheInvariants(t *testing.T) {
 		check(p.Kept != Purge || !assigned || f.Kept != KeptWhole, "an assigned replica's whole soft-deleted log is never purged")
 		check(p.Log != SetAsideStray || f.HasEpoch || f.Claim == Elsewhere || f.Earlier, "only what this cluster has made expires")
 		check(p.Log != SetAsideDamaged || !f.Trusted && f.Led && f.LossEpochOver, "a damaged log stays until another replica leads")
+		check(p.Log != SetAsideDamaged || p.ForgetEpoch || !f.HasEpoch, "no normal epoch vouches for what is left of a damaged log")
 		check(p.Outcome != Create || !f.Trusted || !f.HasEpoch || f.DiskLost || earlier, "a trusted replica does not begin empty")
 		check(!serves || !f.Trusted || earlier || f.Loss != Incomplete && f.Loss != Unusable, "a trusted replica serves only a complete log")
 		check(p.Outcome != Offline || p.Loss != NoLoss, "an offline replica has a loss, which raises an alarm")
