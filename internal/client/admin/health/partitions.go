@@ -130,7 +130,7 @@ func (e *examination) checkReplicas() {
 			e.add(Finding{
 				Kind: ReplicasLost, Node: &n.ID, What: "may have lost records of " + some("partition", names),
 				Reason:  "partitions with replicas that may have lost records: " + survey.Some(lost),
-				Meaning: "These replicas are not elected until they have caught up, although Kafka's tools list them as in sync.",
+				Meaning: "These replicas are not elected until they have caught up.",
 				Remedy:  "They catch up by themselves once their node is up and their partition has a leader. Stop no other node until then.",
 			})
 		}
