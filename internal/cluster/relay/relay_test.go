@@ -3,6 +3,7 @@ package relay
 import (
 	"context"
 	"errors"
+	"log/slog"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -87,7 +88,7 @@ func FuzzRequests(f *testing.F) {
 	f.Add([]byte(appendTarget(codec.Value(), Target{}).Bytes([]byte("batch"))))
 	f.Add([]byte(codec.AppendArray(codec.Value(), []Position{{Target: Target{Partition: -1}}}, appendPosition)))
 	f.Fuzz(func(t *testing.T, body []byte) {
-		r := Relay{Partitions: &partition.Set{}}
+		r := Relay{Partitions: partition.NewSet(partition.Options{Logger: slog.New(slog.DiscardHandler)})}
 		if _, err := r.HandleAppend(t.Context(), body); err == nil {
 			t.Error("appended")
 		}
