@@ -91,7 +91,8 @@ func asideRules() [asideKindsEnd]asideRule {
 		},
 		AsideTorn: {
 			suffix: tornSuffix, expires: true, alarm: nodeinfo.RecordsSetAside,
-			reason: "After a crash, valid batches followed a torn one. They were never acknowledged, unless the disk has damaged that batch.",
+			reason: "After a crash, valid batches followed a torn one. " +
+				"They were never acknowledged, unless files were damaged or removed.",
 			remedy: "None is needed after a power loss. Otherwise check the disk.",
 		},
 		AsideMirrored: {

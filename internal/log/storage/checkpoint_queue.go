@@ -20,22 +20,32 @@ const (
 	// checkpointsPerIntervalMax limits the checkpoints that are made only because time has passed. Other logs wait for the next
 	// interval: thousands at once would take most of a cloud disk's allowance of writes.
 	checkpointsPerIntervalMax = 512
+	// A log that has rolled gets a checkpoint after rolledCheckpointDelay, and rolledCheckpointsMax logs get one in that time. Until
+	// the manifest lists a sealed segment, recovery takes its loss or damage for a torn end, and cuts off all later segments.
+	rolledCheckpointDelay, rolledCheckpointsMax = time.Second, 8
 )
 
-// serveCheckpoints makes checkpoints until ctx ends: of logs that have exceeded uncheckedBytesMax, one interval later, and
-// at once if the disk exceeds diskUncheckedBytesMax. It sleeps otherwise, so idle logs cost nothing.
+// serveCheckpoints makes checkpoints until ctx ends: of logs that have exceeded uncheckedBytesMax, one interval later, of logs
+// that have rolled, and at once if the disk exceeds diskUncheckedBytesMax. It sleeps otherwise, so idle logs cost nothing.
 func (d *Disk) serveCheckpoints(ctx context.Context) {
-	var due <-chan time.Time
+	var due, rolledDue <-chan time.Time
 	for err := error(nil); err == nil; { // after an error the disk is fenced: nothing more will be written
-		queued := d.checkpointing.wake
+		queued, rolled := d.checkpointing.wake, d.rolled.wake
 		if due != nil {
 			queued = nil
+		}
+		if rolledDue != nil {
+			rolled = nil
 		}
 		select {
 		case <-queued:
 			due = time.After(d.checkpointInterval)
 		case <-due:
 			due, err = nil, d.checkpointWaiting(ctx)
+		case <-rolled:
+			rolledDue = time.After(rolledCheckpointDelay)
+		case <-rolledDue:
+			rolledDue, err = nil, d.checkpointRolled(ctx)
 		case <-d.muchUnchecked:
 			err = d.checkpointLargest(ctx)
 		case <-ctx.Done():
@@ -53,6 +63,16 @@ func (d *Disk) checkpointWaiting(ctx context.Context) error {
 		l.checkpointQueued = false
 		l.mu.Unlock()
 		logs[i] = l
+	}
+	return d.checkpointLogs(ctx, logs)
+}
+
+// checkpointRolled makes checkpoints of the logs that have waited longest since they rolled.
+func (d *Disk) checkpointRolled(ctx context.Context) error {
+	logs := make([]*Log, min(d.rolled.len(), rolledCheckpointsMax))
+	for i := range logs {
+		logs[i] = d.rolled.take()
+		logs[i].rollQueued.Store(false)
 	}
 	return d.checkpointLogs(ctx, logs)
 }

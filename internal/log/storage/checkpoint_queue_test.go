@@ -161,3 +161,21 @@ func TestADiskWithMuchToCheckGetsCheckpointsAtOnce(t *testing.T) {
 		}
 	})
 }
+
+// Goal: the loss of a sealed segment is not taken for a torn end after a crash, although the interval has not passed.
+func TestASealedSegmentIsRecordedSoonAfterTheRoll(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newCheckpointing(t, smallSegments())
+		defer s.stop()
+		s.write(4 * smallSegments().SegmentBytes)
+		time.Sleep(2 * rolledCheckpointDelay)
+		synctest.Wait()
+		crashed, missing := s.mem.Crash(), s.log.segments[1]
+		s.must(crashed.Remove(missing.logPath))
+		found, err := NewDisk(DiskOptions{FS: crashed, Dir: testDir, Logger: quiet()}).Expected(s.log.tp)
+		s.must(err)
+		if len(found.Faulty) != 1 || found.Faulty[0].Base != missing.base {
+			t.Errorf("expected %+v, without the segment at %d", found, missing.base)
+		}
+	})
+}

@@ -121,6 +121,7 @@ type Disk struct {
 	commit        queue // logs to sync
 	report        queue // logs whose Durable has to be called without a commit
 	checkpointing queue // logs that need a checkpoint
+	rolled        queue // logs that need one soon, since they have a new segment
 
 	checkpointInterval time.Duration
 	followerCacheBytes int64
@@ -135,7 +136,7 @@ func NewDisk(o DiskOptions) *Disk {
 	d := &Disk{
 		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown, powerLost: o.PowerLost,
 		fenced: make(chan struct{}), commits: newCommits(),
-		commit: newQueue(), report: newQueue(), checkpointing: newQueue(),
+		commit: newQueue(), report: newQueue(), checkpointing: newQueue(), rolled: newQueue(),
 		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
 		diskUncheckedBytesMax: diskUncheckedBytesMax, muchUnchecked: make(chan struct{}, 1),
 		zeros: make([]byte, aheadBytesMax+aheadBlock), writeFiles: cmp.Or(o.WriteFiles, NewWriteFiles(nil)),

@@ -55,8 +55,9 @@ type Log struct {
 
 	// cleaning is held during a pass of the cleaner, so that there is one at a time. Order:
 	// cleaning, maintenance, write, syncing, mu.
-	cleaning sync.Mutex
-	stopping atomic.Bool // the log is being closed: the cleaner has to stop
+	cleaning   sync.Mutex
+	stopping   atomic.Bool // the log is being closed: the cleaner has to stop
+	rollQueued atomic.Bool // the log is in Disk.rolled
 
 	isFollower atomic.Bool  // the last records came from a leader, and this node was not elected since
 	lastRead   atomic.Int64 // time of the last read by a client; Unix nanoseconds
