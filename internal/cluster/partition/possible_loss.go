@@ -91,7 +91,8 @@ func skipLostOffsets(p *Partition, to *placement) error {
 		return nil
 	}
 	image := p.set.image.Load()
-	if t := image.Topics.ByID(p.topic); t == nil || t.Internal || to.mirror != nil && CheckWritable(image, t.Name, t.ID, to.mirror) != nil {
+	writable := CheckWritable(image, p.name.Topic, p.topic, to.mirror) == nil
+	if t := image.Topics.ByID(p.topic); t == nil || t.Internal || !writable {
 		return nil
 	}
 	p.set.logger.Warn("A partition may have lost records, and skips their offsets", "partition", p.name, "from", p.log().EndOffset())

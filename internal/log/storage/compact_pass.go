@@ -183,7 +183,7 @@ const cleanWindow = 1 << 20
 // a cleaned segment shows no trace of the damage that its content was decided by.
 func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err error)) error {
 	f, err := p.log.disk.openSealed(s)
-	if _, stays := p.log.findGroup([]*logSegment{s}); isNotExist(err) && !stays {
+	if isNotExist(err) && !p.log.hasGroup([]*logSegment{s}) {
 		return ErrCleanStopped
 	}
 	if err != nil {

@@ -127,7 +127,7 @@ func (p *cleanPass) swap(group []*logSegment, w *cleanWriter) error {
 	l := p.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if _, ok := l.findGroup(group); !ok || l.closed || !l.config().Compact {
+	if !l.hasGroup(group) || l.closed || !l.config().Compact {
 		return errors.Join(ErrCleanStopped, w.discard())
 	}
 	if err := l.checkUsable(); err != nil {
@@ -215,10 +215,12 @@ func (l *Log) dropSnapshotsWithin(group []*logSegment) error {
 	return nil
 }
 
-func (l *Log) findGroup(group []*logSegment) (int, bool) {
+// hasGroup reports whether the segments are still sealed segments of the log.
+func (l *Log) hasGroup(group []*logSegment) bool {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.findGroupLocked(group)
+	_, ok := l.findGroupLocked(group)
+	return ok
 }
 
 // findGroupLocked returns the current position of the segments in the log.

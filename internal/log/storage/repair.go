@@ -195,7 +195,7 @@ func (r *Repair) Commit() (aside string, err error) {
 		if err := l.checkUsable(); err != nil {
 			return err
 		}
-		if _, ok := l.findGroup([]*logSegment{r.old}); !ok || l.truncations != r.truncations || l.compaction().Cleaned != r.compaction.Cleaned {
+		if !l.hasGroup([]*logSegment{r.old}) || l.truncations != r.truncations || l.compaction().Cleaned != r.compaction.Cleaned {
 			return ErrRepairStopped
 		}
 		if !sameSize {
