@@ -45,7 +45,7 @@ func (r *LossReporter) alarm(name model.TopicPartition, l loss) nodeinfo.Alarm {
 		alarm.Remedy = "Check the leader's disk, and stop that node if it goes on leading. Another replica then takes over."
 	case r.replicaCount(name, l.topic) > 1:
 		alarm.Remedy = "Start the nodes of the other replicas, from which it is then copied. If they are up and no leader is elected, " +
-			"too few are whole: an unclean election takes the best one (chronik cluster elect --help). If they are gone for good, " + repair
+			"too few are whole: an unclean leader election takes the best one. If they are gone for good, " + repair
 	default:
 		alarm.Remedy = "There is no other replica: " + repair
 	}
