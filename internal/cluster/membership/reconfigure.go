@@ -54,6 +54,12 @@ type JoinRequest struct {
 	Empty bool
 }
 
+// ranBefore reports whether an earlier run of the node has registered. The registrations that a cluster begins with belong to no run.
+func (j JoinRequest) ranBefore(image *meta.Image) bool {
+	b := image.Brokers.ByID(j.Registration.Node)
+	return b != nil && b.Incarnation != j.Registration.Incarnation && uint64(b.Epoch) > quorum.BeginningIndex
+}
+
 // JoinResponse is the response to a successful JoinRequest. Its field names are sent as JSON.
 type JoinResponse struct {
 	// Addresses are the cluster ports of the registered nodes.
@@ -70,9 +76,7 @@ func (r *reconfigurer) Join(ctx context.Context, j JoinRequest) (joined *JoinRes
 			return err
 		}
 		joined = &JoinResponse{Addresses: make(map[model.NodeID]string)}
-		before := image.Brokers.ByID(j.Registration.Node)
-		ranBefore := before != nil && before.Incarnation != j.Registration.Incarnation
-		joined.Outdated = j.Empty && ranBefore && slices.Contains(r.quorum.Members().Voters, before.ID)
+		joined.Outdated = j.Empty && j.ranBefore(image) && slices.Contains(r.quorum.Members().Voters, j.Registration.Node)
 		for b := range r.quorum.Applied().Brokers.All() { // the registration may have ended addresses from before a move
 			if b.ClusterAddress != "" {
 				joined.Addresses[b.ID] = b.ClusterAddress
