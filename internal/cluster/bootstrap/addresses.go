@@ -71,18 +71,10 @@ func (n *Node) MovedFrom() string {
 	return ""
 }
 
-// noteAddress learns the address of a node that has connected, unless the registered one is known to work. The node may have moved, and
-// has to be reached before it can register again. And a node without metadata may have no other way to find the leader.
-func (n *Node) noteAddress(h peer.Hello) {
-	b := n.quorum.Applied().Brokers.ByID(h.Node)
-	if b != nil && b.Fenced || n.quorum.Withdrawn() != nil || n.addressBook().movedAway() {
-		n.learnAddress(h)
-	}
-}
-
-// learnAddress notes where a node of this cluster listens.
+// learnAddress notes where a node of this cluster listens. The node may have moved, and has to be reached before it can register again.
+// Its registration does not show that: it is not fenced if the cluster has had no controller since.
 func (n *Node) learnAddress(h peer.Hello) {
-	for h.Address != "" && h.ClusterID == n.clusterID() && h.Node != n.o.Node {
+	for h.Address != "" && h.ClusterID != "" && h.ClusterID == n.clusterID() && h.Node != n.o.Node {
 		before := n.learned.Load()
 		next := map[model.NodeID]string{}
 		maps.Copy(next, *before)

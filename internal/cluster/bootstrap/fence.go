@@ -165,7 +165,7 @@ func (n *Node) askNode(ctx context.Context, node model.NodeID, address string) (
 	h, err := n.network.Check(ctx, node, address)
 	switch r, rejected := errors.AsType[*peer.Rejection](err); {
 	case err == nil:
-		n.noteAddress(h)
+		n.learnAddress(h)
 	case rejected && !n.StopIfLeftOut(node, r) && isOutdated(r) && !n.registered.Load():
 		n.Rejected(node, r)
 	}
@@ -178,9 +178,6 @@ func (n *Node) askNode(ctx context.Context, node model.NodeID, address string) (
 func (n *Node) answerCheck(h peer.Hello, term uint64) *peer.Rejection {
 	if h.ClusterID != n.clusterID() || len(n.voters()) == 0 && h.State == peer.StateUnknown {
 		return &peer.Rejection{Reason: fmt.Sprintf("node %d has no metadata of cluster %s", n.o.Node, h.ClusterID)}
-	}
-	if quorum.Era(h.Era) > quorum.EraOf(n.quorum.Applied().Index) {
-		n.learnAddress(h)
 	}
 	go n.MayHear(h.Node) // so that two returning nodes wait for a silent one at the same time
 	if h.State != peer.StateStarting {

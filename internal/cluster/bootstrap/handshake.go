@@ -44,7 +44,7 @@ func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
 	if r := checkEra(n.quorum.Applied(), h, v.confirmed); r != nil {
 		return r
 	}
-	n.noteAddress(h)
+	n.learnAddress(h)
 	if h.Purpose == peer.PurposeCheck {
 		return n.answerCheck(h, v.term)
 	}

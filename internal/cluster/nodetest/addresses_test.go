@@ -140,24 +140,31 @@ func TestNodesMove(t *testing.T) {
 		"all nodes":                      {[]int{1, 2, 3, 4}, map[int]int{1: elsewhere, 2: elsewhere, 3: elsewhere, 4: elsewhere}, ""},
 		"none, with only outdated peers": {[]int{2}, map[int]int{}, "1@127.0.0.1:28201,3@127.0.0.1:28203"},
 	} {
-		t.Run(name, func(t *testing.T) {
-			synctest.Test(t, withCluster([]int{1, 2, 3}, func(c *machines) {
-				c.addNonVoter(4)
-				c.stop(test.restarted...)
-				c.shifts = test.shifts
-				if test.peers != "" {
-					c.settings["peers"] = test.peers
-				}
-				c.start(test.restarted...)
-				c.awaitServing(1, 2, 3, 4)
-				c.awaitInSync(1, 2, 3)
-				c.wantAllRecords()
-				for id := 1; id <= 4; id++ {
-					if got := c.processes[1].Broker.Image().Brokers.ByID(model.NodeID(id)).ClusterAddress; got != c.clusterAddress(id) {
-						t.Errorf("node %d is registered at %s", id, got)
+		// A killed node is still registered as running at its old address.
+		for _, how := range []string{"stopped", "killed"} {
+			t.Run(name+", "+how, func(t *testing.T) {
+				synctest.Test(t, withCluster([]int{1, 2, 3}, func(c *machines) {
+					c.addNonVoter(4)
+					if how == "killed" {
+						c.kill(test.restarted...)
+					} else {
+						c.stop(test.restarted...)
 					}
-				}
-			}))
-		})
+					c.shifts = test.shifts
+					if test.peers != "" {
+						c.settings["peers"] = test.peers
+					}
+					c.start(test.restarted...)
+					c.awaitServing(1, 2, 3, 4)
+					c.awaitInSync(1, 2, 3)
+					c.wantAllRecords()
+					for id := 1; id <= 4; id++ {
+						if got := c.processes[1].Broker.Image().Brokers.ByID(model.NodeID(id)).ClusterAddress; got != c.clusterAddress(id) {
+							t.Errorf("node %d is registered at %s", id, got)
+						}
+					}
+				}))
+			})
+		}
 	}
 }
