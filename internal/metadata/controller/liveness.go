@@ -107,8 +107,10 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	if h.Fitness != nil {
 		answer.Verdict = &verdict
 	}
-	if answer.Hung && !b.Fenced {
+	if answer.Hung { // also if it has been fenced as silent before
 		w.yield.noteYield(now)
+	}
+	if answer.Hung && !b.Fenced {
 		s.fence(now, h.Node, w)
 	}
 	if !w.fencing.IsZero() {

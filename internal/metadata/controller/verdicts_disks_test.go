@@ -165,6 +165,23 @@ func TestABrokerThatWasFencedBeforeItsReportIsComparedWhileItRuns(t *testing.T) 
 	st.reports(1, fineDisk, HeartbeatAnswer{})
 }
 
+// A controller whose disk hangs does not know its successor, and may be fenced as silent before it has found it.
+func TestAHungBrokerThatWasFencedBeforeItsReportGetsItsPartitionsBack(t *testing.T) {
+	st := newDiskScenario(t, "a 0 1 2")
+	st.fences(0)
+	st.expect("ask 1: a/1 · ask 2: a/1")
+	st.answers(1, "a 0 8")
+	st.answers(2, "a 0 8")
+	st.expect("elect a=1")
+	st.reports(0, hungDisk, HeartbeatAnswer{Yield: true, Hung: true, Fenced: true})
+	st.reports(0, fineDisk, HeartbeatAnswer{Fenced: true})
+	st.expect("unfence 0")
+	st.reports(0, fineDisk, HeartbeatAnswer{})
+	if got := st.s.Effects().Commands; !reflect.DeepEqual(got, []Command{PreferLeaders{Partitions: []PartitionName{{"a", 0}}}}) {
+		t.Errorf("after the recovery: %+v", got)
+	}
+}
+
 func TestAHungBrokerThatLeadsAloneIsFencedOnlyOnceItIsStale(t *testing.T) {
 	st := newDiskScenario(t, "alone 0")
 	st.reports(0, hungDisk, HeartbeatAnswer{Yield: true})
