@@ -179,11 +179,15 @@ func (f *ActiveController) Answer(a controller.Answer) {
 }
 
 // Decided is called with the result of each command. The supervisor runs the elections that an ElectUncleanly
-// command has asked for.
-func (f *ActiveController) Decided(result any) {
+// command has asked for. It first has to see the image on which the command was decided: by an older one it would choose
+// among fewer replicas than the requester knew to be up.
+func (f *ActiveController) Decided(ctx context.Context, result any) error {
 	r, ok := result.(controller.UncleanlyElecting)
 	if !ok {
-		return
+		return nil
+	}
+	if err := f.o.Quorum.Confirm(ctx); err != nil {
+		return err
 	}
 	var partitions []controller.PartitionRef
 	for i := range r.Partitions {
@@ -192,6 +196,7 @@ func (f *ActiveController) Decided(result any) {
 		}
 	}
 	f.handle(func(s *controller.Supervisor, now time.Time) { s.ElectUncleanly(now, partitions) })
+	return nil
 }
 
 // ConnectionLost reports that a node's connection has ended, so its process may be dead.

@@ -48,6 +48,7 @@ type node struct {
 	set         *partition.Set
 	registered  bool         // the publisher's
 	slow        atomic.Int64 // how long an image takes to be carried out, in nanoseconds
+	behind      atomic.Int64 // how long an image takes to reach the active controller, in nanoseconds
 	lapsed      atomic.Int32 // how often the lease has lapsed
 	older       atomic.Bool  // as a controller, it does not know Heartbeat.Fitness
 
@@ -92,7 +93,7 @@ func (c *cluster) start(id model.NodeID) *node {
 	var err error
 	if n.quorum, err = quorum.New(quorum.Options{
 		Node: id, Voters: []model.NodeID{1, 2, 3}, FS: fs, Dir: "data", Disk: n.disk, Logger: logger,
-		Transport: raft{l}, Publish: n.publish, Follow: func(d meta.Delta, i *meta.Image) { n.active.Apply(d, i) },
+		Transport: raft{l}, Publish: n.publish, Follow: n.follow,
 		Lead: func(term uint64) { n.active.Lead(term) }, LeaderChanged: func() { n.member.LeaderChanged() },
 		Env: func() controller.Env {
 			return controller.Env{Partitions: 1, ReplicationFactor: 3, Heard: n.active.Supports}
@@ -100,7 +101,8 @@ func (c *cluster) start(id model.NodeID) *node {
 	}); err != nil {
 		c.t.Fatal(err)
 	}
-	n.router = NewRouter(n.quorum, l, func(result any) { n.active.Decided(result) }, slog.New(slog.DiscardHandler))
+	decided := func(ctx context.Context, result any) error { return n.active.Decided(ctx, result) }
+	n.router = NewRouter(n.quorum, l, decided, slog.New(slog.DiscardHandler))
 	n.active = NewActiveController(ActiveControllerOptions{
 		Node: id, Timing: controller.Timing{Session: session, First: session, Retry: 500 * time.Millisecond},
 		Quorum: n.quorum, Network: l, Logger: logger,
@@ -170,6 +172,13 @@ func (n *node) registration() controller.RegisterBroker {
 }
 
 // publish is what package broker does with an image.
+func (n *node) follow(delta meta.Delta, image *meta.Image) {
+	if delay := time.Duration(n.behind.Load()); delay > 0 {
+		<-time.After(delay)
+	}
+	n.active.Apply(delta, image)
+}
+
 func (n *node) publish(delta meta.Delta, image *meta.Image) {
 	<-time.After(time.Duration(n.slow.Load()))
 	if !n.registered {

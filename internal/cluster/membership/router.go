@@ -31,15 +31,15 @@ type Router struct {
 	members  *reconfigurer
 	catchUps coalescer
 	confirms coalescer
-	decided  func(result any)
+	decided  func(ctx context.Context, result any) error
 }
 
 // catchUpInterval is the least time between two requests for the controller's metadata index.
 const catchUpInterval = 5 * time.Millisecond
 
 // NewRouter returns a Router; network is nil on a standalone node. decided is called, in no particular order, with
-// the result of each command that this node has executed; it must not block.
-func NewRouter(q *quorum.Quorum, network Network, decided func(result any), logger *slog.Logger) *Router {
+// the result of each command that this node has executed. Its error becomes that of the command.
+func NewRouter(q *quorum.Quorum, network Network, decided func(context.Context, any) error, logger *slog.Logger) *Router {
 	r := &Router{quorum: q, network: network, decided: decided}
 	r.members = &reconfigurer{quorum: q, logger: logger, turn: make(chan struct{}, 1)}
 	r.catchUps = coalescer{interval: catchUpInterval, do: r.catchUp}
@@ -71,7 +71,7 @@ func (r *Router) Submit(ctx context.Context, command controller.Command) (any, e
 func (r *Router) submitLocally(ctx context.Context, command controller.Command) (any, error) {
 	result, err := r.quorum.Submit(ctx, command)
 	if err == nil {
-		r.decided(result)
+		err = r.decided(ctx, result)
 	}
 	return result, err
 }
@@ -145,7 +145,7 @@ func (r *Router) HandleCommand(ctx context.Context, body []byte) ([]byte, error)
 	var index uint64
 	if err == nil {
 		if result, index, err = r.quorum.Decide(ctx, command); err == nil {
-			r.decided(result)
+			err = r.decided(ctx, result)
 		}
 	} else if _, refused := errors.AsType[*wire.Error](err); !refused {
 		return nil, err

@@ -259,3 +259,20 @@ func FuzzArrivals(f *testing.F) {
 		_, _ = decode[uint64](body)
 	})
 }
+
+// By an older image, the supervisor would take a replica for fenced that the requester has seen come up, and elect a worse one.
+func TestAnUncleanElectionBeginsWithTheImageOfItsCommand(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		active := c.controller()
+		active.behind.Store(int64(50 * time.Millisecond))
+		for name, through := range map[string]*node{"local": active, "forwarded": c.others()[0]} {
+			c.create(through, name, 1)
+			through.submit(controller.ElectUncleanly{All: true})
+			active.active.mu.Lock()
+			if active.active.mu.image.Topics.ByName(name) == nil {
+				t.Errorf("a %s command has overtaken the image before it", name)
+			}
+			active.active.mu.Unlock()
+		}
+	})
+}

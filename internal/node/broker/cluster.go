@@ -65,7 +65,7 @@ func (standalone) OutOfTouch() bool                    { return false }
 func (b standalone) quorumOptions(o *quorum.Options) { o.Join = b.adoption != nil }
 
 func (b standalone) newMember() (*membership.Router, *membership.Member) {
-	router := membership.NewRouter(b.quorum, nil, func(any) {}, b.logger)
+	router := membership.NewRouter(b.quorum, nil, func(context.Context, any) error { return nil }, b.logger)
 	return router, membership.New(membership.Options{
 		Node: b.config.NodeID, Quorum: b.quorum, Router: router, Partitions: partitionLookup{b.Broker}, Logger: b.logger,
 	})
