@@ -233,6 +233,10 @@ func TestAJournalWithoutSpaceTakesTheBallast(t *testing.T) {
 	if code, text := produceOnce(t, client, 1, 0, "t", batchOf(want[0])); code != nil {
 		t.Fatalf("%v: %s", code, text)
 	}
+	require.Until(t, "the checkpoint is written, which would take the ballast before the journal", func() bool {
+		_, err := os.Stat(filepath.Join(dir, "replica-checkpoint"))
+		return err == nil
+	})
 	fillUp(t, disk)
 	// It is refused if the node has noticed the full disk already.
 	if code, _ := produceOnce(t, client, 1, 0, "t", batchOf("in the journal")); code == nil {
