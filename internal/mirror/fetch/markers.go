@@ -12,14 +12,13 @@ import (
 
 // This file ends the open transactions whose markers may have been in a gap. The source's cleaner removes a marker only after all
 // records of its transaction. So the source either still has both, or an abort marker in the gap gives consumers here what they
-// see there. The search follows every reconnection, however soon: delete.retention.ms may have had any value in between.
+// see there. The search follows every reconnection, however soon: the topic's settings may have had any value in between.
 
 // searchBytes is the size of the fetches that look for a transaction's batches at the source, after the first.
 const searchBytes = 1 << 20
 
 // restoreMarkers adds the abort markers to p.Batches. They have no timestamp, so that searches by time find what they find at the
-// source. Unless p.suspect is set, it considers only transactions that have no record left here. If halt is not empty, the
-// partition has to halt for that reason instead.
+// source. If halt is not empty, the partition has to halt for that reason instead.
 func (f *fetcher) restoreMarkers(p *pendingAppend, sourceStart model.Offset) (halt string, _ error) {
 	t := p.task
 	start := t.partition.Offsets().Start
@@ -29,7 +28,9 @@ func (f *fetcher) restoreMarkers(p *pendingAppend, sourceStart model.Offset) (ha
 			withoutRecords = append(withoutRecords, txn)
 			continue
 		}
-		if !p.suspect || !rules.AtRisk(txn.Producer, p.Batches, t.next) {
+		// A topic may have been compacted only while the link was down. If its log reaches back far enough, the source shows that.
+		reconnected := t.catchUp.at.IsZero() && txn.First >= sourceStart
+		if !p.suspect && !reconnected || !rules.AtRisk(txn.Producer, p.Batches, t.next) {
 			continue
 		}
 		txn.First = max(txn.First, start)
