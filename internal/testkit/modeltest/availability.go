@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -51,7 +52,7 @@ func (w *world) duePartitions(voters []*node) []*partition {
 	}
 	return slices.DeleteFunc(w.partitions(), func(p *partition) bool {
 		t := image.Topics.ByID(p.topic.id)
-		return t == nil || int(p.number) >= len(t.Partitions) || !w.mostlyWell(&t.Partitions[p.number], p.topic.minISR())
+		return t == nil || int(p.number) >= len(t.Partitions) || !w.mostlyWell(&t.Partitions[p.number], p.topic.minISR(t))
 	})
 }
 
@@ -76,11 +77,11 @@ func (w *world) mostlyWell(p *meta.Partition, minISR int) bool {
 		slices.ContainsFunc(well, func(n *node) bool { return n.config.Rack != well[0].config.Rack })
 }
 
-// minISR returns the greatest min.insync.replicas that may be in force, or 0 for the default, which is a majority.
-func (t *topic) minISR() (most int) {
+// minISR returns the greatest min.insync.replicas that may be in force. A topic has one default: a majority of its first partition.
+func (t *topic) minISR(current *meta.Topic) (most int) {
 	for _, s := range t.settings {
 		if !s.lastInForce().Before(time.Now()) {
-			most = max(most, s.args["min-isr"])
+			most = max(most, cmp.Or(s.args["min-isr"], len(current.Partitions[0].Target())/2+1))
 		}
 	}
 	return most
