@@ -179,8 +179,8 @@ func (f *ActiveController) Answer(a controller.Answer) {
 }
 
 // Decided is called with the result of each command. The supervisor runs the elections that an ElectUncleanly
-// command has asked for. It first has to see the image on which the command was decided: by an older one it would choose
-// among fewer replicas than the requester knew to be up.
+// command has asked for. It first has to see the image on which the command was decided. An older image may have fewer
+// replicas up. If this node no longer leads, the router repeats the command, which is safe since it writes no records.
 func (f *ActiveController) Decided(ctx context.Context, result any) error {
 	r, ok := result.(controller.UncleanlyElecting)
 	if !ok {

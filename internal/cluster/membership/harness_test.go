@@ -171,7 +171,7 @@ func (n *node) registration() controller.RegisterBroker {
 	}
 }
 
-// publish is what package broker does with an image.
+// follow passes an image to the active controller.
 func (n *node) follow(delta meta.Delta, image *meta.Image) {
 	if delay := time.Duration(n.behind.Load()); delay > 0 {
 		<-time.After(delay)
@@ -179,6 +179,7 @@ func (n *node) follow(delta meta.Delta, image *meta.Image) {
 	n.active.Apply(delta, image)
 }
 
+// publish is what package broker does with an image.
 func (n *node) publish(delta meta.Delta, image *meta.Image) {
 	<-time.After(time.Duration(n.slow.Load()))
 	if !n.registered {

@@ -107,11 +107,11 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	if h.Fitness != nil {
 		answer.Verdict = &verdict
 	}
-	if answer.Hung { // also if it has been fenced as silent before
-		w.yield.noteYield(now)
-	}
-	if answer.Hung && !b.Fenced {
-		s.fence(now, h.Node, w)
+	if answer.Hung {
+		w.yield.noteYield(now) // also if it has been fenced as silent before
+		if !b.Fenced {
+			s.fence(now, h.Node, w)
+		}
 	}
 	if !w.fencing.IsZero() {
 		// The broker is being fenced. A renewed lease could outlast the fencing, so it must stop serving now.
