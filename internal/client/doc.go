@@ -17,5 +17,6 @@
 //   - position parses offsets as users type them, scan reads offset ranges, and search finds records in them.
 //   - cut computes a consistent cut, and cut/search fetches its input from a running cluster.
 //   - schemaclient sends requests to a schema registry (an external one by HTTP), and schemacopy copies a whole registry.
+//   - producer writes records for callers that come and go, with producer ids that outlive them.
 //   - oauthclient requests OAuth tokens, and refusal finds out why a broker has rejected a batch.
 package client

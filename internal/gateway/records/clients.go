@@ -69,8 +69,7 @@ type lease struct {
 	// account has the client's responses, and the records that are read from them.
 	account *memory.Account
 	// schemas is shared by the clients of an owner.
-	schemas  *serde.Resolver
-	producer producer
+	schemas *serde.Resolver
 	// partitions is how many the last metadata have described. kgo keeps those until it asks again.
 	partitions atomic.Int64
 	unused     *time.Timer // nil while it is in use
@@ -167,7 +166,7 @@ func (cs *clients) release(l *lease) {
 	remove()
 	cs.open = append(cs.open, l)
 	idle := idleMax
-	if l.owner.purpose == forReading && l.partitions.Load() > keptPartitionsMax { // a new writer would need a new producer id
+	if l.owner.purpose == forReading && l.partitions.Load() > keptPartitionsMax { // a writer would have to connect for each request
 		idle = 0
 	}
 	l.unused = time.AfterFunc(idle, func() {

@@ -4,11 +4,8 @@
 // It is a Kafka client of its own cluster, on connections that have the caller's name and address (package forward). So
 // ACLs, quotas, the audit log and a topic's validation apply as they do to any client.
 //
-// Invariants:
-//
-//  1. A record is reported as written only after the leader has acknowledged it with acks=all.
-//  2. One request writes a record at most once, through any change of leader, and keeps the order within a partition.
-//  3. A connection that a node has not accepted as the caller's is never used.
+// A connection that a node has not accepted as the caller's is never used. Package producer writes the records, and has the
+// invariants of that.
 //
 // A request has a Kafka client to itself. Users share the clients and the memory by package memory. Clients are closed a
 // minute after their last use, and then nothing runs.

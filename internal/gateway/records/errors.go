@@ -1,7 +1,6 @@
 package records
 
 import (
-	"cmp"
 	"errors"
 	"fmt"
 	"math"
@@ -11,6 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/producer"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
@@ -27,15 +28,6 @@ const (
 
 var errLoggedOut = rest.Errorf(rest.Unauthorized, "The password or the token is no longer valid.")
 
-// brokerError is a code of Kafka's protocol, with the broker's text.
-type brokerError struct {
-	code *kerr.Error
-	text string
-}
-
-func (e brokerError) Error() string { return cmp.Or(e.text, e.code.Error()) }
-func (e brokerError) Unwrap() error { return e.code }
-
 // throttledError is how long a caller has to wait for its quota.
 type throttledError time.Duration
 
@@ -47,15 +39,9 @@ func (e throttledError) Error() string {
 	return fmt.Sprintf("You are above your quota. Try again in %s s.", e.seconds())
 }
 
-// isRetriable reports whether a request to a broker may succeed if it is sent again.
-func isRetriable(err error) bool {
-	code, refused := errors.AsType[*kerr.Error](err)
-	return !refused || code.Retriable
-}
-
-// refusesContent reports whether the broker has refused a batch for what is in it.
-func refusesContent(err error) bool {
-	return isAny(err, kerr.InvalidRecord, kerr.InvalidTimestamp, kerr.MessageTooLarge, kerr.RecordListTooLarge)
+// isDenied reports whether the caller lacks an ACL.
+func isDenied(err error) bool {
+	return isAny(err, kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed)
 }
 
 func isAny(err error, targets ...error) bool {
@@ -75,10 +61,13 @@ func explain(err error, topic string) *rest.Error {
 	if known, ok := errors.AsType[*rest.Error](err); ok {
 		return known
 	}
+	if uncertain, ok := errors.AsType[producer.UncertainError](err); ok {
+		return refuse(http.StatusGatewayTimeout, "The record was not acknowledged, but it may have been written: %v", uncertain.Cause)
+	}
 	switch {
 	case errors.As(err, new(throttledError)):
 		return refuse(http.StatusTooManyRequests, "%v", err)
-	case isAny(err, kerr.TopicAuthorizationFailed, kerr.ClusterAuthorizationFailed):
+	case isDenied(err):
 		return refuse(rest.Forbidden, "You may not do this with topic %.250q. Producing needs an ACL that allows Write on it, "+
 			"and reading one that allows Read.", topic)
 	case isAny(err, kerr.UnknownTopicOrPartition, kerr.UnknownTopicID):
@@ -94,7 +83,7 @@ func explain(err error, topic string) *rest.Error {
 	case errors.Is(err, record.ErrTooLarge):
 		return refuse(http.StatusInternalServerError, "A batch has more than %d MiB when it is decompressed; use a Kafka client (%v).",
 			batchReadBytesMax>>20, err)
-	case isRetriable(err):
+	case client.IsRetriable(err):
 		return refuse(http.StatusServiceUnavailable, "The cluster cannot do this now; try again: %v", err)
 	}
 	return refuse(http.StatusInternalServerError, "The cluster has refused it: %v", err)

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/client/producer"
 	"github.com/chronik/chronik/internal/gateway/body"
 	"github.com/chronik/chronik/internal/gateway/forward"
 	"github.com/chronik/chronik/internal/gateway/login"
@@ -55,6 +56,8 @@ type Gateway struct {
 	options Options
 	mux     http.ServeMux
 	clients *clients
+	// producers outlive the clients, so that a new client needs no new producer id.
+	producers *producer.Pool
 }
 
 // call is a request on its way through a route.
@@ -88,7 +91,7 @@ func (g *Gateway) routes() []route {
 
 // New returns a Gateway. It starts nothing.
 func New(o Options) *Gateway {
-	g := &Gateway{options: o}
+	g := &Gateway{options: o, producers: producer.NewPool(o.Memory.Count(producer.PartitionBytes))}
 	g.clients = newClients(&g.options)
 	for _, r := range append(g.routes(), route{"/consumers/", refuseConsumers}, route{"/", refuseUnknown}) {
 		g.mux.HandleFunc(r.pattern, func(_ http.ResponseWriter, request *http.Request) {

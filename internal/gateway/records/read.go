@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -153,7 +154,7 @@ func (r *reading) patience(ctx context.Context) context.Context {
 
 // blameQuota returns a throttledError in place of a read's error, if the caller is throttled and that can be the cause.
 func blameQuota(err error, throttle time.Duration) error {
-	if err != nil && throttle > scan.StoreThrottle && rest.StatusOf(err) != http.StatusRequestEntityTooLarge && isRetriable(err) &&
+	if err != nil && throttle > scan.StoreThrottle && rest.StatusOf(err) != http.StatusRequestEntityTooLarge && client.IsRetriable(err) &&
 		!errors.As(err, new(scan.StoreError)) {
 		return throttledError(throttle)
 	}
@@ -218,7 +219,7 @@ func (r *reading) locate(ctx context.Context) error {
 }
 
 func (r *reading) listOffset(ctx context.Context, which int64, uncommitted bool) (offset int64, _ error) {
-	err := withRetries(ctx, func() (bool, error) {
+	err := client.Retry(ctx, func() (bool, error) {
 		request, p := kmsg.NewPtrListOffsetsRequest(), kmsg.NewListOffsetsRequestTopicPartition()
 		if !uncommitted {
 			request.IsolationLevel = 1
@@ -232,7 +233,7 @@ func (r *reading) listOffset(ctx context.Context, which int64, uncommitted bool)
 			answer := response.Topics[0].Partitions[0]
 			offset, err = answer.Offset, kerr.ErrorForCode(answer.ErrorCode)
 		}
-		return err == nil || !isRetriable(err), err
+		return err == nil || !client.IsRetriable(err), err
 	})
 	return offset, err
 }

@@ -2,74 +2,29 @@ package records
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
-const (
-	// answerMax is how long the cluster may take, which has room for the election of a leader.
-	answerMax = 20 * time.Second
-	// The pause before a retry doubles from retryPauseMin to retryPauseMax.
-	retryPauseMin = 5 * time.Millisecond
-	retryPauseMax = 250 * time.Millisecond
-	// topicBytesMax is Kafka's limit for a name.
-	topicBytesMax = 249
-)
+// answerMax is how long the cluster may take, which has room for the election of a leader.
+const answerMax = 20 * time.Second
 
-// withRetries calls try until it says that it is done, or ctx ends. It returns the last error that says more than that.
-func withRetries(ctx context.Context, try func() (done bool, _ error)) (last error) {
-	_ = retry.Backoff{Min: retryPauseMin, Max: retryPauseMax}.Until(ctx, func() bool {
-		done, err := try()
-		if err == nil || last == nil || ctx.Err() == nil {
-			last = err
-		}
-		return done
-	})
-	return last
-}
-
-// topic is a topic's metadata, with its partitions in order.
-type topic = kmsg.MetadataResponseTopic
-
-// findTopic asks for a topic. With create, the cluster may create it as it does for any producer.
-func (l *lease) findTopic(ctx context.Context, name string, create bool) (found *topic, _ error) {
-	if len(name) > topicBytesMax {
-		return nil, kerr.InvalidTopicException
+// findTopic is FindTopic, and notes how many partitions the client now knows.
+func (l *lease) findTopic(ctx context.Context, name string, create bool) (*client.TopicMetadata, error) {
+	t, err := l.FindTopic(ctx, name, create)
+	if err == nil {
+		l.partitions.Store(int64(len(t.Partitions)))
 	}
-	err := withRetries(ctx, func() (bool, error) {
-		request := kmsg.NewPtrMetadataRequest()
-		request.Topics, request.AllowAutoTopicCreation = []kmsg.MetadataRequestTopic{{Topic: &name}}, create
-		response, err := request.RequestWith(ctx, l)
-		if err != nil {
-			return true, err // kgo has retried
-		} else if len(response.Topics) != 1 {
-			return true, errors.New("the metadata has another topic")
-		}
-		found = &response.Topics[0]
-		if err = kerr.ErrorForCode(found.ErrorCode); err == nil && len(found.Partitions) == 0 {
-			err = kerr.LeaderNotAvailable
-		}
-		return !errors.Is(err, kerr.LeaderNotAvailable), err
-	})
-	if err != nil {
-		return nil, err
-	}
-	l.partitions.Store(int64(len(found.Partitions)))
-	slices.SortFunc(found.Partitions, func(a, b kmsg.MetadataResponseTopicPartition) int { return int(a.Partition - b.Partition) })
-	return found, nil
+	return t, err
 }
 
 // checkPartition fails unless a topic has a partition.
-func checkPartition(t *topic, partition int32) error {
+func checkPartition(t *client.TopicMetadata, partition int32) error {
 	if partition < 0 || int(partition) >= len(t.Partitions) {
 		return rest.Errorf(partitionNotFound, "The topic has no partition %d; it has 0 to %d.", partition, len(t.Partitions)-1)
 	}

@@ -14,6 +14,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/producer"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/schema/rest"
 )
@@ -93,7 +94,7 @@ func (g *Gateway) produceV2(c *call) error {
 		return err
 	}
 	var response responseV2
-	var entries []*entry
+	var entries []*producer.Record
 	if err := g.clients.with(c, forWriting, func(l *lease) (err error) {
 		ctx, cancel := context.WithTimeout(c.Context(), answerMax)
 		defer cancel()
@@ -101,19 +102,19 @@ func (g *Gateway) produceV2(c *call) error {
 			return err
 		}
 		for _, e := range entries {
-			e.partition = cmp.Or(partition, e.partition)
+			e.Partition = cmp.Or(partition, e.Partition)
 		}
-		return l.produce(c.Context(), c.PathValue("topic"), entries, rand.Int())
+		return g.produce(c.Context(), l, c.PathValue("topic"), entries, rand.Int())
 	}); err != nil {
 		return err
 	}
 	status := http.StatusOK
 	for i, e := range entries {
-		if e.err == nil {
-			response.Offsets = append(response.Offsets, offsetV2{Partition: e.partition, Offset: &e.offset})
+		if e.Err == nil {
+			response.Offsets = append(response.Offsets, offsetV2{Partition: e.Partition, Offset: &e.Offset})
 			continue
 		}
-		refusal, code := c.refusal(e.err), 1
+		refusal, code := c.refusal(e.Err), 1
 		if refusal.Status() >= http.StatusServiceUnavailable {
 			code = 2
 		}
@@ -132,7 +133,7 @@ func ofRecord(index int, e *rest.Error) *rest.Error {
 }
 
 // encode returns the request's entries, and puts the ids of their schemas into the response.
-func (r *requestV2) encode(ctx context.Context, e *encoder, embedded dataType, response *responseV2) ([]*entry, error) {
+func (r *requestV2) encode(ctx context.Context, e *encoder, embedded dataType, response *responseV2) ([]*producer.Record, error) {
 	side := func(name string, id int32, text string, missing int, used **int32) func(json.RawMessage) ([]byte, error) {
 		how := choice{encoding{Type: embedded, ID: id}, name}
 		if id == 0 { // the id wins over the text
@@ -154,12 +155,12 @@ func (r *requestV2) encode(ctx context.Context, e *encoder, embedded dataType, r
 	}
 	key := side("key", r.KeySchemaID, r.KeySchema, keySchemaMissing, &response.KeySchemaID)
 	value := side("value", r.ValueSchemaID, r.ValueSchema, valueSchemaMissing, &response.ValueSchemaID)
-	entries, now := make([]*entry, len(r.Records)), model.Timestamp(time.Now().UnixMilli())
+	entries, now := make([]*producer.Record, len(r.Records)), model.Timestamp(time.Now().UnixMilli())
 	for i, in := range r.Records {
-		out := &entry{partition: in.Partition, timestamp: now}
+		out := &producer.Record{Partition: in.Partition, Timestamp: now}
 		var err error
-		if out.key, err = key(in.Key); err == nil {
-			out.value, err = value(in.Value)
+		if out.Key, err = key(in.Key); err == nil {
+			out.Value, err = value(in.Value)
 		}
 		if err != nil {
 			return nil, ofRecord(i, explain(err, e.topic))

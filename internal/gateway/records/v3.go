@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/producer"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/schema/rest"
@@ -127,38 +128,38 @@ func (g *Gateway) produceEach(c *call, texts []json.RawMessage, spread int) ([]a
 	if err := c.reserveEntries(len(texts)); err != nil {
 		return nil, err
 	}
-	entries, reports, topic := make([]*entry, len(texts)), make([]report, len(texts)), c.PathValue("topic")
+	entries, reports, topic := make([]*producer.Record, len(texts)), make([]report, len(texts)), c.PathValue("topic")
 	if err := g.clients.with(c, forWriting, func(l *lease) error {
 		ctx, cancel := context.WithTimeout(c.Context(), answerMax)
 		defer cancel()
 		encoder, valid := newEncoder(c, l), false
 		for i, text := range texts {
-			entries[i] = new(entry)
-			entries[i].err = c.encodeV3(ctx, encoder, text, entries[i], &reports[i])
-			valid = valid || entries[i].err == nil
+			entries[i] = new(producer.Record)
+			entries[i].Err = c.encodeV3(ctx, encoder, text, entries[i], &reports[i])
+			valid = valid || entries[i].Err == nil
 		}
 		if !valid { // and no topic is created
 			return nil
 		}
-		return l.produce(c.Context(), topic, entries, spread)
+		return g.produce(c.Context(), l, topic, entries, spread)
 	}); err != nil {
 		return nil, err
 	}
 	results, cluster := make([]any, len(texts)), g.options.ClusterID()
 	for i, e := range entries {
-		if e.err != nil {
-			results[i] = explain(e.err, topic)
+		if e.Err != nil {
+			results[i] = explain(e.Err, topic)
 			continue
 		}
 		r := &reports[i]
 		r.Code, r.ClusterID, r.Topic = http.StatusOK, cluster, topic
-		r.Partition, r.Offset, r.Timestamp = *e.partition, e.offset, formatTime(e.timestamp.Time())
+		r.Partition, r.Offset, r.Timestamp = *e.Partition, e.Offset, formatTime(e.Timestamp.Time())
 		results[i] = r
 	}
 	return results, nil
 }
 
-func (c *call) encodeV3(ctx context.Context, e *encoder, text []byte, out *entry, r *report) (err error) {
+func (c *call) encodeV3(ctx context.Context, e *encoder, text []byte, out *producer.Record, r *report) (err error) {
 	var in requestV3
 	if err := c.decodeStrictly(text, &in, "data"); err != nil {
 		return err
@@ -169,19 +170,19 @@ func (c *call) encodeV3(ctx context.Context, e *encoder, text []byte, out *entry
 	if in.Key == nil && in.Value == nil && len(in.Headers) == 0 && in.Offset == nil {
 		return badRequest("The record has no key, value or header.")
 	}
-	out.partition, out.timestamp = in.Partition, model.Timestamp(time.Now().UnixMilli())
+	out.Partition, out.Timestamp = in.Partition, model.Timestamp(time.Now().UnixMilli())
 	if !isNull(in.Timestamp) {
 		var given time.Time
 		if given.UnmarshalJSON(in.Timestamp) != nil {
 			return badRequest(`The timestamp is %.50s. Write a date and time with its zone, such as "2026-03-01T09:30:00Z".`, in.Timestamp)
 		}
-		out.timestamp = model.Timestamp(given.UnixMilli())
-		if out.timestamp < 0 {
+		out.Timestamp = model.Timestamp(given.UnixMilli())
+		if out.Timestamp < 0 {
 			return badRequest("The timestamp is before 1970.")
 		}
 	}
-	if out.key, r.Key, err = in.Key.encode(ctx, e, "key"); err == nil {
-		out.value, r.Value, err = in.Value.encode(ctx, e, "value")
+	if out.Key, r.Key, err = in.Key.encode(ctx, e, "key"); err == nil {
+		out.Value, r.Value, err = in.Value.encode(ctx, e, "value")
 	}
 	if err == nil {
 		err = e.keepHeaders(ctx, len(in.Headers))
@@ -192,7 +193,7 @@ func (c *call) encodeV3(ctx context.Context, e *encoder, text []byte, out *entry
 	for _, h := range in.Headers {
 		// A schema id in a header, as from a record that was read, would overrule the one that encoding has put into the payload.
 		if (!r.Key.hasSchema() || h.Name != serde.HeaderName(true)) && (!r.Value.hasSchema() || h.Name != serde.HeaderName(false)) {
-			out.headers = append(out.headers, record.Header{Key: h.Name, Value: h.Value})
+			out.Headers = append(out.Headers, record.Header{Key: h.Name, Value: h.Value})
 		}
 	}
 	return nil

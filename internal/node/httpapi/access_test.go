@@ -154,6 +154,7 @@ func TestACLsApplyOnEveryNode(t *testing.T) {
 	all := `{"records":[{"partition":0},{"partition":1},{"partition":2}]}`
 	root.await("POST /topics/t", all, 200)
 	ann.expect("POST /topics/t", all, 403, "Write")
+	c.as("ann", "secret").expect(v3, plain+plain, 403, "Write")
 	_, err := kadm.NewClient(cluster.Client(asRoot())).CreateACLs(c.ctx, kadm.NewACLs().Topics("t").
 		ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ann").AllowHosts("127.0.0.1").Operations(kadm.OpWrite))
 	require.NoError(t, err)

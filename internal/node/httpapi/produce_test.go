@@ -5,16 +5,20 @@ import (
 	"encoding/json"
 	"fmt"
 	"log/slog"
+	"net"
 	"os/exec"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"testing"
+	"time"
 	"unicode/utf16"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -238,6 +242,38 @@ func TestAProducerThatAPartitionHasForgottenGoesOn(t *testing.T) {
 	require.NoError(t, err)
 	c.expect(v3, plain, 200, `"offset":2`)
 	c.expect("GET /topics/t/partitions/0/records?offset=1", "", 200, `[{"offset":2`, `"next_offset":3,"start_offset":2,"end_offset":3`)
+}
+
+// producersOf returns the producers that the partitions of topic t remember.
+func producersOf(c caller, b *brokertest.Broker) []kadm.DescribedProducer {
+	described, err := kadm.NewClient(b.Client()).DescribeProducers(c.ctx, kadm.TopicsSet{"t": {0: {}, 1: {}, 2: {}}})
+	require.NoError(c.t, err)
+	return described.SortedProducers()
+}
+
+func TestSendersShareAPartitionsProducer(t *testing.T) {
+	t.Parallel()
+	c, b := start(t, "http.trusted.proxies=127.0.0.1")
+	for host := range 20 {
+		c.with("X-Forwarded-For", fmt.Sprint("192.0.2.", host+1)).v2("json").expect("POST /topics/t",
+			`{"records":[{"partition":0},{"partition":1},{"partition":2}]}`, 200, fmt.Sprintf(`"partition":2,"offset":%d,`, host))
+	}
+	if n := len(producersOf(c, b)); n != 3 {
+		t.Errorf("three partitions remember %d producers", n)
+	}
+}
+
+func TestAProducerIDThatAnotherHasUsedIsReplaced(t *testing.T) {
+	t.Parallel()
+	c, b := start(t)
+	c.expect(v3, plain, 200)
+	batch := record.NewBuilder(record.BuildOptions{Producer: &record.Producer{ID: model.ProducerID(producersOf(c, b)[0].ProducerID), Epoch: 9}})
+	batch.Append(model.TimestampOf(time.Now()), nil, nil)
+	conn, err := net.Dial("tcp", b.Addr)
+	require.NoError(t, err)
+	defer conn.Close()
+	require.NoError(t, client.Produce(conn, "t", batch.Build()))
+	c.expect(v3, plain, 200, `"offset":2`)
 }
 
 func TestAQuotaGivesStatus429(t *testing.T) {

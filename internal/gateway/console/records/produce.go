@@ -1,23 +1,29 @@
 package records
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/client/refusal"
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/producer"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/schema/serde"
 )
 
 const (
-	// metadataMinAge replaces kgo's default of 5 s between metadata refreshes, so that a new leader is found quickly.
-	metadataMinAge = 50 * time.Millisecond
 	acknowledgeMax = 8 * time.Second
+	// producedPartitionsMax is how many partitions' producer ids the console keeps.
+	producedPartitionsMax = 4096
 )
 
 // produceRequest is the body of POST records/produce.
@@ -39,7 +45,7 @@ type place struct {
 
 // produce writes one record to a topic that exists, with acks=all and idempotence.
 func (s *service) produce(ctx context.Context, c endpoint.Call, d produceRequest) (place, error) {
-	r := &kgo.Record{Topic: d.Topic, Partition: absent}
+	r := &producer.Record{Timestamp: model.TimestampOf(time.Now())}
 	var err error
 	if r.Key, err = encode(ctx, c, "key", d.KeySchema, d.Key); err != nil {
 		return place{}, err
@@ -50,41 +56,44 @@ func (s *service) produce(ctx context.Context, c endpoint.Call, d produceRequest
 	for _, h := range d.Headers {
 		// A schema id in a header, as from a copied record, would overrule the one that encoding has put into the payload.
 		if name := string(h.Key); (d.KeySchema == nil || name != serde.HeaderName(true)) && (d.ValueSchema == nil || name != serde.HeaderName(false)) {
-			r.Headers = append(r.Headers, kgo.RecordHeader{Key: name, Value: h.Value})
+			r.Headers = append(r.Headers, record.Header{Key: name, Value: h.Value})
 		}
 	}
-	var refusals refusal.Watcher
-	opts := append(refusals.Watch(c.Options).Kafka(), kgo.MetadataMinAge(metadataMinAge), kgo.ProducerLinger(0),
-		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerBatchMaxBytes(batchBytesMax),
-		kgo.WithHooks(throttleHook{&s.throttles, c.Principal}))
-	if d.Partition != nil && *d.Partition != absent {
-		r.Partition, opts = *d.Partition, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()))
+	partition := *cmp.Or(d.Partition, new(int32(absent)))
+	if partition != absent {
+		r.Partition = &partition
 	}
-	if _, err := findTopic(ctx, c, d.Topic, int64(r.Partition)); err != nil {
+	if _, err := findTopic(ctx, c, d.Topic, int64(partition)); err != nil {
 		return place{}, err
 	}
 	if err := s.throttles.await(ctx, c.Principal); err != nil {
 		return place{}, err
 	}
-	writer, err := kgo.NewClient(opts...)
-	if err != nil {
-		return place{}, err
+	if err := s.write(ctx, c, d.Topic, r); err != nil {
+		return place{}, explainProduce(err)
 	}
-	defer writer.Close()
+	return place{*r.Partition, r.Offset}, nil
+}
+
+// write writes a record with a client of its own, because a broker holds back the connection that it has throttled.
+func (s *service) write(ctx context.Context, c endpoint.Call, topic string, r *producer.Record) error {
+	c.Options.Tuning = append(slices.Clip(c.Options.Tuning), kgo.WithHooks(throttleHook{&s.throttles, c.Principal}))
+	cluster, err := client.New(c.Options)
+	if err != nil {
+		return err
+	}
+	defer cluster.Close()
 	ctx, cancel := context.WithTimeout(ctx, acknowledgeMax)
 	defer cancel()
-	answer := make(chan error, 1) // ProduceSync would outlast the context once the record is sent
-	writer.Produce(ctx, r, func(_ *kgo.Record, err error) { answer <- err })
-	select {
-	case err = <-answer:
-	case <-ctx.Done():
-		err = ctx.Err()
-	}
+	t, err := cluster.FindTopic(ctx, topic, false)
 	if err != nil {
-		refused, _ := refusals.Of(r.Partition)
-		return place{}, explainProduce(err, refused.Text)
+		return err
 	}
-	return place{r.Partition, r.Offset}, nil
+	s.producers.Produce(ctx, cluster, t, []*producer.Record{r}, rand.Int())
+	if r.Err != nil && ctx.Err() != nil { // it was retried until the end
+		return ctx.Err()
+	}
+	return r.Err
 }
 
 // encode returns a key or a value as it is to be written. Without a schema, that is as it is.
@@ -109,14 +118,14 @@ func encode(ctx context.Context, c endpoint.Call, name string, by *serde.Choice,
 	return data, c.Memory.Set(ctx, name, 2*len(data)) // also in a request
 }
 
-// explainProduce turns a producer error into a message for the user. reason is the broker's text, or "".
-func explainProduce(err error, reason string) error {
+// explainProduce turns a producer error into a message for the user.
+func explainProduce(err error) error {
 	switch {
-	case errors.Is(err, kerr.InvalidRecord) && reason != "":
-		return endpoint.Invalid("The topic refuses the record: %s", reason)
-	case errors.Is(err, kerr.PolicyViolation) && reason != "":
-		return endpoint.Conflict("The topic takes no records: %s", reason)
-	case errors.Is(err, context.DeadlineExceeded):
+	case errors.Is(err, kerr.InvalidRecord):
+		return endpoint.Invalid("The topic refuses the record: %v", err)
+	case errors.Is(err, kerr.PolicyViolation):
+		return endpoint.Conflict("The topic takes no records: %v", err)
+	case errors.Is(err, context.DeadlineExceeded) || errors.As(err, new(producer.UncertainError)):
 		return endpoint.Unavailable("The record was not acknowledged in time, but it may have been written. " +
 			"Check that the partition has a leader and enough replicas in sync, and look for the record before you try again.")
 	case errors.Is(err, kerr.TopicAuthorizationFailed) || errors.Is(err, kerr.ClusterAuthorizationFailed):

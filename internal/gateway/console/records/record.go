@@ -30,16 +30,16 @@ type lookupResult struct {
 // detail is a record with its headers and the metadata of its batch.
 type detail struct {
 	row
-	Headers       []header  `json:"headers"`
-	HeaderCount   int       `json:"header_count"` // Headers may have fewer
-	HeadersSize   int       `json:"headers_size"`
-	Withheld      bool      `json:"withheld"` // at or above the last stable offset
-	LogAppendTime bool      `json:"log_append_time"`
-	Compression   string    `json:"compression"`
-	LeaderEpoch   int32     `json:"leader_epoch"`
-	BatchRecords  int32     `json:"batch_records"`
-	BatchSize     int       `json:"batch_size"`
-	Producer      *producer `json:"producer"` // null: it was not idempotent
+	Headers       []header      `json:"headers"`
+	HeaderCount   int           `json:"header_count"` // Headers may have fewer
+	HeadersSize   int           `json:"headers_size"`
+	Withheld      bool          `json:"withheld"` // at or above the last stable offset
+	LogAppendTime bool          `json:"log_append_time"`
+	Compression   string        `json:"compression"`
+	LeaderEpoch   int32         `json:"leader_epoch"`
+	BatchRecords  int32         `json:"batch_records"`
+	BatchSize     int           `json:"batch_size"`
+	Producer      *producerInfo `json:"producer"` // null: it was not idempotent
 }
 
 type header struct {
@@ -47,7 +47,7 @@ type header struct {
 	Value []byte `json:"value"`
 }
 
-type producer struct {
+type producerInfo struct {
 	ID       int64  `json:"id,string"` // JavaScript's numbers have 53 bits
 	Epoch    int16  `json:"epoch"`
 	Sequence *int64 `json:"sequence"` // null: a coordinator wrote the record
@@ -125,7 +125,7 @@ func (s *source) detailOf(b record.Batch, r *kgo.Record) *detail {
 		}
 	}
 	if r.ProducerID >= 0 {
-		d.Producer = &producer{ID: r.ProducerID, Epoch: r.ProducerEpoch}
+		d.Producer = &producerInfo{ID: r.ProducerID, Epoch: r.ProducerEpoch}
 		if base := int64(b.BaseSequence()); base >= 0 {
 			d.Producer.Sequence = new((base + r.Offset - int64(b.BaseOffset())) & math.MaxInt32) // sequences wrap
 		}

@@ -101,6 +101,19 @@ func TestCompactedRecordsAreSkipped(t *testing.T) {
 	}
 }
 
+func TestProducedRecordsShareOneProducer(t *testing.T) {
+	s, produce := newFixture(t, 1), route("records/produce")
+	for range 3 {
+		require.NoError(s, produce.Serve(s.ctx, s.call(""), []byte(`{"topic": "t"}`), func(any) error { return nil }))
+	}
+	s.equal(s.pages("", ""), []string{"0/2", "0/1", "0/0"})
+	described, err := s.cluster.DescribeProducers(s.ctx, map[string]map[int32]struct{}{"t": {0: {}}})
+	require.NoError(s, err)
+	if n := len(described.SortedProducers()); n != 1 {
+		t.Errorf("the partition remembers %d producers", n)
+	}
+}
+
 func TestLargeRecordsAreTruncatedOrSkipped(t *testing.T) {
 	s := newFixture(t, 1)
 	writer := s.producer(kgo.ProducerBatchMaxBytes(2*records.BatchBytesMax), kgo.ProducerBatchCompression(kgo.Lz4Compression()))

@@ -1,14 +1,15 @@
 // Package records serves the console's pages for messages: paging through a topic, its live tail, search, one record,
 // export, and producing a record. It decodes and encodes by schemas.
 //
-// Between requests it keeps only who is throttled: a cursor tells the next request where to resume. All streams share
-// one scan.Budget. Goroutines end with the request that started them.
+// Between requests it keeps only who is throttled, and its producer ids: a cursor tells the next request where to resume. All
+// streams share one scan.Budget. Goroutines end with the request that started them.
 package records
 
 import (
 	"context"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/producer"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 )
@@ -34,6 +35,7 @@ type service struct {
 
 	reads, tails, exports, parses *endpoint.Slots
 	throttles                     throttles
+	producers                     *producer.Pool
 }
 
 // Routes returns the package's API routes.
@@ -41,6 +43,7 @@ func Routes() []endpoint.Route {
 	s := &service{
 		reads: endpoint.NewSlots(readsMax, readsPerUserMax), tails: endpoint.NewSlots(tailsMax, tailsPerUserMax),
 		exports: endpoint.NewSlots(exportsMax, exportsPerUserMax), parses: endpoint.NewSlots(parsesMax, parsesPerUserMax),
+		producers: producer.NewPool(producedPartitionsMax),
 	}
 	reads := []endpoint.Route{
 		endpoint.Get("records", limited(s, readPage)),
