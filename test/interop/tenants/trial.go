@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/nodes/process"
 	"github.com/chronik/chronik/internal/tools/setup"
 	"github.com/chronik/chronik/test/interop/harness"
+	"github.com/chronik/chronik/test/interop/harness/cgroup"
 )
 
 // The users. The two tenants may do everything with the topics, groups and transactional ids that begin with their names, and
@@ -46,9 +47,9 @@ type trial struct {
 }
 
 func runTrial(c *harness.Check, l load) {
-	group, err := newMemoryCgroup(cmp.Or(l.memoryMiB, defaultMemoryMiB) << 20)
+	group, err := cgroup.NewMemory(cmp.Or(l.memoryMiB, defaultMemoryMiB) << 20)
 	c.NoError(err)
-	defer group.remove() //nolint:errcheck // an empty cgroup that stays harms nothing
+	defer group.Remove() //nolint:errcheck // an empty cgroup that stays harms nothing
 	programs, err := cluster.Bare()
 	c.NoError(err)
 	defer programs.Close(c.Options.Keep)
@@ -59,7 +60,7 @@ func runTrial(c *harness.Check, l load) {
 			c.NoError(t.node.UnexpectedExit())
 		}
 	}()
-	t.prepare(programs, group.inside(l.files), l.settings)
+	t.prepare(programs, group.Inside(l.files), l.settings)
 	t.start()
 	t.addTenants()
 

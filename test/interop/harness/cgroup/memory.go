@@ -1,4 +1,4 @@
-package tenants
+package cgroup
 
 import (
 	"errors"
@@ -9,20 +9,20 @@ import (
 	"strings"
 )
 
-// memoryCgroup is the directory of a cgroup with a memory limit, beyond which the kernel kills its processes.
-type memoryCgroup string
+// Memory is the directory of a cgroup with a memory limit, beyond which the kernel kills its processes.
+type Memory string
 
-// newMemoryCgroup makes an empty cgroup that cannot swap.
-func newMemoryCgroup(limitBytes int) (memoryCgroup, error) {
-	parent, v2, err := cgroupParent()
+// NewMemory makes an empty cgroup that cannot swap.
+func NewMemory(limitBytes int) (Memory, error) {
+	parent, v2, err := parentDir()
 	if err != nil {
 		return "", err
 	}
-	dir, err := os.MkdirTemp(parent, "chronik-tenants-")
+	dir, err := os.MkdirTemp(parent, "chronik-interop-")
 	if err != nil {
 		return "", fmt.Errorf("this suite needs the right to make cgroups: %w", err)
 	}
-	g, limit := memoryCgroup(dir), strconv.Itoa(limitBytes)
+	g, limit := Memory(dir), strconv.Itoa(limitBytes)
 	memory, swap, noSwap := "memory.limit_in_bytes", "memory.memsw.limit_in_bytes", limit
 	if v2 {
 		memory, swap, noSwap = "memory.max", "memory.swap.max", "0"
@@ -32,14 +32,14 @@ func newMemoryCgroup(limitBytes int) (memoryCgroup, error) {
 		err = os.WriteFile(g.file(swap), []byte(noSwap), 0)
 	}
 	if err != nil {
-		return "", errors.Join(err, g.remove())
+		return "", errors.Join(err, g.Remove())
 	}
 	return g, nil
 }
 
-// cgroupParent returns the directory in which to make a cgroup. With v1 it is our own cgroup, so that its limits still hold.
+// parentDir returns the directory in which to make a cgroup. With v1 it is our own cgroup, so that its limits still hold.
 // With v2 it is the top, because no other cgroup may have both processes and limited children.
-func cgroupParent() (dir string, v2 bool, err error) {
+func parentDir() (dir string, v2 bool, err error) {
 	const top = "/sys/fs/cgroup"
 	own, err := os.ReadFile("/proc/self/cgroup")
 	if err != nil {
@@ -57,11 +57,11 @@ func cgroupParent() (dir string, v2 bool, err error) {
 	return top, true, nil
 }
 
-func (g memoryCgroup) file(name string) string { return filepath.Join(string(g), name) }
+func (g Memory) file(name string) string { return filepath.Join(string(g), name) }
 
-// inside returns a command prefix that runs a program in the cgroup from its start, when a node reads its limit. If files is
+// Inside returns a command prefix that runs a program in the cgroup from its start, when a node reads its limit. If files is
 // not 0, it also limits the program's open files.
-func (g memoryCgroup) inside(files int) []string {
+func (g Memory) Inside(files int) []string {
 	script := `echo $$ > "$0" && `
 	if files > 0 {
 		script += fmt.Sprintf("ulimit -n %d && ", files)
@@ -69,5 +69,5 @@ func (g memoryCgroup) inside(files int) []string {
 	return []string{"sh", "-c", script + `exec "$@"`, g.file("cgroup.procs")}
 }
 
-// remove removes the cgroup. Its processes must have ended.
-func (g memoryCgroup) remove() error { return os.Remove(string(g)) }
+// Remove removes the cgroup. Its processes must have ended.
+func (g Memory) Remove() error { return os.Remove(string(g)) }
