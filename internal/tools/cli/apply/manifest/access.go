@@ -1,7 +1,10 @@
 package manifest
 
 import (
+	"cmp"
+	"maps"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -19,9 +22,10 @@ var resourceFields = map[kmsg.ACLResourceType]string{
 	kmsg.ACLResourceTypeUser: "user_principal",
 }
 
-func userEntity(name string) access.Entity { return access.Entity{{Type: "user", Name: name}} }
+// UserEntity returns the entity of a user's own quotas.
+func UserEntity(name string) access.Entity { return access.Entity{{Type: "user", Name: name}} }
 
-// readUser reads a user. Without a password or mechanisms it leaves the credentials alone: the user may log in otherwise.
+// readUser reads a user. Without a password or mechanisms it leaves the passwords alone, which may be set otherwise.
 func (r *reader) readUser(n node) {
 	if password := n.fields().get("password"); password.given() {
 		password.failf("a password does not belong in this file; name it by password_file or password_env")
@@ -38,11 +42,18 @@ func (r *reader) readUser(n node) {
 	for _, m := range f.get("mechanisms").items() {
 		o.set(m, m.oneOf("SCRAM-SHA-512", "SCRAM-SHA-256"), "")
 	}
-	if o.Absent || o.Password != (Password{}) || len(o.Settings) > 0 {
+	switch {
+	case o.Absent || o.Password != (Password{}) || len(o.Settings) > 0:
+		r.declare(n, o)
+	case f.get("mechanisms").null():
+		o.Login = Unstated
+		r.imply(n, o)
+	default:
+		o.Login = WithoutPassword
 		r.declare(n, o)
 	}
 	r.declarePart(f.get("acls"), &Object{Key: Key{ACLs, "User:" + n.name}, Absent: o.Absent, Bindings: f.get("acls").acls("User:" + n.name)})
-	quotas := &Object{Key: QuotaKey(userEntity(n.name)), Absent: o.Absent, Entity: userEntity(n.name)}
+	quotas := &Object{Key: QuotaKey(UserEntity(n.name)), Absent: o.Absent, Entity: UserEntity(n.name)}
 	quotas.readRates(f.get("quotas"))
 	r.declarePart(f.get("quotas"), quotas)
 }
@@ -52,9 +63,9 @@ func (r *reader) readGroup(n node) {
 	if err := extension.CheckGroupName(n.name); err != nil {
 		n.failf("%v", err)
 	}
-	for _, item := range f.get("members").items() {
+	for _, item := range f.get("members").nameItems(f.get("members").isList()) {
 		member := access.Principal(item.text())
-		if err := extension.CheckMember(member); err != nil && member != "" {
+		if err := extension.CheckMember(member); err != nil {
 			item.failf("%v", err)
 		}
 		o.set(item, member, extension.MemberValue)
@@ -88,10 +99,10 @@ func (n node) acls(principal string) (all []access.Binding) {
 		}
 		resources := 0
 		for b.Type = range resourceFields {
-			names := f.get(resourceFields[b.Type]).names(b.Type)
+			names := f.get(resourceFields[b.Type]).resources(b.Type)
 			resources += len(names)
 			if len(names) > 0 {
-				all = rule.combine(all, b, operations.operations(b.Type), names, f.get("host").texts())
+				all = rule.combine(all, b, operations.operations(b.Type), names, f.get("host").names(false))
 			}
 		}
 		if resources == 0 {
@@ -101,10 +112,10 @@ func (n node) acls(principal string) (all []access.Binding) {
 	return access.Sorted(all)
 }
 
-// names returns the names of the resources of a type.
-func (n node) names(t kmsg.ACLResourceType) []string {
+// resources returns the names of the resources of a type.
+func (n node) resources(t kmsg.ACLResourceType) []string {
 	if t != kmsg.ACLResourceTypeCluster {
-		return n.texts()
+		return n.names(t != kmsg.ACLResourceTypeTopic)
 	}
 	if n.flag() {
 		return []string{acl.ClusterName}
@@ -176,6 +187,9 @@ func (r *reader) readQuota(n node) {
 			n.failf("a quota has either %s or default_%[1]s", field)
 		case name.given() || isDefault:
 			o.Entity = append(o.Entity, access.EntityPart{Type: t, Name: name.value(), Default: isDefault})
+			if text := name.value(); text != "" && (t != "client-id" || strings.Contains(text, ", ")) { // a client id is any text
+				name.checkName(false)
+			}
 		}
 	}
 	if len(o.Entity) == 0 || o.Absent == f.get("limits").given() {
@@ -185,6 +199,34 @@ func (r *reader) readQuota(n node) {
 	o.Key = QuotaKey(o.Entity)
 	o.readRates(f.get("limits"))
 	r.declare(n, o)
+}
+
+// checkAbsentUsers refuses a group or a quota that names a user who is declared absent.
+func (r *reader) checkAbsentUsers() {
+	for _, o := range r.objects.Of(Group, Quota) {
+		for _, name := range o.Users() {
+			if user := r.objects[Key{User, name}]; user != nil && user.Absent && !o.Absent {
+				problem := o.Problemf("it names User:%.100s, who is declared absent at %s; leave one of the two out", name, user.At)
+				problem.At.Line = cmp.Or(o.Lines["User:"+name], problem.At.Line)
+				r.problems = append(r.problems, problem)
+			}
+		}
+	}
+}
+
+// Users returns the members of a group, or the user of a quota.
+func (o *Object) Users() (names []string) {
+	if o.Kind == Group {
+		for _, member := range slices.Sorted(maps.Keys(o.Settings)) {
+			names = append(names, strings.TrimPrefix(member, "User:"))
+		}
+	}
+	for _, part := range o.Entity {
+		if part.Type == "user" && !part.Default {
+			names = append(names, part.Name)
+		}
+	}
+	return names
 }
 
 func (o *Object) readRates(rates node) {

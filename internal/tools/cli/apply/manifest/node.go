@@ -19,16 +19,24 @@ const (
 )
 
 // node is a YAML value of a file. Its methods report what does not fit to the reader, and then return a zero value. A scalar
-// is always taken by its text, since YAML would turn 1e3, 010 and no into other values.
+// is taken by its text, since YAML would turn 1e3, 010 and no into other values.
 type node struct {
-	r    *reader
-	file string
-	name string     // its key, for errors
-	line int        // of its key
-	yaml *yaml.Node // nil if it is not there
+	r          *reader
+	file       *file
+	kubernetes bool       // it is part of a Kubernetes resource
+	name       string     // its key, for errors
+	line       int        // of its key
+	key        *yaml.Node // nil unless it is an entry of a mapping
+	yaml       *yaml.Node // nil if it is not there
 }
 
-func (n node) at() Position { return Position{n.file, n.line} }
+// file is a file that is read.
+type file struct {
+	path  string
+	lines []string
+}
+
+func (n node) at() Position { return Position{n.file.path, n.line} }
 
 func (n node) failf(format string, args ...any) {
 	n.fail(Problem{n.at(), fmt.Sprintf(format, args...)})
@@ -53,11 +61,13 @@ func (n node) child(name string, line int, value *yaml.Node) node {
 	if value.Kind == yaml.AliasNode {
 		value = value.Alias
 	}
-	return node{n.r, n.file, name, line, value}
+	return node{r: n.r, file: n.file, kubernetes: n.kubernetes, name: name, line: line, yaml: value}
 }
 
 func (n node) given() bool { return n.yaml != nil }
 func (n node) null() bool  { return n.yaml == nil || n.yaml.ShortTag() == "!!null" }
+
+func (n node) isList() bool { return n.given() && n.yaml.Kind == yaml.SequenceNode }
 
 // text returns a scalar that is not empty, or "" if the node is not given.
 func (n node) text() string {
@@ -75,7 +85,7 @@ func (n node) value() string {
 	case n.null():
 		n.failf("%.100s has no value", n.name)
 	case n.yaml.Kind != yaml.ScalarNode:
-		n.failf("%.100s must be one value, not a list or a mapping; put it in quotes if it is text", n.name)
+		n.failf("%.100s must be one value, not a list or a mapping; write no space after a colon in it, or put it in quotes", n.name)
 	case !strings.HasPrefix(n.yaml.ShortTag(), "!!") || n.yaml.ShortTag() == "!!binary":
 		n.failf("%.100s has the tag %.40s, which means nothing here", n.name, n.yaml.Tag)
 	default:
@@ -101,6 +111,9 @@ func (n node) flag() bool { return n.oneOf("false", "true") == "true" }
 // number returns a number from 1 to most, or 0 if the node is not given.
 func (n node) number(most int64) int64 {
 	text := n.text()
+	if text != "" && n.kubernetes {
+		text = n.numberText()
+	}
 	value, err := strconv.ParseInt(text, 10, 64)
 	if text != "" && (err != nil || value < 1 || value > most || text[0] == '0') {
 		n.failf("%s is %.100q; write a whole number from 1 to %d", n.name, text, most)
@@ -114,7 +127,7 @@ func (n node) items() (all []node) {
 	if n.null() {
 		return nil
 	}
-	if n.yaml.Kind != yaml.SequenceNode {
+	if !n.isList() {
 		return []node{n}
 	}
 	for _, item := range n.yaml.Content {
@@ -164,7 +177,7 @@ func (n node) merged(depth int) (all []node) {
 			}
 			continue
 		}
-		name := key.yaml.Value // which may be null, as a name
+		name := key.yaml.Value
 		if key.yaml.Kind != yaml.ScalarNode || name == "" {
 			name = key.text()
 		}
@@ -172,7 +185,9 @@ func (n node) merged(depth int) (all []node) {
 			key.failf("%.100s is given twice, first in line %d", name, first)
 		} else if name != "" {
 			lines[name] = key.line
-			all = append(all, n.child(name, key.line, n.yaml.Content[i+1]))
+			entry := n.child(name, key.line, n.yaml.Content[i+1])
+			entry.key = key.yaml
+			all = append(all, entry)
 		}
 	}
 	for _, entry := range inherited {
@@ -211,7 +226,16 @@ func (f fields) get(name string) node {
 	if i := slices.IndexFunc(f.all, func(n node) bool { return n.name == name }); i >= 0 {
 		return f.all[i]
 	}
-	return node{f.r, f.file, name, f.line, nil}
+	return node{r: f.r, file: f.file, name: name, line: f.line}
+}
+
+// optional returns a field of a Kubernetes resource, where null is the same as leaving it out.
+func (f fields) optional(name string) node {
+	field := f.get(name)
+	if field.null() {
+		field.yaml = nil
+	}
+	return field
 }
 
 // need returns a field that must be given.

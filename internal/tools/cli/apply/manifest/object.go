@@ -82,6 +82,9 @@ type Object struct {
 	Bindings []access.Binding // sorted
 	Entity   access.Entity
 	Password Password
+	Login    Login
+	// KafkaUser is the name of the resource that declares a user, if that is Strimzi's.
+	KafkaUser string
 	// Schema is a subject's latest version. A reference without a version stands for the declared, or else the latest one.
 	Schema rest.Schema
 }
@@ -93,7 +96,7 @@ func (o *Object) Owner() Key {
 		return Key{User, name}
 	case o.Kind == ACLs && kind == "Group":
 		return Key{Group, name}
-	case o.Kind == Quota && slices.Equal(o.Entity, userEntity(o.Entity[0].Name)):
+	case o.Kind == Quota && slices.Equal(o.Entity, UserEntity(o.Entity[0].Name)):
 		return Key{User, o.Entity[0].Name}
 	}
 	return Key{}
@@ -101,6 +104,19 @@ func (o *Object) Owner() Key {
 
 // Compatibility is the one setting of a subject.
 const Compatibility = "compatibility"
+
+// Login says whether a user has a password.
+type Login int
+
+// The logins.
+const (
+	ByPassword Login = iota
+	// Unstated leaves the passwords as they are.
+	Unstated
+	WithoutPassword
+	// ByCertificate is without a password too. The user's name is the certificate's subject, which the cluster may map to others.
+	ByCertificate
+)
 
 // Password says where a user's password is. It is read only when it is needed.
 type Password struct {

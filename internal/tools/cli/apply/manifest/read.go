@@ -37,34 +37,55 @@ type Options struct {
 type reader struct {
 	Options
 	objects  Objects
-	implied  []*Object // the ACLs and quotas of users and groups that list none; another section may have them
+	implied  []*Object // the passwords, ACLs and quotas of users and groups that state none; another section may have them
 	problems Problems
 	values   int
 	strimzi  strimziState
+	// nothingIsMeant is set by "topics: {}", which is also the export of an empty cluster.
+	nothingIsMeant bool
 }
 
-// Read reads files, and the YAML files that are directly in directories.
+// Read reads files, and the YAML files and JSON resources that are directly in directories. It fails if they declare nothing.
 func Read(paths []string, o Options) (Objects, error) {
 	r := &reader{Options: o, objects: Objects{}}
 	files, err := expand(paths)
 	if err != nil {
 		return nil, err
 	}
+	named := map[string]bool{}
+	for _, path := range paths {
+		named[filepath.Clean(path)] = true
+	}
 	for _, path := range files {
 		text, err := r.readText(path)
-		if err != nil {
+		switch {
+		case !named[path] && isJSON(path) && !isResourceJSON(text):
+		case err != nil:
 			return nil, fmt.Errorf("%s: %w", path, err)
+		default:
+			r.parse(path, separateJSON(text), named[path])
 		}
-		r.parse(path, text)
 	}
-	r.strimzi.finish()
+	r.strimzi.findPasswords()
 	for _, o := range r.implied {
 		if r.objects[o.Key] == nil {
 			r.objects[o.Key] = o
 		}
 	}
-	return r.objects, r.problems.Err()
+	r.checkAbsentUsers()
+	switch {
+	case len(r.problems) > 0:
+		return nil, r.problems.Err()
+	case len(r.strimzi.others) > 0 && !r.strimzi.matched:
+		return nil, fmt.Errorf("no resource is for the cluster %.100q of --strimzi-cluster; their labels %s have %.300q",
+			r.StrimziCluster, clusterLabel, slices.Compact(slices.Sorted(slices.Values(r.strimzi.others))))
+	case len(r.objects) == 0 && !r.nothingIsMeant:
+		return nil, errors.New("the files declare nothing to apply; write topics: {} if that is meant")
+	}
+	return r.objects, nil
 }
+
+func isJSON(path string) bool { return strings.EqualFold(filepath.Ext(path), ".json") }
 
 func expand(paths []string) (files []string, _ error) {
 	for _, path := range paths {
@@ -77,10 +98,10 @@ func expand(paths []string) (files []string, _ error) {
 			return nil, err
 		}
 		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
-			return e.IsDir() || e.Name()[0] == '.' || !slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(e.Name())))
+			return e.IsDir() || e.Name()[0] == '.' || !slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(e.Name())))
 		})
 		if len(entries) == 0 {
-			return nil, fmt.Errorf("%s: the directory has no .yaml or .yml file", path)
+			return nil, fmt.Errorf("%s: the directory has no .yaml, .yml or .json file", path)
 		}
 		for _, e := range entries {
 			files = append(files, filepath.Join(path, e.Name()))
@@ -104,8 +125,9 @@ func (r *reader) readText(path string) (text []byte, err error) {
 	return plaintext.Decode(text)
 }
 
-func (r *reader) parse(path string, text []byte) {
-	file := node{r: r, file: path, line: 1}
+// parse reads a file. One that is not named itself, but by its directory, may be empty, as a template of Helm may leave it.
+func (r *reader) parse(path string, text []byte, isNamed bool) {
+	file := node{r: r, file: &file{path, strings.Split(string(text), "\n")}, line: 1}
 	documents, err := decode(text)
 	if err != nil {
 		var cause string
@@ -114,14 +136,20 @@ func (r *reader) parse(path string, text []byte) {
 		return
 	}
 	documents = slices.DeleteFunc(documents, func(d *yaml.Node) bool { return d.ShortTag() == "!!null" })
-	if len(documents) == 0 {
+	if len(documents) == 0 && isNamed {
 		file.failf("the file declares nothing; leave it out, or write topics: {} if that is meant")
+	} else if len(documents) == 0 {
+		r.Notef("%s: the empty file is skipped.", path)
 	}
 	for _, d := range documents {
 		document := file.child("the file", d.Line, d)
-		if f := document.fields(); f.get("kind").given() {
-			r.readResource(f, true)
-		} else if d.Kind == yaml.MappingNode {
+		switch f := document.fields(); {
+		case f.get("kind").given():
+			document.kubernetes = true
+			r.readResource(document.fields(), fields{}, 0)
+		case isKustomization(path):
+			r.skipKustomization(f)
+		case d.Kind == yaml.MappingNode:
 			r.readSections(document)
 		}
 	}
@@ -161,6 +189,8 @@ func locate(text []byte, failure error) (line int, cause string) {
 	switch at := strings.TrimLeft(string(lines[line-1]), " "); {
 	case strings.HasPrefix(at, "\t"):
 		cause += "; indent with spaces, not tabs"
+	case strings.Contains(at, "*") && strings.Contains(cause, "alphabetic or numeric"):
+		cause += "; put a * in quotes"
 	case strings.HasPrefix(at, "```"):
 		cause += "; remove the lines with ```"
 	case bytes.Contains(bytes.Join(lines[max(line-2, 0):line], nil), []byte("\u00a0")):
@@ -181,10 +211,15 @@ func (r *reader) declare(n node, o *Object) {
 
 // declarePart adds the ACLs or the quotas of a user or group. If the node is not given, it has none.
 func (r *reader) declarePart(n node, o *Object) {
-	o.At = n.at()
 	if n.given() || o.Absent {
 		r.declare(n, o)
 	} else {
-		r.implied = append(r.implied, o)
+		r.imply(n, o)
 	}
+}
+
+// imply adds an object, unless it is declared elsewhere.
+func (r *reader) imply(n node, o *Object) {
+	o.At = n.at()
+	r.implied = append(r.implied, o)
 }

@@ -98,7 +98,7 @@ func summary(all Objects) map[string]string {
 
 func TestValuesKeepTheirTextAndMayHaveUnits(t *testing.T) {
 	all, err := read("\ufefftopics:\r\n  1e3: &base\r\n    partitions: 2\r\n    settings: {a: 010, b: no, c: 1.10, retention.ms: 2h, d: [x, y], e: ''}\r\n" +
-		"  null: {<<: *base, partitions: 3, settings: }\r\n")
+		"  'null': {<<: *base, partitions: 3, settings: }\r\n")
 	require.NoError(t, err)
 	want := map[string]string{"topic 1e3": "2 0 map[a:010 b:no c:1.10 d:x,y e: retention.ms:7200000] []", "topic null": "3 0 map[] []"}
 	if got := summary(all); !maps.Equal(got, want) {
@@ -128,6 +128,7 @@ func TestStrimzi(t *testing.T) {
 		"user reports":   "0 0 map[SCRAM-SHA-512:] []chosen",
 		"acls of User:billing": "0 0 map[] [{User:billing * ALLOW READ TOPIC Orders_1 LITERAL} {User:billing * ALLOW DESCRIBE TOPIC Orders_1 LITERAL} " +
 			"{User:billing 10.0.0.1 DENY ALL GROUP b- PREFIXED} {User:billing * ALLOW IDEMPOTENT_WRITE CLUSTER kafka-cluster LITERAL}]",
+		"user CN=app":           "0 0 map[] []",
 		"acls of User:reports":  "0 0 map[] []",
 		"acls of User:CN=app":   "0 0 map[] [{User:CN=app * ALLOW WRITE TRANSACTIONAL_ID * LITERAL}]",
 		"quota of user=billing": "0 0 map[controller_mutation_rate:0.5 producer_byte_rate:1048576] []",
@@ -181,7 +182,7 @@ func FuzzRead(f *testing.F) {
 		}
 		present := func(all Objects) Objects {
 			maps.DeleteFunc(all, func(_ Key, o *Object) bool {
-				o.At, o.Lines, o.Password = Position{}, nil, Password{}
+				o.At, o.Lines, o.Password, o.KafkaUser = Position{}, nil, Password{}, ""
 				return o.Absent || o.Kind != Topic && o.Kind != Subject && len(o.Settings)+len(o.Bindings) == 0
 			})
 			return all

@@ -20,7 +20,7 @@ import (
 func (r *reader) readSections(document node) {
 	f := document.fields("topics", "consumer_groups", "policies", "users", "groups", "acls", "quotas", "schemas")
 	each := func(section string, read func(node)) {
-		for _, n := range f.get(section).entries() {
+		for _, n := range f.get(section).named() {
 			read(n)
 		}
 	}
@@ -30,10 +30,13 @@ func (r *reader) readSections(document node) {
 	each("users", r.readUser)
 	each("groups", r.readGroup)
 	each("acls", r.readPrincipal)
-	each("schemas", r.readSubject)
+	for _, n := range f.get("schemas").entries() { // a subject may be named like a URL
+		r.readSubject(n)
+	}
 	for _, n := range f.get("quotas").items() {
 		r.readQuota(n)
 	}
+	r.nothingIsMeant = r.nothingIsMeant || !f.get("topics").null()
 }
 
 // object begins the object that a node declares, and returns its fields.
@@ -53,7 +56,11 @@ func (r *reader) readTopic(n node) {
 }
 
 func (o *Object) readTopic(f fields, settings string) {
-	o.Partitions, o.Replicas = int32(f.get("partitions").number(math.MaxInt32)), int16(f.get("replicas").number(math.MaxInt16))
+	size := f.get
+	if f.kubernetes {
+		size = f.optional
+	}
+	o.Partitions, o.Replicas = int32(size("partitions").number(math.MaxInt32)), int16(size("replicas").number(math.MaxInt16))
 	o.readSettings(f.get(settings))
 }
 
@@ -80,7 +87,7 @@ func (o *Object) readSettings(settings node) {
 	for _, n := range settings.entries() {
 		var items []string
 		for _, item := range n.items() {
-			items = append(items, item.value())
+			items = append(items, item.settingText(o.Kind))
 		}
 		if n.null() {
 			n.failf("%.100s has no value; leave it out to get the default", n.name)
@@ -107,7 +114,7 @@ func (n node) path() string {
 	if path == "" || filepath.IsAbs(path) {
 		return path
 	}
-	return filepath.Join(filepath.Dir(n.file), path)
+	return filepath.Join(filepath.Dir(n.file.path), path)
 }
 
 func (r *reader) readSubject(n node) {

@@ -2,8 +2,7 @@ package manifest
 
 import (
 	"cmp"
-	"encoding/base64"
-	"strings"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -12,54 +11,35 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
+const clusterLabel = "strimzi.io/cluster"
+
 // strimziState is what Strimzi's resources of all files have in common.
 type strimziState struct {
 	cluster   string // the label of the first resource that has one
 	clusterAt Position
-	secrets   map[string]fields // by name
-	passwords []secretKey
+	// matched is set if a resource is for Options.StrimziCluster, and others has the labels of those that are not.
+	matched bool
+	others  []string
+	secrets secrets
+	users   []scramUser
 }
 
-// secretKey is where the password of a user would be, if the files have that Secret.
-type secretKey struct {
-	user        *Object
-	secret, key string
-}
-
-// readResource reads a Kubernetes resource. A list may be at the top, as kubectl prints it.
-func (r *reader) readResource(f fields, top bool) {
-	kind, metadata := f.need("kind").text(), f.get("metadata").fields()
-	switch {
-	case strings.HasSuffix(kind, "List") && top:
-		for _, item := range f.get("items").items() {
-			r.readResource(item.fields(), false)
-		}
-	case kind == "Secret":
-		if r.strimzi.secrets == nil {
-			r.strimzi.secrets = map[string]fields{}
-		}
-		name := metadata.need("name").text()
-		if first, repeated := r.strimzi.secrets[name]; repeated {
-			f.failf("the Secret %.100s is given twice, first at %s", name, first.at())
-		}
-		r.strimzi.secrets[name] = f
-	case !strings.EqualFold(kind, "KafkaTopic") && !strings.EqualFold(kind, "KafkaUser"):
-		r.Notef("%s: the %.100s is skipped; only KafkaTopic and KafkaUser are applied.", f.at(), kind)
-	case !strings.HasPrefix(f.need("apiVersion").text(), "kafka.strimzi.io/"):
-		f.get("apiVersion").failf("this %s is not Strimzi's, whose apiVersion begins with kafka.strimzi.io/", kind)
-	case !r.selects(metadata):
-	case strings.EqualFold(kind, "KafkaTopic"):
-		r.readKafkaTopic(f.fields("apiVersion", "kind", "metadata", "spec", "status"), metadata.need("name").text())
-	default:
-		r.readKafkaUser(f.fields("apiVersion", "kind", "metadata", "spec", "status"), metadata.need("name").text())
-	}
+// scramUser says where the password of a KafkaUser would be, if the files have that Secret.
+type scramUser struct {
+	*Object
+	home
+	secret, key string // the Secret that it names, if any
+	generated   string // status.secret
 }
 
 // selects reports whether a resource is for this cluster, and Strimzi would act on it.
 func (r *reader) selects(metadata fields) bool {
-	annotations, label := metadata.get("annotations").fields(), metadata.get("labels").fields().get("strimzi.io/cluster")
-	switch cluster := label.value(); {
+	annotations, label := metadata.get("annotations").fields(), metadata.get("labels").fields().optional(clusterLabel)
+	cluster := label.value()
+	r.strimzi.matched = r.strimzi.matched || cluster == r.StrimziCluster
+	switch {
 	case r.StrimziCluster != "" && cluster != r.StrimziCluster:
+		r.strimzi.others = append(r.strimzi.others, cluster)
 		r.Notef("%s: the resource is skipped, since it is for the cluster %.100q.", metadata.at(), cluster)
 		return false
 	case annotations.get("strimzi.io/managed").value() == "false" || annotations.get("strimzi.io/pause-reconciliation").value() == "true":
@@ -76,9 +56,9 @@ func (r *reader) selects(metadata fields) bool {
 	return true
 }
 
-func (r *reader) readKafkaTopic(f fields, name string) {
+func (r *reader) readKafkaTopic(f, metadata fields) {
 	spec := f.get("spec").fields("topicName", "partitions", "replicas", "config")
-	o := &Object{Key: Key{Topic, cmp.Or(spec.get("topicName").text(), name)}}
+	o := &Object{Key: Key{Topic, cmp.Or(spec.get("topicName").oneName(false), metadata.need("name").oneName(false))}}
 	if topicpolicy.Exempt(o.Name) { // older operators made a resource of every topic
 		r.Notef("%s: the internal topic %s is skipped.", f.at(), o.Name)
 		return
@@ -87,12 +67,16 @@ func (r *reader) readKafkaTopic(f fields, name string) {
 	r.declare(f.node, o)
 }
 
-func (r *reader) readKafkaUser(f fields, name string) {
-	spec := f.need("spec").fields("authentication", "authorization", "quotas", "template")
-	if login := spec.get("authentication"); !login.null() {
-		name = r.readAuthentication(login.fields("type", "password", "validityDays", "renewalDays"), name)
+func (r *reader) readKafkaUser(f, metadata fields) {
+	spec, name := f.need("spec").fields("authentication", "authorization", "quotas", "template"), metadata.need("name").oneName(false)
+	user := &Object{Key: Key{User, name}, Login: WithoutPassword, KafkaUser: name}
+	if login := spec.get("authentication"); login.null() {
+		r.imply(f.node, user)
+	} else {
+		r.readAuthentication(login.fields("type", "password", "validityDays", "renewalDays"),
+			scramUser{Object: user, home: homeOf(metadata), generated: f.get("status").fields().optional("secret").value()})
 	}
-	acls := &Object{Key: Key{ACLs, "User:" + name}}
+	acls := &Object{Key: Key{ACLs, "User:" + user.Name}}
 	if given := spec.get("authorization"); !given.null() {
 		authorization := given.fields("type", "acls")
 		authorization.need("type").oneOf("simple")
@@ -103,42 +87,41 @@ func (r *reader) readKafkaUser(f fields, name string) {
 	acls.Bindings = access.Sorted(acls.Bindings)
 	r.declare(f.node, acls)
 
-	quotas := &Object{Key: QuotaKey(userEntity(name)), Entity: userEntity(name)}
+	quotas := &Object{Key: QuotaKey(UserEntity(user.Name)), Entity: UserEntity(user.Name)}
 	names := map[string]string{
 		"producerByteRate": "producer_byte_rate", "consumerByteRate": "consumer_byte_rate",
 		"requestPercentage": "request_percentage", "controllerMutationRate": "controller_mutation_rate",
 	}
 	for _, n := range spec.get("quotas").fields("producerByteRate", "consumerByteRate", "requestPercentage", "controllerMutationRate").all {
-		if ours := names[n.name]; ours != "" {
-			quotas.set(n, ours, n.value())
+		if ours := names[n.name]; ours != "" && !n.null() {
+			quotas.set(n, ours, n.numberText())
 			quotas.checkRate(n, ours)
 		}
 	}
 	r.declare(f.node, quotas)
 }
 
-// readAuthentication declares a SCRAM user, and returns the name by which the cluster knows the user.
-func (r *reader) readAuthentication(f fields, name string) string {
+// readAuthentication declares a user with its way of logging in.
+func (r *reader) readAuthentication(f fields, user scramUser) {
 	switch f.need("type").oneOf("scram-sha-512", "tls", "tls-external") {
 	case "tls":
 		if !r.ExternalTLS {
 			f.get("type").failf("Strimzi would issue a certificate to the user %.100s, which chronik cannot. If the user has one for CN=%[1]s, "+
-				"write tls-external or give --tls-external", name)
+				"write tls-external or give --tls-external", user.Name)
 		}
-		return "CN=" + name
+		fallthrough
 	case "tls-external":
-		return "CN=" + name
+		user.Name, user.Login = "CN="+user.Name, ByCertificate
+	default:
+		user.Login = ByPassword
+		user.set(f.get("type"), "SCRAM-SHA-512", "")
+		if password := f.optional("password"); password.given() {
+			ref := password.fields("valueFrom").need("valueFrom").fields("secretKeyRef").need("secretKeyRef").fields("name", "key", "optional")
+			user.secret, user.key = ref.need("name").text(), ref.need("key").text()
+		}
+		r.strimzi.users = append(r.strimzi.users, user)
 	}
-	user := &Object{Key: Key{User, name}}
-	user.set(f.get("type"), "SCRAM-SHA-512", "")
-	from := secretKey{user, name, "password"} // the Secret that the operator generates
-	if password := f.get("password"); password.given() {
-		ref := password.fields("valueFrom").need("valueFrom").fields("secretKeyRef").need("secretKeyRef").fields("name", "key", "optional")
-		from.secret, from.key = ref.need("name").text(), ref.need("key").text()
-	}
-	r.strimzi.passwords = append(r.strimzi.passwords, from)
-	r.declare(f.node, user)
-	return name
+	r.declare(f.node, user.Object)
 }
 
 func (n node) strimziACLs(all []access.Binding, principal string) []access.Binding {
@@ -153,8 +136,10 @@ func (n node) strimziACLs(all []access.Binding, principal string) []access.Bindi
 	}
 	b.Type, _ = kmsg.ParseACLResourceType(resource.need("type").oneOf("topic", "group", "cluster", "transactionalId")) // it knows these
 	names := []string{acl.ClusterName}
-	if b.Type != kmsg.ACLResourceTypeCluster {
-		names = resource.need("name").texts()
+	if b.Type == kmsg.ACLResourceTypeCluster {
+		b.Pattern = kmsg.ACLResourcePatternTypeLiteral // Strimzi ignores its name and pattern
+	} else {
+		names = resource.need("name").names(false)
 	}
 	operations := f.get("operation") // the older of the two fields
 	if operations.given() == f.get("operations").given() {
@@ -163,25 +148,30 @@ func (n node) strimziACLs(all []access.Binding, principal string) []access.Bindi
 	} else if !operations.given() {
 		operations = f.get("operations")
 	}
-	return n.combine(all, b, operations.operations(b.Type), names, f.get("host").texts())
+	return n.combine(all, b, operations.operations(b.Type), names, f.get("host").names(false))
 }
 
-// finish gives the users the passwords of their Secrets.
-func (s *strimziState) finish() {
-	for _, from := range s.passwords {
-		secret, ok := s.secrets[from.secret]
-		if !ok {
+// findPasswords gives each user the password of the Secret that it names, or else of the one that Strimzi has generated for it.
+// The name of that is the user's, after the operator's secretPrefix.
+func (s *strimziState) findPasswords() {
+	isUser := map[string]bool{}
+	for _, u := range s.users {
+		isUser[u.Name] = true
+	}
+	for _, u := range s.users {
+		if own, found := u.choose(s.secrets.byName[u.secret]); found {
+			u.Password.Text = own.password(u.key)
 			continue
 		}
-		if plain := secret.get("stringData").fields().get(from.key); plain.given() {
-			from.user.Password.Text = plain.text()
-			continue
+		// With the prefix kafka-, the Secret kafka-ui is that of the user ui.
+		namesakes := slices.DeleteFunc(slices.Clone(s.secrets.byName[u.Name]), func(other secret) bool {
+			return isUser[other.user] || u.secret != "" // a user that names a Secret gets no password from an unlabelled one
+		})
+		for _, candidates := range [][]secret{s.secrets.byName[u.generated], s.secrets.byUser[u.Name], namesakes} {
+			if generated, found := u.choose(candidates); found {
+				u.Password.Text = generated.password("password")
+				break
+			}
 		}
-		encoded := secret.get("data").fields().need(from.key)
-		password, err := base64.StdEncoding.DecodeString(encoded.text())
-		if err != nil {
-			encoded.failf("%.100s is not base64", from.key)
-		}
-		from.user.Password.Text = string(password)
 	}
 }

@@ -45,14 +45,24 @@ var backoff = retry.Backoff{Min: 10 * time.Millisecond, Max: time.Second}
 // Make returns the checked plan for the declared objects. It changes nothing. If files cannot be applied, its error is
 // manifest.Problems.
 func (t *Target) Make(ctx context.Context, declared manifest.Objects) (*Plan, error) {
-	observed, err := t.observe(ctx, t.Cluster, declared)
+	ids, err := t.readIdentities(ctx, declared)
 	if err != nil {
 		return nil, err
 	}
-	p, err := compare(declared, observed, t.ResetPasswords)
+	resolved, err := ids.resolve(declared)
 	if err != nil {
 		return nil, err
 	}
+	observed, err := t.observe(ctx, t.Cluster, resolved)
+	if err != nil {
+		return nil, err
+	}
+	p, err := t.compareUsers(ctx, resolved, observed)
+	if err != nil {
+		return nil, err
+	}
+	p.warnOfUsers(resolved, ids.superUsers)
+	p.Warnings = append(p.Warnings, ids.mappedAway(declared)...)
 	for _, o := range declared.Of(manifest.Topic) {
 		if topic := observed.topics[o.Name]; topic != nil && topic.throttled && !topic.moving {
 			p.Warnings = append(p.Warnings, fmt.Sprintf("Topic %s has the throttle of a reassignment that has ended; %s removes it.", o.Name, t.EndThrottleBy))

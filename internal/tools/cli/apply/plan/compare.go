@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
+	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/tools/cli/apply/manifest"
 )
 
@@ -51,8 +52,7 @@ func compare(declared manifest.Objects, observed *state, resetPasswords bool) (*
 				c.settings(deleteQuotas, want)
 			}
 		case manifest.Group:
-			c.add(addMembers, want, only("member", want.Settings, c.have(want).Settings, true)...)
-			c.add(removeMembers, want, only("member", c.have(want).Settings, want.Settings, false)...)
+			c.group(want, declared[manifest.Key{Kind: manifest.ACLs, Name: acl.GroupPrefix + want.Name}])
 		case manifest.User:
 			c.user(want)
 		case manifest.ACLs:
@@ -199,10 +199,26 @@ func elementChange(name, element string, added bool) Change {
 	return Change{name, &element, nil}
 }
 
+// group compares members. acls may be nil.
+func (c *comparison) group(want, acls *manifest.Object) {
+	added := c.add(addMembers, want, only("member", want.Settings, c.have(want).Settings, true)...)
+	if acls != nil && slices.ContainsFunc(acls.Bindings, isDenial) {
+		added.restricts = true
+		added.Note("The group's denials apply to them.")
+	}
+	c.add(removeMembers, want, only("member", c.have(want).Settings, want.Settings, false)...)
+}
+
 // user compares mechanisms, since passwords cannot be read back.
 func (c *comparison) user(want *manifest.Object) {
 	have, mechanisms := c.have(want).Settings, want.Settings
-	if len(mechanisms) == 0 && !want.Absent {
+	switch {
+	case want.Login == manifest.Unstated:
+		return
+	case want.Login == manifest.ByCertificate && want.Name != want.KafkaUser && len(have) > 0:
+		c.problems = append(c.problems, want.Problemf("the certificate of the KafkaUser %s has this principal, which another user has with a password; "+
+			"delete that user first, or change the cluster's %s", want.KafkaUser, mappingSetting))
+	case len(mechanisms) == 0 && !want.Absent && want.Login == manifest.ByPassword:
 		mechanisms = have
 		if len(have) == 0 {
 			mechanisms = map[string]string{defaultMechanism: ""}
@@ -220,14 +236,14 @@ func (c *comparison) acls(want *manifest.Object) {
 	for _, b := range without(want.Bindings, c.have(want).Bindings) {
 		// Under allow.everyone.if.no.acl.found, the first ACL on the cluster revokes the rights of all others. So a denial there
 		// must arrive together with the grants.
-		if b.Permission == kmsg.ACLPermissionTypeDeny && b.Type != kmsg.ACLResourceTypeCluster {
+		if isDenial(b) && b.Type != kmsg.ACLResourceTypeCluster {
 			byPhase[addDenials] = append(byPhase[addDenials], b)
 		} else {
 			byPhase[addGrants] = append(byPhase[addGrants], b)
 		}
 	}
 	for _, b := range without(c.have(want).Bindings, want.Bindings) {
-		if b.Permission == kmsg.ACLPermissionTypeDeny {
+		if isDenial(b) {
 			byPhase[removeDenials] = append(byPhase[removeDenials], b)
 		} else {
 			byPhase[removeGrants] = append(byPhase[removeGrants], b)

@@ -109,7 +109,7 @@ func TestWhoIsLockedOut(t *testing.T) {
 	f(both, "acls: {a: []}", "", "User:a")
 	f(both, "acls: {'*': [{deny: all, cluster: true, host: 10.0.0.0/8}]}", "User:b", "User:b")
 	f(both, "acls: {'*': [{deny: all, cluster: true}]}", "User:root", "")
-	f("acls: {}", both, "User:c", "User:c")
+	f("topics: {}", both, "User:c", "User:c")
 	f(ops, "groups: {ops: {members: [b], acls: "+admin+"}}", "User:a", "User:a")
 	f(ops, "groups: {ops: {absent: true}}\nacls: {a: "+admin+"}", "User:a", "")
 	f(ops, "groups: {ops: {absent: true}}\nacls: {a: "+admin+"}", "", "Group:ops")

@@ -38,6 +38,9 @@ func (t *Target) checkLockout(ctx context.Context, p *Plan) error {
 	} else if err != nil {
 		return fmt.Errorf("read who may manage ACLs: %w", err)
 	}
+	if policy.Open {
+		markFirstGrants(p.in(addGrants), all)
+	}
 	before := access.NewManagers(policy, all)
 	if len(before.SuperUsers) == 0 && len(before.OnCluster) == 0 { // the settings are hidden, and something has let the caller in
 		before.Open = true
@@ -48,6 +51,19 @@ func (t *Target) checkLockout(ctx context.Context, p *Plan) error {
 		last.Warn(fmt.Sprintf("After this plan %s cannot manage ACLs. If that is your login, you cannot undo it.", who))
 	}
 	return nil
+}
+
+// markFirstGrants marks the steps that give a resource its first ACL. Under allow.everyone.if.no.acl.found, all others lose it.
+func markFirstGrants(steps []*Step, existing []acl.Binding) {
+	authorizer, set := access.Policy{Open: true}.Authorizer(), acl.Set{}.With(existing, nil)
+	for _, s := range steps {
+		s.restricts = slices.ContainsFunc(s.bindings, func(b access.Binding) bool {
+			return authorizer.Allows(set, access.Policy{}.Subject("User:"), acl.All, acl.ResourceType(b.Type), b.Name)
+		})
+		if s.restricts {
+			s.Warn("A resource gets its first ACL, and is then no longer open to everybody by " + access.EveryoneSetting + ".")
+		}
+	}
 }
 
 // managersAfter returns who may manage ACLs after some steps.

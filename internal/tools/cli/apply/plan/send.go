@@ -84,6 +84,8 @@ func (s sender) sendOne(ctx context.Context, step *Step) error {
 		return s.register(ctx, step)
 	case step.phase == deleteSubjects:
 		return s.deleteSubject(ctx, step)
+	case step.phase == revokeTokens:
+		return s.revokeTokens(ctx, step)
 	case step.phase == setPasswords:
 		return s.setPassword(ctx, step)
 	default:

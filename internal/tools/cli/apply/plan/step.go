@@ -4,6 +4,7 @@
 // Its invariants are:
 //
 //   - An object that no file declares is never changed, and none is deleted unless a file says that it is absent.
+//     A user includes its memberships and tokens (users.go), and a KafkaUser the names of its other logins (principals.go).
 //   - A read that is refused or incomplete is an error. It never makes an object count as missing.
 //   - Nothing is sent before all steps have passed the checks that can be made beforehand.
 //   - Every step can be repeated, and the order of the phases is safe at each point. So a run may be killed at any time,
@@ -14,6 +15,8 @@ package plan
 
 import (
 	"slices"
+
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/client/admin/configs"
@@ -35,6 +38,8 @@ const (
 	addPartitions
 	removeReplicas
 	setQuotas
+	// Tokens go while their owner has no password.
+	revokeTokens
 	// Rights are added before any is removed, so that a client which has a right before and after never lacks it. Denials
 	// come before the grants that they limit, and a user gets a password when all of them are in force.
 	addDenials
@@ -97,6 +102,7 @@ type Step struct {
 	// want is the declared object, and have the observed one, which is empty if it does not exist.
 	want, have *manifest.Object
 	bindings   []access.Binding // the ACLs to add or remove
+	restricts  bool             // what it adds takes a right from somebody
 	err        error            // of the last request
 }
 
@@ -113,10 +119,13 @@ type Unread struct {
 	Records int64  `json:"records"`
 }
 
-// Removes reports whether a step takes away records, replicas, rights or a rule, so that the user is to be asked.
+// Removes reports whether a step takes away records, replicas, a setting, a rule or a right, so that the user is to be asked.
 func (s *Step) Removes() bool {
-	return s.Action == Delete || s.Needs != "" || s.phase == removeReplicas || s.phase == addDenials || s.phase >= deleteCredentials
+	return s.Needs != "" || s.restricts || s.phase == removeReplicas || slices.ContainsFunc(s.bindings, isDenial) ||
+		slices.ContainsFunc(s.Changes, func(c Change) bool { return c.To == nil })
 }
+
+func isDenial(b access.Binding) bool { return b.Permission == kmsg.ACLPermissionTypeDeny }
 
 // Declared returns the step's object as the files have it.
 func (s *Step) Declared() *manifest.Object { return s.want }

@@ -61,7 +61,7 @@ func (g *Generator) Next() string {
 	section("consumer_groups", g.consumerGroup, "jobs", "a.orders", "no: #group")
 	section("users", g.user, "alice", "bob@example.com", "CN=app,O=x")
 	fmt.Fprintf(&file, "acls:\n  'User:*': %s\nquotas:\n", g.acls())
-	for _, entity := range g.some("default_user: true", "client_id: 'a,b'", "user: alice, default_client_id: true") {
+	for _, entity := range g.some("default_user: true", "client_id: 'a,b'", "user: carol, default_client_id: true") {
 		fmt.Fprintf(&file, "  - {%s, limits: %s}\n", entity, g.quotas())
 	}
 	if !g.OnlyKafka {
@@ -110,7 +110,7 @@ func (g *Generator) quotas() string {
 }
 
 func (g *Generator) group(string) string {
-	return fmt.Sprintf("{members: [%s], acls: %s}", strings.Join(g.some("alice", "User:carol", "'CN=app,O=x'"), ", "), g.acls())
+	return fmt.Sprintf("{members: [%s], acls: %s}", strings.Join(g.some("dora", "User:carol", "'CN=ops,O=x'"), ", "), g.acls())
 }
 
 func (g *Generator) policy(string) string {
