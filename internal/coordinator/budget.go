@@ -95,8 +95,12 @@ func (b *Budget) add(o owner, bytes int64) {
 
 // admits reports whether an owner may take more. user is the client that asks, for the log.
 func (b *Budget) admits(o owner, bytes int64, a Admission, user *model.Principal) bool {
+	var unrelated int64
+	if a == AsGrowth {
+		unrelated = quota.All
+	}
 	b.mu.Lock()
-	ok := a == AsNew && b.pool.Admits(o, bytes) || a == AsGrowth && b.pool.AdmitsGrowth(o, bytes)
+	ok := b.pool.Admits(o, bytes, unrelated)
 	own, total := b.pool.Held(o)
 	if !ok {
 		b.refusals++

@@ -93,7 +93,7 @@ func (m *Manager) countSession(user model.Principal, sessionsMax int) error {
 	if m.mu.sessions == nil { // the setting needs a restart
 		m.mu.sessions = quota.NewPool[model.Principal](int64(sessionsMax))
 	}
-	if !m.mu.sessions.Admits(user, 1) {
+	if !m.mu.sessions.Admits(user, 1, 0) {
 		own, total := m.mu.sessions.Held(user)
 		return wire.Errorf(kerr.ShareSessionLimitReached, "this node has %d share sessions, %d of them of %s (group.share.max.share.sessions)",
 			total, own, user)

@@ -61,7 +61,11 @@ func (p *pool) take(ctx context.Context, h *holder, more int64) error {
 
 // tryLocked takes units if the user may have them. What has begun or is large may go beyond the limit, so that it can end.
 func (p *pool) tryLocked(h *holder, more int64) bool {
-	admitted := p.shares.Admits(h.user, more) || (h.held > 0 || more > p.limit/2) && p.shares.AdmitsGrowth(h.user, more)
+	var unrelated int64
+	if h.held > 0 || more > p.limit/2 {
+		unrelated = quota.All
+	}
+	admitted := p.shares.Admits(h.user, more, unrelated)
 	if admitted {
 		h.held += more
 		p.shares.Add(h.user, more)

@@ -127,7 +127,7 @@ func (s *fetchSessions) begin(r *kmsg.FetchRequest, user model.Principal, now ti
 	}
 	session.partitions.update(r)
 	session.next, session.lastUsed, session.inUse = nextSessionEpoch(session.next), now, true
-	if more := int64(session.partitions.len()) - session.counted; more > 0 && !s.mu.partitions.AdmitsGrowth(session.user, more) {
+	if more := int64(session.partitions.len()) - session.counted; more > 0 && !s.mu.partitions.Admits(session.user, more, quota.All) {
 		s.removeLocked(session.id) // the next fetch fails, and starts anew
 	} else if more != 0 {
 		s.mu.partitions.Add(session.user, more)
@@ -184,7 +184,7 @@ func (s *fetchSessions) openLocked(r *kmsg.FetchRequest, plan *fetchPlan, now ti
 func (s *fetchSessions) makeRoomLocked(opened *fetchSession, now time.Time) bool {
 	partitions := opened.partitions.len()
 	fits := func() bool {
-		return s.mu.slots.Admits(opened.user, 1) && s.mu.partitions.Admits(opened.user, int64(partitions))
+		return s.mu.slots.Admits(opened.user, 1, 0) && s.mu.partitions.Admits(opened.user, int64(partitions), 0)
 	}
 	if fits() {
 		return true

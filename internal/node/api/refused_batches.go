@@ -122,7 +122,7 @@ func (r *refusedBatches) addLocked(key refusedKey, b record.Batch, now model.Tim
 		r.mu.oldest, r.mu.swept = current, now
 	}
 	if _, known := r.mu.oldest[key]; !known {
-		if !r.mu.shares.Admits(key.user, 1) {
+		if !r.mu.shares.Admits(key.user, 1, 0) {
 			return
 		}
 		r.mu.shares.Add(key.user, 1)

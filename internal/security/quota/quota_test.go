@@ -166,7 +166,7 @@ func TestTableFindsEntitiesByTheirParts(t *testing.T) {
 func TestAPoolLeavesRoomForTheNextUser(t *testing.T) {
 	p := NewPool[int](1000)
 	for user, want := range []int64{1000, 500, 250, 125} {
-		for p.Admits(user, 1) {
+		for p.Admits(user, 1, 0) {
 			p.Add(user, 1)
 		}
 		if got, _ := p.Held(user); got != want {
@@ -175,7 +175,15 @@ func TestAPoolLeavesRoomForTheNextUser(t *testing.T) {
 	}
 	p = NewPool[int](1000)
 	p.Add(0, 1000)
-	if !p.AdmitsGrowth(0, 500) || p.AdmitsGrowth(0, 501) {
-		t.Error("what a user has cannot grow by a half")
+	if !p.Admits(0, 333, 1000) || p.Admits(0, 334, 1000) || !p.Admits(0, 500, All) || p.Admits(0, 501, All) {
+		t.Error("a user at its limit does not get a third more for another purpose, and at most a half")
+	}
+	p.Add(0, 4000)
+	if p.Admits(0, 1, All) || !p.Admits(1, 250, 0) || p.Admits(1, 251, 0) {
+		t.Error("a user far beyond its limit does not leave half of it to the others")
+	}
+	p.Add(0, -4000)
+	if !p.Admits(1, 500, 0) || p.Admits(1, 501, 0) {
+		t.Error("what was given back still counts")
 	}
 }
