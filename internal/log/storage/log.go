@@ -62,10 +62,11 @@ type Log struct {
 	isFollower atomic.Bool  // the last records came from a leader, and this node was not elected since
 	lastRead   atomic.Int64 // time of the last read by a client; Unix nanoseconds
 
-	removal       tombstoneRemoval
-	entries       journalEntries
-	activeFile    activeFileState
-	smallSegments atomic.Int64 // sealed ones
+	removal    tombstoneRemoval
+	entries    journalEntries
+	activeFile activeFileState
+	// smallSegments counts the sealed ones, each as 1 + extraSegmentWeight.
+	smallSegments, extraSegmentWeight atomic.Int64
 
 	// mu guards what readers see. It is never held during I/O, except for renames
 	// (compact_swap.go).

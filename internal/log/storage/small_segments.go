@@ -10,8 +10,10 @@ const (
 	smallSegmentBytes = 512 << 10
 	// smallSegmentsPerLog is how many a log may have. Once the disk has DiskOptions.SmallSegmentsMax, it is an even share of that.
 	smallSegmentsPerLog = 2000
-	// smallSnapshotBytes is the size up to which the producers' state may be larger than the segment that it follows.
+	// A small segment counts once more for each smallSnapshotBytes of the producers' state.
 	smallSnapshotBytes = 64 << 10
+	// smallSegmentsLeast is how many a log may always have: one that is compacted, and one to compact.
+	smallSegmentsLeast = 2
 	// A small segment is old after smallSegmentAgeMax, or after a retentionShare-th of retention.ms, so that retention is not much late.
 	smallSegmentAgeMax = 24 * time.Hour
 	retentionShare     = 4
@@ -27,13 +29,12 @@ func (l *Log) mayRollEarly(s *logSegment, now time.Time, c *Config) bool {
 		return true
 	}
 	d, own := l.disk, l.smallSegments.Load()
-	switch {
-	case own >= smallSegmentsPerLog, int64(len(l.write.producers.byID))*snapshotEntrySize > max(size, smallSnapshotBytes):
-		return false
-	case d.smallSegmentsMax > 0 && d.smallSegments.Load() >= d.smallSegmentsMax:
-		return own < d.smallSegmentsMax/max(d.points.opened.Load(), 1)
+	most := int64(smallSegmentsPerLog)
+	if d.smallSegmentsMax > 0 && d.smallSegments.Load() >= d.smallSegmentsMax {
+		most = min(most, d.smallSegmentsMax/max(d.points.opened.Load(), 1))
 	}
-	return true
+	l.extraSegmentWeight.Store(int64(len(l.write.producers.byID)) * snapshotEntrySize / smallSnapshotBytes)
+	return own < most || len(l.segments) <= smallSegmentsLeast
 }
 
 // countSmallSegmentsLocked updates the counts after the list of segments has changed, or the log was closed.
@@ -41,7 +42,7 @@ func (l *Log) countSmallSegmentsLocked() {
 	var n int64
 	for _, s := range l.segments[:len(l.segments)-1] {
 		if !l.closed && s.size.Load() < smallSegmentBytes {
-			n++
+			n += 1 + l.extraSegmentWeight.Load()
 		}
 	}
 	l.disk.smallSegments.Add(n - l.smallSegments.Swap(n))

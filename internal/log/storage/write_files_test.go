@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -238,16 +239,42 @@ func TestSmallSegmentsAreBounded(t *testing.T) {
 	f("segment.index.bytes", Config{IndexBytes: 4, IndexIntervalBytes: 1})
 }
 
-func TestASegmentIsNotRolledEarlyForALargerSnapshot(t *testing.T) {
-	b := newFixture(t, vfs.NewMem(), Config{SegmentAge: time.Millisecond})
-	for id := range model.ProducerID(2000) {
+func TestSmallSegmentsWithLargeSnapshotsAreFewer(t *testing.T) {
+	b := openLogs(t, DiskOptions{FS: vfs.NewMem(), SmallSegmentsMax: 20}, 1, Config{SegmentAge: time.Millisecond})[0]
+	for id := range model.ProducerID(5000) {
 		b.mustAppend(produced(id, 0, 0, 1), Append{Now: testNow})
 	}
 	for i := range model.Timestamp(50) {
 		b.mustAppend(valuesAt(testNow+10*(i+1)), Append{Now: testNow})
 	}
-	if n := len(b.log.segments); n != 2 {
-		t.Errorf("%d segments, each with a snapshot of 2,000 producers", n)
+	if n := len(b.log.segments) - 1; n != 5 {
+		t.Errorf("%d sealed segments, each with a snapshot of 225 KiB", n)
+	}
+}
+
+func TestShortLivedProducersDoNotStopCompaction(t *testing.T) {
+	c := compacted()
+	c.SegmentBytes, c.IndexBytes, c.SegmentAge = 1<<30, 1<<20, time.Second
+	for _, room := range []int64{0, 1} { // for any number of small segments, and for hardly any
+		b, now := openLogs(t, DiskOptions{FS: vfs.NewMem(), SmallSegmentsMax: room}, 1, c)[0], testNow
+		write := func(p *record.Producer, key, value string) {
+			batch := record.NewBuilder(record.BuildOptions{Producer: p})
+			batch.Append(now, []byte(key), []byte(value))
+			b.mustAppend(batch.Build(), Append{Now: now})
+		}
+		for id := range model.ProducerID(1500) {
+			write(&record.Producer{ID: id}, "other", "x")
+		}
+		for round := range 3 {
+			write(nil, "anna", "old")
+			write(nil, "anna", "new")
+			now += 2000
+			write(nil, "other", "x")
+			b.clean(now.Time(), 1<<20)
+			if left := b.all(); slices.ContainsFunc(left, func(r string) bool { return strings.HasSuffix(r, "=old") }) {
+				t.Fatalf("room for %d, round %d: the replaced value is among %d records", room, round, len(left))
+			}
+		}
 	}
 }
 
