@@ -27,6 +27,7 @@ func logConfig(v settings.TopicValues) storage.Config {
 		DeleteRetention: v.DeleteRetention, MinCleanableDirtyRatio: v.MinCleanableDirtyRatio,
 		LogAppendTime: v.LogAppendTime, TimestampBeforeMax: v.TimestampBeforeMax, TimestampAfterMax: v.TimestampAfterMax,
 		ProducerIDExpiration: v.ProducerIDExpiration,
+		ProducerIdleMin:      v.ProducerIdleMin,
 		Compression:          compression(v),
 	}
 }

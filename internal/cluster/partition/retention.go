@@ -29,7 +29,8 @@ func (r *Retention) run(ctx context.Context, checked func()) {
 	defer retention.Stop()
 	expiration := time.NewTicker(cmp.Or(upkeep.ProducerExpirationInterval, upkeep.RetentionInterval))
 	defer expiration.Stop()
-	var earliest time.Time // of the next expiration out of turn
+	var earliest time.Time     // of the next expiration out of turn
+	var again <-chan time.Time // while the producers' budget is crowded
 	for {
 		select {
 		case <-ctx.Done():
@@ -39,27 +40,41 @@ func (r *Retention) run(ctx context.Context, checked func()) {
 			r.removeBelowStarts(ctx)
 			checked()
 		case <-expiration.C:
-			r.expireProducers()
+			again = r.expireProducers()
+		case <-again:
+			again = r.expireProducers()
 		case <-upkeep.Producers.Crowded():
 			if began := time.Now(); began.After(earliest) {
-				r.expireProducers()
+				again = r.expireProducers()
 				earliest = began.Add(max(time.Second, 100*time.Since(began))) // at most a hundredth of a core
+			} else {
+				again = time.After(earliest.Sub(began))
 			}
 		}
 	}
 }
 
-// expireProducers forgets the producers that have been silent for producer.id.expiration.ms.
-func (r *Retention) expireProducers() {
-	now := model.TimestampOf(time.Now())
-	var after time.Duration // the same in all topics
+// reclaimInterval is how often a node that is short of room looks for producers that have become idle.
+const reclaimInterval = 15 * time.Second
+
+// expireProducers forgets the producers that have expired, and idle ones if the room is needed. If it is still needed then, the
+// result receives when it is time to look again.
+func (r *Retention) expireProducers() <-chan time.Time {
+	now, budget := model.TimestampOf(time.Now()), r.options.Maintenance.Producers
+	var logs []*storage.Log
+	var idleMin time.Duration // the same in all topics
 	for p := range r.table.all() {
 		p.log().ExpireProducers(now)
+		logs = append(logs, p.log())
 		if values := p.Values(); values != nil {
-			after = values.ProducerIDExpiration
+			idleMin = values.ProducerIdleMin
 		}
 	}
-	r.options.Maintenance.Producers.ExpireReservations(now, after)
+	budget.ExpireReservations(now, idleMin)
+	if budget.Reclaim(logs, now) {
+		return time.After(reclaimInterval)
+	}
+	return nil
 }
 
 // RemoteObjects yields the objects of a remote log; see policy.RetentionStart. It may be called concurrently.

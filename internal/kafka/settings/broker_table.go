@@ -330,10 +330,12 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Lenient: true, AlwaysLenient: true,
 		Doc: "How often partitions remove the producers that have been idle for producer.id.expiration.ms."},
 	{Name: "producer.id.expiration.ms", Type: Int, Update: ClusterWide, Since: 29, Default: "86400000", rule: atLeast(1),
-		Doc: "How long a partition remembers the sequence of an idempotent producer that no longer writes."},
+		Doc: "How long a partition remembers the sequence of an idempotent producer that no longer writes. " +
+			"Unless this is set, a node that needs the room may forget it after 10 minutes."},
 	{Name: "producer.state.max.bytes.per.user", Type: Long, Default: "-1", rule: orMinusOne(),
 		Doc: "The memory that one user's idempotent and transactional producers may take on a node: 256 bytes for each producer " +
-			"and partition. All users together get twice as much. -1 means an eighth of the available memory, and at least 32 MiB."},
+			"and partition. All users together get twice as much. -1 means an eighth of the available memory, and at least 32 MiB; " +
+			"twice that if no listener has TLS or SASL."},
 	{Name: "queued.max.request.bytes", Type: Long, Default: "-1", rule: orMinusOne(),
 		Doc: "The maximum memory for requests that are received and not yet answered. At the limit the broker stops reading requests. " +
 			"-1 means a quarter of the available memory, between 32 MiB and 1 GiB."},

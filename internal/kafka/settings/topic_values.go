@@ -52,6 +52,8 @@ type TopicValues struct {
 	MinCleanableDirtyRatio float64
 
 	ProducerIDExpiration time.Duration
+	// ProducerIdleMin is how long a producer must be idle before a node forgets it to make room for others.
+	ProducerIdleMin time.Duration
 	// DeleteGrace is how long the topic can be undeleted after its deletion.
 	DeleteGrace time.Duration
 	// ColdReadRate is the broker's log.cold.read.bytes.per.second.
@@ -66,6 +68,9 @@ type TopicValues struct {
 	// LeaderThrottled and FollowerThrottled are the replicas that replication throttles apply to (KIP-73).
 	LeaderThrottled, FollowerThrottled ThrottledReplicas
 }
+
+// producerIdleMin applies unless producer.id.expiration.ms is set. It is twice librdkafka's default delivery.timeout.ms, and five times Java's.
+const producerIdleMin = 10 * time.Minute
 
 // TopicValues resolves and parses every setting of a topic. It fails only if a layer holds a value that was never validated.
 func (l Layers) TopicValues() (TopicValues, error) {
@@ -104,6 +109,10 @@ func (l Layers) TopicValues() (TopicValues, error) {
 		v.CompressionLevel = int(r.integer(d.Name))
 	}
 	v.ProducerIDExpiration = Milliseconds(r.brokerInteger("producer.id.expiration.ms"))
+	v.ProducerIdleMin = v.ProducerIDExpiration
+	if e, _ := l.BrokerSetting("producer.id.expiration.ms"); e.Source == FromDefault {
+		v.ProducerIdleMin = producerIdleMin
+	}
 	v.DeleteGrace = Milliseconds(r.brokerInteger("delete.topic.grace.ms"))
 	v.ColdReadRate = r.brokerInteger("log.cold.read.bytes.per.second")
 	v.VerifyTransactions = r.broker("transaction.partition.verification.enable") == "true"

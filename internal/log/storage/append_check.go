@@ -179,6 +179,7 @@ func (t *producerTable) checkKnown(p *producer, b record.Batch, a *Append, end m
 		return t.checkMarker(p, b, a.Marker, end)
 	}
 	if a.Origin == FromClient {
+		p.seen = a.Now // a producer that retries is not idle
 		if p.reusesSequence(b) {
 			return nil, fmt.Errorf("producer %d sent sequence %d, which it used in an earlier transaction: %w",
 				p.id, b.BaseSequence(), ErrOutOfOrderSequence)
@@ -215,5 +216,5 @@ func replay(t *producerTable, b record.Batch, now model.Timestamp) (aborted segm
 	if err != nil || !isMarker { // the append has ruled out errors; older files may hold other control records
 		return segment.TxnEntry{}, false
 	}
-	return t.addMarker(b, m)
+	return t.addMarker(b, m, now)
 }

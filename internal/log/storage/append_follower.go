@@ -107,7 +107,7 @@ func (l *Log) appendChecked(batches []byte, follower bool) (model.Offset, error)
 			l.saveLost()
 		}
 	}
-	l.write.producers.expireIfDoubled(now, l.config().ProducerIDExpiration)
+	l.expireIfDoubled(l.write.producers, now)
 	return l.end, nil
 }
 

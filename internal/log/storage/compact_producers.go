@@ -60,7 +60,8 @@ func (p *cleanPass) lastOfProducer(b record.Batch) bool {
 	last, ok := p.lastOf[b.ProducerID()]
 	switch {
 	case !ok:
-		return false
+		// It may have been forgotten early, to make room. A replica that gets only its earlier batches would refuse its next one.
+		return b.BaseSequence() != model.NoSequence && p.now.Time().Sub(b.MaxTimestamp().Time()) < p.config.ProducerIDExpiration
 	case !b.Attributes().Control():
 		return slices.Contains(last.offsets, b.LastOffset())
 	case last.marker != model.NoOffset:

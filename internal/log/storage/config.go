@@ -49,6 +49,8 @@ type Config struct {
 	TimestampBeforeMax   time.Duration // message.timestamp.before.max.ms; 0: no limit
 	TimestampAfterMax    time.Duration // message.timestamp.after.max.ms; 0: no limit
 	ProducerIDExpiration time.Duration // producer.id.expiration.ms; 0: 24 h
+	// ProducerIdleMin is how long a producer must be idle before it is forgotten to make room; 0: ProducerIDExpiration.
+	ProducerIdleMin time.Duration
 
 	// Compression is compression.type. Its zero value is "producer": batches
 	// stay as they were sent.
@@ -78,6 +80,7 @@ func (c Config) withDefaults() Config {
 	setDefault(&c.IndexIntervalBytes, 4096)
 	setDefault(&c.MaxMessageBytes, math.MaxInt32)
 	setDefault(&c.ProducerIDExpiration, 24*time.Hour)
+	setDefault(&c.ProducerIdleMin, c.ProducerIDExpiration)
 	// A position in an index has 31 bits.
 	c.SegmentBytes = min(c.SegmentBytes, math.MaxInt32)
 	// With room for fewer than two time index entries, every batch would roll the segment.

@@ -73,10 +73,10 @@ func (t *producerTable) lostMarker(b record.Batch, a *Append) record.Batch {
 
 // addMarker applies an end-transaction marker that is in the log. It returns the transaction if
 // that was aborted.
-func (t *producerTable) addMarker(b record.Batch, m record.Marker) (aborted segment.TxnEntry, ok bool) {
+func (t *producerTable) addMarker(b record.Batch, m record.Marker, now model.Timestamp) (aborted segment.TxnEntry, ok bool) {
 	p := t.getOrCreate(b.ProducerID())
 	p.setEpoch(b.ProducerEpoch())
-	p.coordinatorEpoch, p.lastTimestamp, p.marker = m.CoordinatorEpoch, b.MaxTimestamp(), b.LastOffset()
+	p.coordinatorEpoch, p.lastTimestamp, p.seen, p.marker = m.CoordinatorEpoch, b.MaxTimestamp(), now, b.LastOffset()
 	first := p.txnFirst
 	if first == model.NoOffset {
 		return segment.TxnEntry{}, false

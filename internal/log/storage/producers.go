@@ -2,10 +2,8 @@ package storage
 
 import (
 	"fmt"
-	"maps"
 	"math"
 	"sort"
-	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -40,6 +38,7 @@ type producer struct {
 	epoch            model.ProducerEpoch
 	coordinatorEpoch int32           // of the last end marker; -1: none
 	lastTimestamp    model.Timestamp // of the last batch or marker
+	seen             model.Timestamp // by this node's clock: when it last got a batch of the producer, or loaded its state
 	txnFirst         model.Offset    // of its open transaction; NoOffset: none
 	// marker is the offset of the last transaction marker, and sameEpochMarker that of the last one whose epoch was not
 	// bumped. Both are only in memory, and NoOffset if there is none.
@@ -175,12 +174,6 @@ func (p *producer) remember(epoch model.ProducerEpoch, s sentBatch) {
 	p.lastTimestamp = s.timestamp
 }
 
-// expired reports whether the producer has been silent for longer than producer.id.expiration.ms,
-// with no open transaction.
-func (p *producer) expired(now model.Timestamp, after time.Duration) bool {
-	return p.txnFirst == model.NoOffset && now.Time().Sub(p.lastTimestamp.Time()) >= after
-}
-
 // producerTable has the state of all producers as of the log's end. It is pure: it uses no file
 // and no clock. Log.write guards it.
 type producerTable struct {
@@ -196,8 +189,8 @@ type producerTable struct {
 	// budget counts the states as those of partition tp. It is nil except in the table of an open log.
 	budget *ProducerBudget
 	tp     model.TopicPartition
-	// peak is the most states that byID has had, and afterExpiry how many were left by the last expiry.
-	peak, afterExpiry int
+	// peak is the most states that byID has had, and fewest the least since expireIfDoubled last looked at them.
+	peak, fewest int
 }
 
 func newProducerTable() *producerTable {
@@ -242,6 +235,7 @@ func (t *producerTable) addData(b record.Batch, now model.Timestamp) {
 		return
 	}
 	p := t.getOrCreate(b.ProducerID())
+	p.seen = now
 	if b.BaseSequence() == model.NoSequence { // a group coordinator's, in a client's transaction
 		p.setEpoch(b.ProducerEpoch())
 		p.lastTimestamp = b.MaxTimestamp()
@@ -253,32 +247,6 @@ func (t *producerTable) addData(b record.Batch, now model.Timestamp) {
 	}
 	if b.Attributes().Transactional() && p.txnFirst == model.NoOffset {
 		t.begin(p, b.BaseOffset(), now)
-	}
-}
-
-// expire removes producers that have been silent for too long.
-func (t *producerTable) expire(now model.Timestamp, after time.Duration) {
-	for _, p := range t.byID {
-		if p.expired(now, after) {
-			t.remove(p)
-		}
-	}
-	t.afterExpiry = len(t.byID)
-	if len(t.byID) < t.peak/2 { // a map does not shrink
-		t.byID, t.peak = maps.Collect(maps.All(t.byID)), len(t.byID)
-	}
-	if now.Time().Sub(t.awaitedLast.Time()) >= after {
-		t.awaitedRetries = nil
-	}
-}
-
-// replayedProducersMin is how many states a table may have before a replay looks for expired ones.
-const replayedProducersMin = 1 << 14
-
-// expireIfDoubled is expire for a replay of old batches, which may have far more producers than were ever known at once.
-func (t *producerTable) expireIfDoubled(now model.Timestamp, after time.Duration) {
-	if len(t.byID) >= max(2*t.afterExpiry, replayedProducersMin) {
-		t.expire(now, after)
 	}
 }
 

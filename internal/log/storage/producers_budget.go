@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/quota"
 )
 
 // ErrProducersFull means that the node has no room for the state of another producer (POLICY_VIOLATION).
@@ -19,7 +20,7 @@ var ErrProducersFull = errors.New("too many producers")
 const ProducerStateBytes = 256
 
 // ProducerBudget bounds the producer states of all logs of a node, and divides them among users. It only refuses new
-// ones: dropping a state before it has expired could make a retry a duplicate.
+// ones: dropping the state of a producer that may still retry could cause a duplicate. Reclaim drops the others.
 //
 // A user reserves a state before its first batch or transaction in a partition, and the log takes the reservation over
 // when it creates the state. Followers and recovery create states without one. Those cannot be refused, and count for
@@ -116,17 +117,17 @@ func (b *ProducerBudget) checkRoom(user model.Principal, tp model.TopicPartition
 }
 
 func (b *ProducerBudget) holdingOf(user model.Principal, topic string) holding {
-	h := holding{all: b.unowned[topic], inTopic: b.unowned[topic]}
+	var own, elsewhere int64
+	here := b.unowned[topic]
 	for _, t := range b.users[user] {
-		h.own += t.states
+		own += t.states
 		if t.topic == topic {
-			h.inTopic += t.states
+			here += t.states
 		} else {
-			h.all += b.unowned[t.topic]
+			elsewhere += t.states + b.unowned[t.topic]
 		}
 	}
-	h.all += h.own
-	return h
+	return holding{own: own, claim: quota.Claim(here+elsewhere, elsewhere)}
 }
 
 func (b *ProducerBudget) refuse(user model.Principal, topic, node string, now model.Timestamp) error {
@@ -158,7 +159,7 @@ func (b *ProducerBudget) accountOf(user model.Principal, topic string) *userAcco
 // add counts n more states of a topic, or fewer. owner is nil if it is unknown. The caller holds mu.
 func (b *ProducerBudget) add(owner *userAccount, topic string, n int64) {
 	b.total += n
-	if n > 0 && b.total > b.limit {
+	if n > 0 && b.crowdedLocked() {
 		b.ExpireSoon()
 	}
 	if max(b.total, b.total-n) > b.limit {
@@ -208,7 +209,7 @@ func (b *ProducerBudget) release(tp model.TopicPartition, p *producer) {
 	p.owner = nil
 }
 
-// ExpireReservations gives up the reservations that were not used for as long as a producer's state lasts.
+// ExpireReservations gives up the reservations that were not used for some time.
 func (b *ProducerBudget) ExpireReservations(now model.Timestamp, after time.Duration) {
 	if b == nil {
 		return
@@ -227,7 +228,7 @@ func (b *ProducerBudget) ExpireReservations(now model.Timestamp, after time.Dura
 	}
 }
 
-// Crowded receives when expired states should be removed before their regular time, because the room is needed.
+// Crowded receives when expired and idle states should be removed before their regular time, because the room is needed.
 func (b *ProducerBudget) Crowded() <-chan struct{} {
 	if b == nil {
 		return nil

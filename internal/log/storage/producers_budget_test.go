@@ -82,14 +82,14 @@ func TestUsersShareProducerStatesAcrossTopics(t *testing.T) {
 			}
 		}
 	}
-	if first, second := fill("ann", "a"), fill("ann", "b"); first != 1600 || second != 100 {
+	if first, second := fill("ann", "a"), fill("ann", "b"); first != 1600 || second != 533 {
 		t.Errorf("%d states, and %d in the user's next topic", first, second)
 	}
 	var many []string
 	for i := range 200 {
 		many = append(many, strconv.Itoa(i))
 	}
-	if ann, bob := fill("ann", many...), fill("bob", "c"); ann != 700 || bob != 400 {
+	if ann, bob := fill("ann", many...), fill("bob", "c"); ann != 266 || bob != 401 {
 		t.Errorf("%d more states in many topics, and %d for the next user", ann, bob)
 	}
 	budget.ExpireReservations(testNow+1000, time.Second)

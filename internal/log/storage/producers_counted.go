@@ -61,10 +61,7 @@ func (l *Log) countProducers() {
 	l.write.Lock()
 	defer l.write.Unlock()
 	t := l.write.producers
-	// Recovery brings back the producers that have expired since the last snapshot.
-	if s := l.disk.producers.Stats(); s.Bytes > s.UserBytesMax {
-		t.expire(nowOr(0), l.config().ProducerIDExpiration)
-	}
+	l.expireIfOverLimit(t, nowOr(0)) // recovery brings back the producers that were forgotten since the last snapshot
 	t.budget, t.tp = l.disk.producers, l.tp
 	for _, p := range t.byID {
 		t.budget.count(t.tp, p)

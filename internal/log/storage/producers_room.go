@@ -16,26 +16,20 @@ import (
 type ProducerRoom struct {
 	// Free is how many more states all users together may add. It may be negative.
 	Free int64 `json:"free"`
-	// Few is how many states count as few, for a user in one topic.
-	Few int64 `json:"few"`
-	// Least is how many states a user may hold even if none are free.
+	// Least is how many states a user may hold however many have no known user, since those may all be somebody else's.
 	Least int64 `json:"least"`
 }
 
-// holding counts what a user holds on this node, with the states of the same topics whose user is unknown.
+// holding is what a user holds on this node.
 type holding struct {
-	all, inTopic int64
-	own          int64 // of all, those that are known to be the user's
+	own int64
+	// claim is the quota.Claim of those states and of the ones without a known user in the same topics. Other topics than the one that
+	// is asked for are unrelated.
+	claim int64
 }
 
-// admits reports whether a user may have another state in a topic. As in quota.Pool, it may hold as much as is still free.
-func (r ProducerRoom) admits(h holding) bool {
-	return h.all < r.Free ||
-		// One application does not stop the others of its user. Without authentication, all have the same user.
-		h.inTopic < r.Few && h.all < 3*r.Free ||
-		// States without an owner stop nobody who has hardly any.
-		h.own < r.Least
-}
+// admits reports whether a user may have another state.
+func (r ProducerRoom) admits(h holding) bool { return h.claim < r.Free || h.own < r.Least }
 
 // reportedRoom is the room of another node, and until when it counts.
 type reportedRoom struct {
@@ -45,8 +39,7 @@ type reportedRoom struct {
 
 // room returns this node's room for its own users. The caller holds mu.
 func (b *ProducerBudget) room() ProducerRoom {
-	few := b.limit / 16
-	return ProducerRoom{Free: 2*b.limit - b.total, Few: few, Least: min(few, 2*b.limit-b.owned)}
+	return ProducerRoom{Free: 2*b.limit - b.total, Least: min(b.limit/16, 2*b.limit-b.owned)}
 }
 
 // RoomForLeaders returns what this node tells each other node of a cluster, or nil if it has room for everybody.

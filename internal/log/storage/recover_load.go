@@ -211,7 +211,7 @@ func (r *recovery) replayBatch(s *logSegment, b record.Batch, at int64, trusted 
 		return nil
 	}
 	now := model.TimestampOf(r.started)
-	l.write.producers.expireIfDoubled(now, l.config().ProducerIDExpiration)
+	l.expireIfDoubled(l.write.producers, now)
 	aborted, ok := replay(l.write.producers, b, now)
 	if !ok || trusted {
 		return nil

@@ -104,17 +104,6 @@ func (l *Log) RetentionStart(now model.Timestamp, highWatermark model.Offset) (m
 	return max(list.start, list.endOf(n-1)), nil
 }
 
-// ExpireProducers forgets the producers that have been silent for producer.id.expiration.ms.
-func (l *Log) ExpireProducers(now model.Timestamp) {
-	l.write.Lock()
-	defer l.write.Unlock()
-	if l.closed { // a move has given its states to another log
-		return
-	}
-	l.write.producers.expire(now, l.config().ProducerIDExpiration)
-	l.noteTransactions()
-}
-
 // RemoveBelowStart removes the segments that are wholly below the log's start. Appends go on meanwhile.
 //
 // Crash points: before the first file is renamed, what remains is synced, with its name, and the

@@ -119,7 +119,7 @@ func decodeSnapshot(data []byte, now model.Timestamp) (*producerTable, error) {
 		} else {
 			p.setEpoch(epoch)
 		}
-		p.lastTimestamp = s.timestamp
+		p.lastTimestamp, p.seen = s.timestamp, now
 		p.coordinatorEpoch = int32(be.Uint32(e[34:]))
 		p.txnFirst = model.Offset(be.Uint64(e[38:]))
 	}

@@ -288,7 +288,7 @@ func (l *Log) replaySegment(v *view, i int, from, to model.Offset, table *produc
 			return nil
 		}
 		replay(table, b, now)
-		table.expireIfDoubled(now, l.config().ProducerIDExpiration)
+		l.expireIfDoubled(table, now)
 	}
 }
 

@@ -19,6 +19,6 @@ func checkProducerMemory(m host.Memory, out *findings) {
 		Meaning: "At the limit a user's new producers get POLICY_VIOLATION, and the node's log names the user.",
 		Remedy: "Have applications reuse their producers, or raise producer.state.max.bytes.per.user. " +
 			"Or forget idle producers sooner, but not within their delivery.timeout.ms:",
-		Commands: run("chronik cluster config set producer.id.expiration.ms=3600000"),
+		Commands: run("chronik cluster config set producer.id.expiration.ms=360000"),
 	})
 }
