@@ -118,6 +118,9 @@ func (c *Cluster) Reassigning(ctx context.Context) (map[model.TopicPartition]Rea
 	return moving, nil
 }
 
+// ErrNoSoftDeletion means that a cluster is Kafka, or an early release.
+var ErrNoSoftDeletion = errors.New("this cluster does not keep deleted topics: that needs chronik 0.3 or later")
+
 // SoftDeletedTopics asks one node for the cluster's soft-deleted topics, the oldest first.
 func SoftDeletedTopics(ctx context.Context, node kmsg.Requestor) (kept []model.SoftDeletedTopic, err error) {
 	req := kmsg.NewPtrMetadataRequest()
@@ -127,7 +130,7 @@ func SoftDeletedTopics(ctx context.Context, node kmsg.Requestor) (kept []model.S
 	if err != nil {
 		return nil, err
 	}
-	err = errors.New("this cluster does not keep deleted topics: that needs chronik 0.3 or later")
+	err = ErrNoSoftDeletion
 	resp.UnknownTags.Each(func(tag uint32, value []byte) {
 		if tag == extension.SoftDeletedTopicsTag {
 			err = json.Unmarshal(value, &kept)

@@ -91,7 +91,15 @@ func (m *pair) refusesWhatKafkaLacks(c *harness.Check) {
 func (m *pair) copies(c *harness.Check) {
 	file := c.Exec(m.line(c, m.Kafka.Site, "export", ""))
 	c.Exec(m.line(c, m.Chronik, "apply - --yes --generate-passwords --passwords "+filepath.Join(m.Chronik.Dir, "passwords"), file))
-	c.Equal("chronik's export", c.Exec(m.line(c, m.Chronik, "export", "")), file)
+	theirs, ours := manifesttest.Facts{}, manifesttest.Facts{}
+	c.NoError(theirs.ReadCluster(c.Ctx, m.Kafka.Client))
+	c.NoError(ours.ReadCluster(c.Ctx, m.Chronik.Client))
+	comments, _, _ := strings.Cut(file, "\ntopics:")
+	for _, fact := range theirs.Differences(ours) {
+		if !strings.HasPrefix(comments, "#") || !strings.Contains(comments, fact.Name) {
+			c.NoError(fmt.Errorf("%q is %q, and in Kafka %q, which export does not name", fact, ours[fact], theirs[fact]))
+		}
+	}
 	// The next step's files do not know how many partitions these topics have.
 	topics, err := m.Chronik.Admin.ListTopics(c.Ctx)
 	c.NoError(err)

@@ -12,7 +12,11 @@ import (
 
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/apply/manifest"
+	"github.com/chronik/chronik/internal/tools/cli/apply/plan"
 )
+
+// namesShown bounds the names in a line on standard error. The file's comment has all.
+const namesShown = 100
 
 func exportCommand(env *cli.Env) *cobra.Command {
 	var sections []string
@@ -25,8 +29,11 @@ func exportCommand(env *cli.Env) *cobra.Command {
 		Long: `Print YAML for which "chronik plan" has no steps. The sections are ` + strings.Join(sections[:2], ", ") + ",\n" +
 			strings.Join(sections[2:], ", ") + `; by default all that the cluster has.
 Users come with their ACLs and quotas, and groups with their ACLs, since apply would remove those
-that a file lacks. The file has no passwords, only the latest version of each subject, and no topic
-that this user may not describe. It is no backup: see "chronik backup".`,
+that a file lacks. Subjects come with their versions and ids.
+
+What the file leaves out, such as passwords and the settings of brokers, is named on standard error,
+with the command that copies it. It never has records, groups' offsets, the nodes' own configuration,
+or which node holds a replica. It is no backup: see "chronik backup".`,
 		Example: "  chronik export\n  chronik export topics schemas --prefix payments.",
 		Args:    cobra.OnlyValidArgs, ValidArgs: sections,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -39,43 +46,38 @@ that this user may not describe. It is no backup: see "chronik backup".`,
 }
 
 func export(cmd *cobra.Command, env *cli.Env, sections []string, prefix string) error {
-	asked := func(kind manifest.Kind) bool { return len(sections) == 0 || slices.Contains(sections, kind.Section()) }
-	kinds := slices.DeleteFunc(manifest.Kinds(), func(kind manifest.Kind) bool {
-		ofUsers, ofGroups := kind == manifest.ACLs || kind == manifest.Quota, kind == manifest.ACLs
-		return !asked(kind) && (!ofUsers || !asked(manifest.User)) && (!ofGroups || !asked(manifest.Group))
-	})
-	t, err := connect(cmd.Context(), env, asked(manifest.Subject))
+	selection := plan.Selection{Prefix: prefix}
+	for _, kind := range manifest.Kinds() {
+		if slices.Contains(sections, kind.Section()) {
+			selection.Kinds = append(selection.Kinds, kind)
+		}
+	}
+	t, err := connect(cmd.Context(), env, selection.Has(manifest.Subject))
 	if err != nil {
 		return err
 	}
 	progress := env.Progress("reading", 0)
 	defer progress.Done()
-	all, unsupported, err := t.Export(cmd.Context(), kinds)
+	exported, err := t.Export(cmd.Context(), selection)
 	if err != nil {
 		return fmt.Errorf("%w; to export the rest, name its sections", err)
 	}
 	progress.Done()
-	for _, kind := range slices.Sorted(maps.Keys(unsupported)) {
-		if slices.Contains(sections, kind.Section()) {
-			return fmt.Errorf("%s: %w", kind.Section(), unsupported[kind])
-		}
-		env.Notef("There are no %s: %v.", kind.Section(), unsupported[kind])
-	}
-	maps.DeleteFunc(all, func(key manifest.Key, o *manifest.Object) bool {
-		switch key.Kind {
-		case manifest.Topic, manifest.ConsumerGroup, manifest.Policy, manifest.Subject:
-			return !strings.HasPrefix(key.Name, prefix)
-		default:
-			return !asked(key.Kind) && all[o.Owner()] == nil
-		}
-	})
-	for _, topic := range all.Of(manifest.Topic) {
-		if topic.Replicas == 0 {
-			env.Notef("The partitions of topic %s have different numbers of replicas, so the file gives none.", topic.Name)
+	for _, kind := range slices.Sorted(maps.Keys(exported.Unsupported)) {
+		if slices.Contains(selection.Kinds, kind) {
+			return fmt.Errorf("%s: %w", kind.Section(), exported.Unsupported[kind])
+		} else if kind != manifest.ACLs { // a cluster without an authorizer is an ordinary one
+			env.Notef("There are no %s: %v.", kind.Section(), exported.Unsupported[kind])
 		}
 	}
 	var text bytes.Buffer
-	if err := manifest.Write(&text, all); err != nil {
+	for _, omission := range exported.Omissions {
+		env.Notef("%s", omission.Line(namesShown))
+		if !omission.Evident {
+			fmt.Fprintf(&text, "# %s\n", omission.Line(len(omission.Names)))
+		}
+	}
+	if err := manifest.Write(&text, exported.Objects); err != nil {
 		return err
 	}
 	if text.Len() > manifest.FileBytesMax {

@@ -87,6 +87,8 @@ type Object struct {
 	KafkaUser string
 	// Schema is a subject's latest version. A reference without a version stands for the declared, or else the latest one.
 	Schema rest.Schema
+	// History has a subject's other versions, ascending. They and Schema then have their numbers and ids.
+	History []rest.Schema
 }
 
 // Owner returns the key of the user or group whose ACLs or quotas the object is, or the zero Key.

@@ -1,19 +1,12 @@
 package manifest
 
 import (
-	"cmp"
 	"math"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
-	"github.com/chronik/chronik/internal/platform/bounded"
-	"github.com/chronik/chronik/internal/platform/plaintext"
 	"github.com/chronik/chronik/internal/platform/units"
-	"github.com/chronik/chronik/internal/schema"
-	"github.com/chronik/chronik/internal/schema/formats"
-	"github.com/chronik/chronik/internal/schema/rest"
 )
 
 // readSections reads a document of our own format.
@@ -115,52 +108,4 @@ func (n node) path() string {
 		return path
 	}
 	return filepath.Join(filepath.Dir(n.file.path), path)
-}
-
-func (r *reader) readSubject(n node) {
-	o, f := n.object(Subject, "file", "text", "type", "references", Compatibility)
-	if level := f.get(Compatibility); level.given() {
-		o.set(level, Compatibility, strings.ToUpper(level.oneOf(
-			"backward", "backward_transitive", "forward", "forward_transitive", "full", "full_transitive", "none")))
-	}
-	for _, item := range f.get("references").items() {
-		ref := item.fields("name", "subject", "version")
-		name := ref.need("name").text()
-		if slices.ContainsFunc(o.Schema.References, func(other rest.Reference) bool { return other.Name == name }) {
-			item.failf("the reference %.100q is given twice", name)
-		}
-		o.Schema.References = append(o.Schema.References, rest.Reference{
-			Name: name, Subject: cmp.Or(ref.get("subject").text(), name), Version: int32(ref.get("version").number(math.MaxInt32)),
-		})
-		if len(o.Schema.References) > schema.ImportsMax {
-			item.failf("a schema may have %d references", schema.ImportsMax)
-			break
-		}
-	}
-	if f.get("file").given() == f.get("text").given() && !o.Absent {
-		n.failf("%s needs either file or text", o.Key)
-	} else if !o.Absent {
-		o.readSchema(f)
-	}
-	r.declare(n, o)
-}
-
-func (o *Object) readSchema(f fields) {
-	path, text := f.get("file").path(), []byte(f.get("text").text())
-	var err error
-	if path != "" {
-		if text, err = bounded.ReadFile(path, formats.FileBytesMax); err == nil {
-			text, err = plaintext.Decode(text)
-		}
-		if err != nil {
-			f.get("file").failf("%v", err)
-			return
-		}
-	}
-	o.Schema.Text = string(text)
-	if format := f.get("type"); format.given() {
-		o.Schema.Type = schema.Format(strings.ToUpper(format.oneOf("avro", "protobuf", "json")))
-	} else if o.Schema.Type, err = formats.Detect(path, text); err != nil {
-		f.failf("%s: %v; correct it, or give its type: avro, protobuf or json", o.Key, err)
-	}
 }

@@ -12,6 +12,8 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/schema/rest"
 )
 
 // document is a file as Write writes it.
@@ -33,14 +35,21 @@ type entry struct {
 	Replicas      int16            `yaml:"replicas,omitempty"`
 	Settings      map[text]scalar  `yaml:"settings,omitempty"`
 	Rules         map[text]scalar  `yaml:"rules,omitempty"`
-	Members       []string         `yaml:"members,omitempty"`
+	Members       []text           `yaml:"members,omitempty"`
 	Mechanisms    []string         `yaml:"mechanisms,omitempty,flow"`
 	ACLs          []rule           `yaml:"acls,omitempty"`
 	Quotas        map[text]scalar  `yaml:"quotas,omitempty"`
+	Version       int32            `yaml:"version,omitempty"`
+	ID            int32            `yaml:"id,omitempty"`
+	GUID          text             `yaml:"guid,omitempty"`
+	Deleted       bool             `yaml:"deleted,omitempty"`
 	Type          string           `yaml:"type,omitempty"`
 	Compatibility string           `yaml:"compatibility,omitempty"`
 	References    []map[string]any `yaml:"references,omitempty"`
+	Metadata      text             `yaml:"metadata,omitempty"`
+	RuleSet       text             `yaml:"rule_set,omitempty"`
 	Text          text             `yaml:"text,omitempty"`
+	History       []*entry         `yaml:"history,omitempty"`
 }
 
 // scalar is a setting's value. Read takes every value as text, so whole numbers and booleans need no quotes.
@@ -51,18 +60,29 @@ func (s scalar) MarshalYAML() (any, error) {
 	if n, err := strconv.ParseInt(string(s), 10, 64); s == "true" || s == "false" || err == nil && strconv.FormatInt(n, 10) == string(s) {
 		return &yaml.Node{Kind: yaml.ScalarNode, Value: string(s)}, nil
 	}
-	return text(s), nil
+	return text(s).node(), nil
 }
 
 // text is a name, or a string that may have several lines.
 type text string
 
-// MarshalYAML implements yaml.Marshaler. The library would break a text that begins with white space, and write << as a merge key.
-func (t text) MarshalYAML() (any, error) {
-	if strings.TrimLeft(string(t), " \t\n") != string(t) || t == "<<" {
-		return &yaml.Node{Kind: yaml.ScalarNode, Value: string(t), Style: yaml.DoubleQuotedStyle}, nil
+// MarshalYAML implements yaml.Marshaler.
+func (t text) MarshalYAML() (any, error) { return t.node(), nil }
+
+// node quotes all but simple names, so that no version of YAML reads them as something else, and Read as no slip.
+func (t text) node() *yaml.Node {
+	const first, others = "abcdefghijklmnopqrstuvwxyz_", "0123456789.@/=:-"
+	n, lower := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: string(t)}, strings.ToLower(string(t))
+	switch {
+	case printable.Lines(n.Value) != n.Value || strings.TrimLeft(n.Value, " \t\n") != n.Value: // the library would break a block
+		n.Style = yaml.DoubleQuotedStyle
+	case strings.Contains(n.Value, "\n"):
+		n.Style = yaml.LiteralStyle
+	case strings.IndexAny(lower, first) != 0 || strings.Trim(lower, first+others) != "" ||
+		slices.Contains([]string{"y", "n", "yes", "no", "on", "off", "true", "false", "null"}, lower):
+		n.Style = yaml.SingleQuotedStyle
 	}
-	return string(t), nil
+	return n
 }
 
 func scalars(settings map[string]string) map[text]scalar {
@@ -78,7 +98,7 @@ type rule []access.Binding
 
 // MarshalYAML implements yaml.Marshaler. A rule is one line.
 func (r rule) MarshalYAML() (any, error) {
-	str := func(value string) *yaml.Node { return &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: value} }
+	str := func(value string) *yaml.Node { return text(value).node() }
 	b, operations := r[0], &yaml.Node{Kind: yaml.SequenceNode}
 	for _, b := range r {
 		operations.Content = append(operations.Content, str(strings.ToLower(b.ACL().Operation.String())))
@@ -146,7 +166,7 @@ func (d *document) add(o *Object, all Objects) {
 			if name := strings.TrimPrefix(member, "User:"); access.Principal(name) == member {
 				member = name
 			}
-			e.Members = append(e.Members, member)
+			e.Members = append(e.Members, text(member))
 		}
 	case User:
 		entryOf(&d.Users, o.Name).Mechanisms = slices.Sorted(maps.Keys(o.Settings))
@@ -155,19 +175,35 @@ func (d *document) add(o *Object, all Objects) {
 	case Quota:
 		d.addQuotas(o, all)
 	case Subject:
-		e := entryOf(&d.Schemas, o.Name)
-		e.Absent, e.Text = o.Absent, text(o.Schema.Text)
-		if !o.Absent {
-			e.Type, e.Compatibility = strings.ToLower(string(o.Schema.Format())), strings.ToLower(o.Settings[Compatibility])
-		}
-		for _, r := range o.Schema.References {
-			ref := map[string]any{"name": r.Name, "subject": r.Subject}
-			if r.Version != 0 {
-				ref["version"] = r.Version
-			}
-			e.References = append(e.References, ref)
-		}
+		*entryOf(&d.Schemas, o.Name) = subjectEntry(o)
 	}
+}
+
+func subjectEntry(o *Object) entry {
+	if o.Absent {
+		return entry{Absent: true}
+	}
+	e := versionEntry(o.Schema)
+	e.Compatibility = strings.ToLower(o.Settings[Compatibility])
+	for _, s := range o.History {
+		e.History = append(e.History, new(versionEntry(s)))
+	}
+	return e
+}
+
+func versionEntry(s rest.Schema) entry {
+	e := entry{
+		Version: s.Version, ID: s.ID, GUID: text(s.GUID), Deleted: s.Deleted, Type: strings.ToLower(string(s.Format())),
+		Metadata: text(s.Metadata), RuleSet: text(s.RuleSet), Text: text(s.Text),
+	}
+	for _, r := range s.References {
+		ref := map[string]any{"name": text(r.Name), "subject": text(r.Subject)}
+		if r.Version != 0 {
+			ref["version"] = r.Version
+		}
+		e.References = append(e.References, ref)
+	}
+	return e
 }
 
 // addACLs adds ACLs to the entry of their user or group, if there is one.
@@ -197,7 +233,7 @@ func (d *document) addQuotas(o *Object, all Objects) {
 		if field := strings.ReplaceAll(part.Type, "-", "_"); part.Default {
 			quota["default_"+field] = true
 		} else {
-			quota[field] = part.Name
+			quota[field] = text(part.Name)
 		}
 	}
 	d.Quotas = append(d.Quotas, quota)

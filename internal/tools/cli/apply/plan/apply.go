@@ -100,8 +100,8 @@ func (t *Target) Apply(ctx context.Context, p *Plan, done func()) error {
 	}
 	for _, steps := range p.phases() {
 		switch steps[0].phase {
-		case deleteSubjects: // a schema has a higher id than those that it refers to
-			slices.SortStableFunc(steps, func(a, b *Step) int { return cmp.Compare(b.have.Schema.ID, a.have.Schema.ID) })
+		case deleteSubjects:
+			sortDeletions(steps)
 		case removeReplicas:
 			if err := t.awaitPartitions(ctx, steps); err != nil {
 				return err

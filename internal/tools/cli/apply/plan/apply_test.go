@@ -128,13 +128,13 @@ func TestRandomFilesConvergeAlsoAfterAKilledRun(t *testing.T) {
 			t.Fatalf("round %d: %v\n%s", round, err, text)
 		}
 		maps.Copy(expected, declared)
-		exported, _, err := target.Export(t.Context(), manifest.Kinds())
+		exported, err := target.Export(t.Context(), Selection{})
 		require.NoError(t, err)
-		if got, want := describeAll(exported), describeAll(expected); !slices.Equal(got, want) {
+		if got, want := describeAll(exported.Objects), describeAll(expected); !slices.Equal(got, want) {
 			t.Fatalf("round %d: the cluster has\n%s\nand not\n%s", round, strings.Join(got, "\n"), strings.Join(want, "\n"))
 		}
 		var file bytes.Buffer
-		require.NoError(t, manifest.Write(&file, exported))
+		require.NoError(t, manifest.Write(&file, exported.Objects))
 		for _, text := range []string{text, file.String()} {
 			if p, err := target.Make(t.Context(), parse(t, text)); err != nil || len(p.Steps) > 0 {
 				t.Fatalf("round %d: error %v, plan %+v, for\n%s", round, err, p, text)

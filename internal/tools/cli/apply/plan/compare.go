@@ -2,7 +2,6 @@ package plan
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -291,28 +290,4 @@ func describeRule(rule []access.Binding) string {
 		resource += " from " + b.Host
 	}
 	return strings.Join(operations, ", ") + " on " + resource
-}
-
-func (c *comparison) subject(s *subject) {
-	want, have := s.want, c.have(s.want)
-	if want.Absent {
-		if !have.Absent {
-			c.add(deleteSubjects, want, number("version", have.Schema.Version, 0))
-		}
-		return
-	}
-	var changes []Change
-	if level := want.Settings[manifest.Compatibility]; level != "" && level != s.level {
-		changes = append(changes, Change{manifest.Compatibility, nil, &level})
-		if s.level != "" {
-			changes[0].From = &s.level
-		}
-	}
-	if s.version == 0 {
-		changes = append(changes, Change{schemaChange, nil, new("a new " + string(want.Schema.Type) + " version")})
-	} else if s.version != have.Schema.Version {
-		c.Warnings = append(c.Warnings, fmt.Sprintf("%s: subject %s has this schema as version %d, and its latest is %d. Registering it again "+
-			"would not change that; chronik schema delete removes versions.", want.At, want.Name, s.version, have.Schema.Version))
-	}
-	c.add(registerSchemas, want, changes...)
 }

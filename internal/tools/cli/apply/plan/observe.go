@@ -33,6 +33,8 @@ type state struct {
 	objects  manifest.Objects
 	topics   map[string]*topic
 	subjects subjects
+	// hardened has the users with a credential of more than the default iterations.
+	hardened map[string]bool
 	// unsupported says for a kind why the cluster cannot have objects of it.
 	unsupported map[manifest.Kind]error
 }
@@ -53,7 +55,9 @@ type observer struct {
 }
 
 func (t *Target) observer(node kmsg.Requestor) observer {
-	return observer{t, &state{objects: manifest.Objects{}, topics: map[string]*topic{}, unsupported: map[manifest.Kind]error{}}, node}
+	return observer{t, &state{
+		objects: manifest.Objects{}, topics: map[string]*topic{}, hardened: map[string]bool{}, unsupported: map[manifest.Kind]error{},
+	}, node}
 }
 
 // observe reads what the declared objects are compared with. It needs no right for kinds that are not declared.
@@ -76,20 +80,6 @@ func (t *Target) observe(ctx context.Context, node kmsg.Requestor, declared mani
 		}
 	}
 	return o.state, nil
-}
-
-// Export returns all objects of some kinds that the client may see, and why it has left a kind out that the cluster lacks.
-func (t *Target) Export(ctx context.Context, kinds []manifest.Kind) (manifest.Objects, map[manifest.Kind]error, error) {
-	o := t.observer(t.Cluster)
-	for _, kind := range kinds {
-		if err := o.read(ctx, kind, nil); err != nil {
-			return nil, nil, err
-		}
-	}
-	maps.DeleteFunc(o.objects, func(key manifest.Key, _ *manifest.Object) bool {
-		return key.Kind == manifest.Topic && o.topics[key.Name].IsInternal
-	})
-	return o.objects, o.unsupported, nil
 }
 
 // objectError is the failure to read one object.
@@ -122,8 +112,7 @@ func (o observer) read(ctx context.Context, kind manifest.Kind, names []string) 
 		err = o.readACLs(ctx)
 	case manifest.Quota:
 		err = o.readQuotas(ctx)
-	case manifest.Subject:
-		err = o.readAllSubjects(ctx)
+	case manifest.Subject: // see readDeclaredSubjects and exportSubjects
 	}
 	if err != nil {
 		return fmt.Errorf("read the cluster's %s: %w", kind.Section(), err)
@@ -277,6 +266,7 @@ func (o observer) readUsers(ctx context.Context) error {
 		}
 		for _, c := range u.CredentialInfos {
 			o.object(key).Settings[kadm.ScramMechanism(c.Mechanism).String()] = ""
+			o.hardened[u.User] = o.hardened[u.User] || c.Iterations > access.IterationsMin
 		}
 	}
 	return client.ResponseError(response.ErrorCode, response.ErrorMessage)

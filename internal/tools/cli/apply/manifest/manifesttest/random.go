@@ -1,4 +1,4 @@
-// Package manifesttest makes random files for the tests of "chronik apply".
+// Package manifesttest makes random files for the tests of "chronik apply", and compares clusters for those of "chronik export".
 package manifesttest
 
 import (

@@ -1,0 +1,243 @@
+package plan
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/client/admin/configs"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
+	"github.com/chronik/chronik/internal/tools/cli/apply/manifest"
+)
+
+// survey looks for one kind of thing that a file cannot have. If it fails, the export says so and goes on.
+type survey struct {
+	of       string
+	selected bool // it bears on the selected objects
+	run      func(context.Context) error
+}
+
+// surveys covers all that a cluster holds beside the objects of manifest.Kinds. A test fails if a cluster gains something else.
+func (e *exporter) surveys() []survey {
+	topics, users := e.Has(manifest.Topic), e.Has(manifest.User)
+	return []survey{
+		{"topics that this user may not describe", topics, e.findHiddenTopics},
+		{"deleted topics", topics, e.findDeletedTopics},
+		{"the placement of replicas", topics, e.findPlacements},
+		{"topics that are older than their policies", topics && len(e.objects.Of(manifest.Policy)) > 0, e.findViolations},
+		{"passwords", users, e.findPasswords},
+		{"dynamic settings of brokers, and delegation tokens", topics || users || e.Has(manifest.ConsumerGroup), e.findBrokerSettings},
+		{"subscriptions to client metrics", len(e.Kinds) == 0, e.findSubscriptions},
+		{"mirrors", topics || e.Has(manifest.Subject) && !e.ExternalRegistry, e.findMirrors},
+	}
+}
+
+// omitInternal leaves out a topic that each cluster creates for itself, and names the settings that it does not get by default.
+func (e *exporter) omitInternal(topic *manifest.Object) {
+	usual := map[string][]string{
+		"cleanup.policy": {"compact", "delete"}, "compression.type": {"producer", "uncompressed"}, "unclean.leader.election.enable": {"false"},
+		"segment.bytes": {"16777216", "104857600"}, "max.message.bytes": {"1048588", "4194304"},
+		"retention.ms": {"-1", "7776000000"}, "retention.bytes": {"-1"},
+	}
+	delete(e.objects, topic.Key)
+	for _, name := range slices.Sorted(maps.Keys(topic.Settings)) {
+		byNodes := name == minInsyncReplicas && topic.Name != "__consumer_offsets" && topic.Name != "__audit"
+		if value := topic.Settings[name]; !byNodes && !slices.Contains(usual[name], value) {
+			e.omit("settings of internal topics", `Set them with "chronik topic alter".`, fmt.Sprintf("%s=%s of %s", name, value, topic.Name))
+		}
+	}
+}
+
+// findHiddenTopics counts the topics that only a right on the cluster reveals.
+func (e *exporter) findHiddenTopics(ctx context.Context) error {
+	names, err := client.ConfigResources{Node: e.node, Type: kmsg.ConfigResourceTypeTopic}.Names(ctx)
+	if errors.Is(err, client.ErrResourceType) { // which leaves it open, unless the cluster has no authorizer
+		filter := access.AnyACL()
+		filter.Type = kmsg.ACLResourceTypeCluster
+		if _, err := access.FindACLs(ctx, e.node, []access.Binding{filter}); errors.Is(err, kerr.SecurityDisabled) {
+			return nil
+		}
+		return errors.New("this release does not count them")
+	}
+	names = slices.DeleteFunc(names, func(name string) bool {
+		return e.topics[name] != nil || topicpolicy.Exempt(name) || !strings.HasPrefix(name, e.Prefix)
+	})
+	if len(names) > 0 {
+		e.omit(fmt.Sprintf("topics that this user may not describe, %d in all", len(names)), "Export as an administrator.")
+	}
+	return err
+}
+
+func (e *exporter) findDeletedTopics(ctx context.Context) error {
+	deleted, err := client.SoftDeletedTopics(ctx, e.node)
+	if errors.Is(err, client.ErrNoSoftDeletion) {
+		return nil
+	}
+	for _, t := range deleted {
+		if strings.HasPrefix(t.Name, e.Prefix) {
+			e.omit("deleted topics that are still kept", `To export one, "chronik topic undelete" it.`, t.Name)
+		}
+	}
+	return err
+}
+
+// findPlacements names the topics whose replicas a new topic would not get. No API tells who has chosen the nodes.
+func (e *exporter) findPlacements(ctx context.Context) error {
+	const remedy = `"chronik topic describe" shows it, and Kafka's kafka-reassign-partitions.sh repeats it.`
+	nodes, err := e.Cluster.ListBrokers(ctx)
+	for _, o := range e.objects.Of(manifest.Topic) {
+		t := e.topics[o.Name]
+		if t.moving || t.throttled {
+			e.omit("running reassignments, and throttled replicas", remedy, o.Name)
+		}
+		if o.Replicas == 0 {
+			e.omit("the replicas of topics whose partitions have different numbers of replicas, so that a copy gets the default", remedy, o.Name)
+		} else if err == nil && !t.moving && isSkewed(t.Partitions, len(nodes)) {
+			e.omit("the placement of topics that are concentrated on some nodes, which a copy spreads", remedy, o.Name)
+		}
+	}
+	return err
+}
+
+// isSkewed reports whether a node has more of a topic's replicas or preferred leaders than the controller gives one node.
+func isSkewed(partitions []kmsg.MetadataResponseTopicPartition, nodes int) bool {
+	held, led, replicas := map[int32]int{}, map[int32]int{}, 0
+	for _, p := range partitions {
+		led[p.Replicas[0]]++
+		replicas += len(p.Replicas)
+		for _, node := range p.Replicas {
+			held[node]++
+		}
+	}
+	nodes = max(nodes, len(held))
+	exceeds := func(counts map[int32]int, total int) bool {
+		return slices.Max(slices.Collect(maps.Values(counts))) > (total+nodes-1)/nodes+max(1, total/(2*nodes))
+	}
+	return exceeds(held, replicas) || exceeds(led, len(partitions)) || nodes > 1 && len(partitions) > 1 && len(led) == 1
+}
+
+// findViolations names the topics that the file's own policies would not let be created.
+func (e *exporter) findViolations(ctx context.Context) error {
+	defaults, err := e.defaults(ctx)
+	if err != nil {
+		return err
+	}
+	topics := e.objects.Of(manifest.Topic)
+	for _, o := range e.objects.Of(manifest.Policy) {
+		policy, _ := topicpolicy.Parse(o.Name, o.Settings) // it has been read back
+		used := 0
+		for _, t := range topics {
+			if !policy.Matches(t.Name) {
+				continue
+			}
+			if len(policy.Check(nil, *policyTopic(t, t, defaults)))+len(policy.CheckTotal(t.Name, used, int(t.Partitions))) > 0 {
+				e.omit("that topics are older than a policy which they violate, so that apply refuses to create them",
+					`Apply the result of "chronik export topics" first.`, fmt.Sprintf("%s (policy %s)", t.Name, o.Name))
+			}
+			used += int(t.Partitions)
+		}
+	}
+	return nil
+}
+
+func (e *exporter) findPasswords(context.Context) error {
+	const remedy = `"chronik backup --no-topics --users" and "chronik restore" copy them.`
+	for _, o := range e.objects.Of(manifest.User) {
+		e.omit("the passwords of users", remedy, strconv.Quote(o.Name)).Evident = true
+		if e.hardened[o.Name] {
+			e.omit(fmt.Sprint("SCRAM iterations other than ", access.IterationsMin), remedy, strconv.Quote(o.Name))
+		}
+	}
+	return nil
+}
+
+// findBrokerSettings names the dynamic settings, which topics and groups inherit. It also looks for tokens if those are enabled.
+func (e *exporter) findBrokerSettings(ctx context.Context) error {
+	node, err := e.anyNode(ctx)
+	if err != nil {
+		return err
+	}
+	resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
+	all, silent, err := configs.AskAll(ctx, e.Cluster, node, resource)
+	silent = slices.DeleteFunc(silent, func(node int32) bool { // AskAll does not wait for a node that is only slow
+		resource.ResourceName = fmt.Sprint(node)
+		late, err := configs.Ask(ctx, e.Cluster, node, resource)
+		all = append(all, late...)
+		return err == nil
+	})
+	names, hasTokens := map[string]bool{}, false
+	for _, s := range all {
+		hasTokens = hasTokens || s.Name == "delegation.token.secret.key" && s.Origin != configs.Default
+		for _, given := range s.Given {
+			if given.Origin == configs.Cluster {
+				names[given.Name] = true
+			} else if given.Origin == configs.Node {
+				names[fmt.Sprintf("%s on the nodes %v", given.Name, s.Nodes)] = true
+			}
+		}
+	}
+	if len(names) > 0 {
+		e.omit("dynamic settings of brokers", `"chronik cluster config list" shows them. Set them with "chronik cluster config set" before apply.`,
+			slices.Sorted(maps.Keys(names))...)
+	}
+	if len(silent) > 0 {
+		err = fmt.Errorf("the nodes %v do not answer", silent)
+	}
+	if hasTokens && e.Has(manifest.User) {
+		err = errors.Join(err, e.findTokens(ctx))
+	}
+	return err
+}
+
+func (e *exporter) findTokens(ctx context.Context) error {
+	response, err := kmsg.NewPtrDescribeDelegationTokenRequest().RequestWith(ctx, e.node)
+	if err != nil {
+		return err
+	}
+	for _, t := range response.TokenDetails {
+		e.omit("delegation tokens", "No command copies them: their owners create new ones.",
+			fmt.Sprintf("%s of %q", t.TokenID, t.PrincipalType+":"+t.PrincipalName))
+	}
+	return kerr.ErrorForCode(response.ErrorCode)
+}
+
+func (e *exporter) findSubscriptions(ctx context.Context) error {
+	names, err := client.ConfigResources{Node: e.node, Type: kmsg.ConfigResourceTypeClientMetrics}.Names(ctx)
+	if errors.Is(err, client.ErrResourceType) {
+		return nil
+	}
+	for _, name := range names {
+		e.omit("subscriptions to client metrics", `"chronik client metrics list" shows them, and "chronik client metrics set" creates them.`,
+			strconv.Quote(name))
+	}
+	return err
+}
+
+func (e *exporter) findMirrors(ctx context.Context) error {
+	const remedy = `"chronik mirror status" shows a mirror, and "chronik mirror create" creates it with its topics.`
+	all, err := mirrors.Client{Cluster: e.Cluster}.List(ctx, mirrorjob.Status{Brief: true})
+	if errors.Is(err, mirrors.ErrUnsupported) {
+		return nil
+	}
+	for _, m := range all {
+		e.omit("mirrors", remedy, m.Name)
+		for _, t := range m.Topics {
+			if t.Phase != model.MirrorPromoted.String() && e.objects[manifest.Key{Kind: manifest.Topic, Name: t.Name}] != nil {
+				e.omit("that topics are mirrored, so that apply creates them empty and writable", remedy, t.Name)
+			}
+		}
+	}
+	return err
+}
