@@ -65,6 +65,9 @@ type Schema interface {
 type Matcher interface {
 	// Matches reports whether a stored schema with the same Canonical form can stand for this one, which a client has sent.
 	Matches(stored Schema, normalize bool) bool
+	// CountsAs reports whether a stored schema that matches gives each message the indexes that the client will write.
+	// normalize says whether the client itself normalizes.
+	CountsAs(stored Schema, normalize bool) bool
 }
 
 // DefaultsChecker is a Schema whose defaults Parse does not check, because stored schemas may have invalid ones.
@@ -101,6 +104,16 @@ type Type interface {
 	AppendJSON(dst, payload []byte) ([]byte, error)
 	// AppendPayload appends the payload for a value in JSON. It takes what AppendJSON gives, and the format's own JSON encoding.
 	AppendPayload(dst, json []byte) ([]byte, error)
+}
+
+// Ambiguous is a Type for the Protobuf messages that one record's indexes may name, as serializers count in different ways.
+// It passes a payload of any of them. It has the name of the likeliest, and its JSON also shows the others that fit.
+type Ambiguous interface {
+	Type
+	// Types returns the messages, the likeliest first.
+	Types() []Type
+	// Preferring returns the same messages, of which those with one of the names are likelier, if they fit the payload as well.
+	Preferring(names []string, payload []byte) Type
 }
 
 // FieldError says where a payload or a value does not fit its type.

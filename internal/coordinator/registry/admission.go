@@ -24,7 +24,7 @@ func (q *request) checkDefaults(ctx context.Context, c stored.Contract) error {
 	if !isInvalid(refusal) {
 		return refusal
 	}
-	if matches, _, err := q.matches(ctx); err != nil || len(matches) > 0 {
+	if matches, _, err := q.matches(ctx, sameMeaningWithOtherIndexes); err != nil || len(matches) > 0 {
 		return err
 	}
 	s := q.with(c).schema()

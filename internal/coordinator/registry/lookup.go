@@ -78,6 +78,8 @@ type request struct {
 	given  stored.Contract
 	form   schema.Form
 	parsed *parsed // nil until it is needed
+	// clientNormalizes says that a producer has asked for the form Normalized, and not only the config or an import.
+	clientNormalizes bool
 }
 
 func (r *Registry) newRequest(ctx context.Context, subject string, s *rest.Schema, normalize bool) (*request, error) {
@@ -92,7 +94,7 @@ func (r *Registry) newRequest(ctx context.Context, subject string, s *rest.Schem
 	if err != nil {
 		return nil, err
 	}
-	q := &request{Registry: r, snapshot: snap, definition: definitionOf(s), given: given}
+	q := &request{Registry: r, snapshot: snap, definition: definitionOf(s), given: given, clientNormalizes: normalize && s.ID <= 0}
 	q.metadata, q.ruleSet = given.JSON()
 	q.references = slices.Clone(q.references)
 	for i, target := range snap.targets {
@@ -169,7 +171,7 @@ func (r *Registry) Lookup(ctx context.Context, subject string, s rest.Schema, no
 	if latest(q.versions, deleted) == nil {
 		return rest.Schema{}, errNoSubject(q.subject)
 	}
-	matches, _, err := q.matches(ctx)
+	matches, _, err := q.matches(ctx, sameMeaningWithOtherIndexes)
 	if err != nil {
 		return rest.Schema{}, err
 	}

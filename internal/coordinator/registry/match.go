@@ -21,13 +21,15 @@ const (
 	sameMeaning
 	// sameMeaningByOtherReferences refers to other spellings of the same schemas, or to what the request spells out.
 	sameMeaningByOtherReferences
+	// sameMeaningWithOtherIndexes gives a Protobuf message other indexes than the producer will write.
+	sameMeaningWithOtherIndexes
 	different
 )
 
 // matches returns the versions that mean the same as the request's schema: the live ones first, then the closest, then the
 // newest. An import can bring several spellings of one schema, and each producer must keep the id of its own. spelledAlike
-// has those of them that are at least samePrint.
-func (q *request) matches(ctx context.Context) (matches, spelledAlike []*version, _ error) {
+// has those of them that are at least samePrint. Versions that are less close than farthest are left out.
+func (q *request) matches(ctx context.Context, farthest likeness) (matches, spelledAlike []*version, _ error) {
 	invalid := q.parseOwn(ctx)
 	if invalid != nil && !isInvalid(invalid) {
 		return nil, nil, invalid
@@ -36,9 +38,12 @@ func (q *request) matches(ctx context.Context) (matches, spelledAlike []*version
 	rank := map[*version]likeness{}
 	for _, v := range slices.Backward(q.versions) {
 		like, err := m.likeness(ctx, v)
+		if err == nil && like != different {
+			like, err = m.byIndexes(ctx, v, like)
+		}
 		if err != nil {
 			return nil, nil, err
-		} else if like == different {
+		} else if like > farthest {
 			continue
 		}
 		if v.deleted {
@@ -89,6 +94,23 @@ func (m *matcher) likeness(ctx context.Context, v *version) (likeness, error) {
 		return different, err
 	}
 	return sameMeaningByOtherReferences, nil
+}
+
+// byIndexes returns the likeness of a version that matches, or sameMeaningWithOtherIndexes if that is what it is. The text
+// that registering would store is never that, or each registration would add a version.
+func (m *matcher) byIndexes(ctx context.Context, v *version, like likeness) (likeness, error) {
+	if m.parsed == nil || !m.clientNormalizes && (like <= samePrint || m.form == schema.Normalized) {
+		return like, nil
+	}
+	sent, hasIndexes := m.parsed.schema.(schema.Matcher)
+	if !hasIndexes || v.text == m.parsed.text(m.form) {
+		return like, nil
+	}
+	kept, err := m.parse(ctx, v.subject, &v.definition)
+	if err == nil && !sent.CountsAs(kept.schema, m.clientNormalizes) {
+		like = sameMeaningWithOtherIndexes
+	}
+	return like, err
 }
 
 // printsAlike reports whether a version and the request's schema have the same text in a form. It parses a version only

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/md5"
 	"encoding/base64"
+	"strings"
 	"testing"
 
 	"google.golang.org/protobuf/proto"
@@ -12,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/stored"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // wantFound checks that a look-up and a registration both give an id, and that neither adds a version.
@@ -118,4 +120,38 @@ func TestASchemaOfRelease04KeepsItsIDAndItsGUID(t *testing.T) {
 		h.same(ok(h.ByGUID(h.ctx, guid, nil)).ID, int32(7))
 	}
 	h.same(h.register(":.new:a", s).GUID, confluents)
+}
+
+// orderDescriptor is what confluent-kafka 2.16.2 for Python has sent for orderText.
+const (
+	orderText       = `message Order { map<string, string> tags = 1; message Paid { int64 paid = 1; } message Refunded { int64 refunded = 1; } }`
+	orderDescriptor = "CgtvcmRlci5wcm90byKIAQoFT3JkZXISHgoEdGFncxgBIAMoCzIQLk9yZGVyLlRhZ3NFbnRyeRorCglUYWdzRW50cnkSCwoDa2V5GAEgASgJEg0KBXZhbHVl" +
+		"GAIgASgJOgI4ARoUCgRQYWlkEgwKBHBhaWQYASABKAMaHAoIUmVmdW5kZWQSEAoIcmVmdW5kZWQYASABKANiBnByb3RvMw=="
+)
+
+func TestAProducerThatCountsTheEntriesOfMapsFindsTheTextAndRegistersItsOwn(t *testing.T) {
+	h := start(t)
+	text, python := protobuf(orderText), rest.Schema{Type: schema.Protobuf, Text: orderDescriptor}
+	lookUp := func(subject string, s rest.Schema, normalize bool) int32 {
+		return ok(h.Lookup(h.ctx, subject, s, normalize, false)).ID
+	}
+	h.configure("", stored.Config{Level: stored.FullTransitive})
+	h.wantRegistered("a", text, 1, 1)
+	h.same([]int32{lookUp("a", python, false), lookUp("a", python, true)}, []int32{1, 1})
+	require.NoError(t, h.SetMode(h.ctx, "a", stored.ReadOnly, false))
+	h.wantFound("a", python, 1)
+	require.NoError(t, h.SetMode(h.ctx, "a", stored.ReadWrite, false))
+	h.wantRegistered("a", python, 2, 2)
+	h.wantFound("a", python, 2)
+	h.wantFound("a", protobuf(strings.Replace(orderText, "paid = 1", `paid = 1 [json_name = "paid"]`, 1)), 1)
+
+	// Java sends the descriptor as a text. If it normalizes, it counts no entries.
+	java := rest.Schema{Type: schema.Protobuf, Text: h.register("b", python).Text}
+	h.same([]int32{lookUp("b", text, false), lookUp("b", java, false), lookUp("b", java, true)}, []int32{2, 2, 2})
+	normalized := func(s rest.Schema) int32 {
+		got, _, err := h.Register(h.ctx, "b", s, true)
+		return ok(got, err).Version
+	}
+	h.same([]int32{normalized(python), normalized(java), normalized(java)}, []int32{1, 2, 2})
+	h.same([]int32{lookUp("b", java, false), lookUp("b", java, true)}, []int32{2, 1})
 }

@@ -54,7 +54,12 @@ func (r *Registry) Register(ctx context.Context, subject string, s rest.Schema, 
 // are what the user has asked for, or 0. next.ID is 0, and commit assigns it, unless the user has asked for an id or an
 // equal earlier version has one.
 func (q *request) plan(ctx context.Context, id, number int32) (found *version, next rest.Schema, _ error) {
-	matches, spelledAlike, err := q.matches(ctx)
+	// A producer that counts otherwise gets a version of its own if it can, so that readers need not guess its messages.
+	farthest := sameMeaningByOtherReferences
+	if q.unwritable != nil {
+		farthest = sameMeaningWithOtherIndexes
+	}
+	matches, spelledAlike, err := q.matches(ctx, farthest)
 	if err != nil {
 		return nil, next, err
 	}

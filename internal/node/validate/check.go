@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -39,6 +40,8 @@ type check struct {
 	reported []record.RecordError
 	// unknown has the ids that the registry was asked for in vain.
 	unknown map[lookup]finding
+	// failed counts the fields that have added to unknown, and have not passed. One may add each message that it could be.
+	failed int
 }
 
 // side is the keys or the values of a batch. It remembers the last schema that has passed, since most batches use no other.
@@ -52,6 +55,8 @@ type side struct {
 	isJSON   bool
 	prefix   []byte
 	inHeader bool
+	// ambiguous says that the prefix may also name another type than passed.
+	ambiguous bool
 }
 
 // run fails if it cannot come to a verdict.
@@ -89,13 +94,16 @@ func (c *check) run(ctx context.Context) (err error) {
 // field returns what is wrong with a key or a value, or "".
 func (c *check) field(ctx context.Context, s *side, data, header []byte) (problem string, err error) {
 	payload, same := s.cutPrefix(data, header)
-	if !same {
-		if payload, problem, err = c.identify(ctx, s, data, header); problem != "" || err != nil {
+	if same && !s.Payload {
+		return "", nil
+	} else if same {
+		problem, err = c.validate(ctx, s, payload, serde.Field{Data: data, Header: header})
+		if problem == "" || !s.ambiguous {
 			return problem, err
 		}
 	}
-	if !s.Payload {
-		return "", nil
+	if payload, problem, err = c.identify(ctx, s, data, header); problem != "" || err != nil || !s.Payload {
+		return problem, err
 	}
 	return c.validate(ctx, s, payload, serde.Field{Data: data, Header: header})
 }
@@ -120,6 +128,7 @@ func (c *check) identify(ctx context.Context, s *side, data, header []byte) (pay
 	if time.Since(c.began) > schema.WorkMax {
 		return nil, "", errTooSlow
 	}
+	unknown := len(c.unknown)
 	asked := lookup{topic: c.batch.Topic, key: s.isKey, id: frame.ID, strategy: s.Strategy}
 	found, err := c.find(ctx, asked)
 	if err != nil {
@@ -137,24 +146,40 @@ func (c *check) identify(ctx context.Context, s *side, data, header []byte) (pay
 			return nil, misfit(s, frame.ID, err), nil
 		}
 	}
+	_, ambiguous := t.(schema.Ambiguous)
 	if found.problem == "" && s.Strategy != settings.TopicNameStrategy {
-		asked.typeName, asked.byRecord = t.Name(), true
-		if found, err = c.find(ctx, asked); err != nil {
+		if t, found, err = c.findByRecord(ctx, asked, s.typesOf(t, payload)); err != nil {
 			return nil, "", err
 		}
+		asked = asked.of(t)
 	}
 	if found.problem != "" {
+		if len(c.unknown) > unknown {
+			c.failed++
+		}
 		return nil, fmt.Sprintf("the %s has schema %s, which %s", s.name, frame.ID, found.problem), nil
 	}
 	if s.Payload {
 		c.reportUnchecked(asked, found.schema)
 	}
-	s.passed, s.isJSON, s.inHeader = t, found.schema.Entity.Format() == schema.JSON, header != nil
+	s.passed, s.ambiguous, s.isJSON, s.inHeader = t, ambiguous, found.schema.Entity.Format() == schema.JSON, header != nil
 	if !s.inHeader {
 		header = data[:len(data)-len(payload)]
 	}
 	s.prefix = append(s.prefix[:0], header...)
 	return payload, "", nil
+}
+
+// typesOf returns the types that a field may have. If payloads are checked and it fits some of them, it has one of those.
+func (s *side) typesOf(t schema.Type, payload []byte) []schema.Type {
+	several, ok := t.(schema.Ambiguous)
+	switch {
+	case !ok:
+		return []schema.Type{t}
+	case !s.Payload || t.Validate(payload) != nil:
+		return several.Types()
+	}
+	return slices.DeleteFunc(several.Types(), func(one schema.Type) bool { return one.Validate(payload) != nil })
 }
 
 // reportUnchecked logs the constraints of a schema that are not checked, once for each topic that uses it.

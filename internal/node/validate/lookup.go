@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/serde"
 	"github.com/chronik/chronik/internal/schema/stored"
@@ -33,6 +34,12 @@ type lookup struct {
 	strategy settings.SubjectStrategy
 	byRecord bool
 	typeName string
+}
+
+// of returns the second look-up, for a type.
+func (l lookup) of(t schema.Type) lookup {
+	l.typeName, l.byRecord = t.Name(), true
+	return l
 }
 
 // subject returns the subject that must have the schema, or "" if that depends on the record's type.
@@ -69,7 +76,7 @@ func (c *check) find(ctx context.Context, l lookup) (finding, error) {
 	limit := askMax
 	if known.schema != nil {
 		limit = askAgainMax
-	} else if len(c.unknown) >= unknownMax {
+	} else if c.failed >= unknownMax {
 		return finding{problem: fmt.Sprintf("was not looked up, after %d others of the batch had failed", unknownMax)}, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, limit)
@@ -93,6 +100,30 @@ func (c *check) find(ctx context.Context, l lookup) (finding, error) {
 	found.until = time.Now().Add(keepFound)
 	c.known.Put(l, found, found.schema.SourceBytes)
 	return found, nil
+}
+
+// findByRecord returns one of some types whose subject has the schema, or else the first type with its problem. It begins with
+// one that has passed before, so that the registry is not asked for the others in each batch.
+func (c *check) findByRecord(ctx context.Context, l lookup, types []schema.Type) (schema.Type, finding, error) {
+	for i, t := range types {
+		if known, _ := c.known.Get(l.of(t)); known.schema != nil {
+			types[0], types[i] = t, types[0]
+			break
+		}
+	}
+	var first finding
+	for i, t := range types {
+		if i > 0 && time.Since(c.began) > schema.WorkMax {
+			return nil, finding{}, errTooSlow
+		}
+		found, err := c.find(ctx, l.of(t))
+		if found.problem == "" {
+			return t, found, err
+		} else if i == 0 {
+			first = found
+		}
+	}
+	return types[0], first, nil
 }
 
 func (c *check) ask(ctx context.Context, l lookup) (finding, error) {

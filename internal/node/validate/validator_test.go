@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -157,6 +158,47 @@ func TestEachRecordOfABatchHasItsOwnSchema(t *testing.T) {
 	if !slices.Equal(refused, []int{1, 2, 4, 6, 7, 9}) {
 		t.Errorf("refused %v: %v", refused, err)
 	}
+}
+
+// Python's serializer has written the indexes [0 1] for Paid and [0 2] for Refunded. Java's may write [0 1] for Refunded.
+func TestARecordPassesAsAnyMessageThatItMayBeAndThatHasItsSubject(t *testing.T) {
+	const text = `syntax = "proto3"; message Order { map<string, string> tags = 1; message Paid { int64 paid = 1; } message Refunded { string why = 1; } }`
+	paid, refunded, javas := value(7, "\x04\x00\x02\x08\x05"), value(7, "\x04\x00\x04\x0a\x01x"), value(7, "\x04\x00\x02\x0a\x01x")
+	for strategy, prefix := range map[string]string{"RecordNameStrategy": "", "TopicRecordNameStrategy": "t-"} {
+		f := newFixture(t)
+		f.answers["/schemas/ids/7"] = rest.Schema{Type: schema.Protobuf, Text: text}
+		f.answers["/schemas/ids/7/subjects"] = []string{prefix + "Order.Paid"}
+		refused := func(mode string, want int, records ...record.Record) {
+			t.Helper()
+			if counts, err := f.check(mode+"value.subject.name.strategy="+strategy, records...); counts.Invalid != want || (err == nil) != (want == 0) {
+				t.Errorf("%s%s: %+v, %v; want %d refused", mode, strategy, counts, err, want)
+			}
+		}
+		refused(ids, 0, paid, javas)
+		f.requests = 0
+		refused(ids, 0, paid)
+		refused(payloads, 0, paid, paid)
+		if f.requests != 0 {
+			t.Errorf("a message that has passed causes %d requests", f.requests)
+		}
+		refused(ids, 1, refunded)
+		refused(payloads, 2, paid, javas, refunded, paid)
+		f.answers["/schemas/ids/7/subjects"] = []string{prefix + "Order.Paid", prefix + "Order.Refunded"}
+		refused(payloads, 0, paid, javas, paid, refunded)
+		refused(payloads, 1, paid, value(7, "\x04\x00\x02\x0a\x01\xff"))
+	}
+}
+
+func TestTheMessagesThatOneRecordMayBeAreNoUnknownIDs(t *testing.T) {
+	var body strings.Builder
+	for i := 1; i <= 2*unknownMax; i++ {
+		fmt.Fprintf(&body, "map<int32, int32> m%d = %[1]d; message M%[1]d {} ", i)
+	}
+	f := newFixture(t)
+	f.answers["/schemas/ids/7"] = rest.Schema{Type: schema.Protobuf, Text: `syntax = "proto3"; message O { ` + body.String() + "}"}
+	f.answers["/schemas/ids/7/subjects"] = []string{"O.M15"}
+	_, err := f.check(ids+"value.subject.name.strategy=RecordNameStrategy", value(7, "\x04\x00\x28"), value(1, ""))
+	require.NoError(t, err)
 }
 
 func TestAConstraintThatIsNotCheckedIsLoggedOnce(t *testing.T) {

@@ -86,11 +86,11 @@ func droppable(o option) bool {
 // Matches says whether a producer that sends this schema may use the id of a stored one that has the same canonical form.
 //
 // Their custom options must be equal, but a descriptor also matches a text that has none of a package's, as Confluent's
-// registry drops them. Unless the producer asks to normalize, each message must have the same indexes, and each enum the
-// same default.
+// registry drops them. Unless the producer asks to normalize, each enum must have the same default, and the entries of
+// maps the same places wherever both texts spell them out. A map<> says nothing of its entry's place.
 func (p *parsed) Matches(stored schema.Schema, normalize bool) bool {
 	s, ok := stored.(*parsed)
-	if !ok || !normalize && !maps.Equal(p.order(), s.order()) {
+	if !ok || !normalize && (!maps.Equal(p.defaults(), s.defaults()) || p.contradicts(s)) {
 		return false
 	}
 	own, kept := p.droppableValues(!p.fromDescriptor), s.droppableValues(!p.fromDescriptor)
@@ -100,24 +100,67 @@ func (p *parsed) Matches(stored schema.Schema, normalize bool) bool {
 	return maps.EqualFunc(own, kept, maps.Equal)
 }
 
-// order returns what normalizing can change: the index of each message but the entries of maps, and the default of each enum.
-func (p *parsed) order() map[protoreflect.FullName]int {
-	order := map[protoreflect.FullName]int{}
-	defaults := func(enums protoreflect.EnumDescriptors) {
+// CountsAs takes a producer that normalizes a text for Java's, which then counts no entries. See TypeOf.
+func (p *parsed) CountsAs(stored schema.Schema, normalize bool) bool {
+	s, ok := stored.(*parsed)
+	switch {
+	case !ok:
+		return false
+	case !normalize:
+		return maps.Equal(p.entriesBefore(), s.entriesBefore())
+	}
+	return p.fromDescriptor || len(s.entriesBefore()) == 0
+}
+
+// entriesBefore counts the entries of maps that are spelled out above each message that has any.
+func (p *parsed) entriesBefore() map[protoreflect.FullName]int {
+	counts := map[protoreflect.FullName]int{}
+	eachMessage(p.file.Messages(), func(parent protoreflect.MessageDescriptor) {
+		entries := 0
+		for i := range parent.Messages().Len() - p.implied[parent.FullName()] {
+			if d := parent.Messages().Get(i); d.IsMapEntry() {
+				entries++
+			} else if entries > 0 {
+				counts[d.FullName()] = entries
+			}
+		}
+	})
+	return counts
+}
+
+// contradicts says whether two texts give a message different indexes, though neither has a map<> beside it.
+func (p *parsed) contradicts(other *parsed) (found bool) {
+	own, others := p.entriesBefore(), other.entriesBefore()
+	eachMessage(p.file.Messages(), func(d protoreflect.MessageDescriptor) {
+		name := d.FullName()
+		found = found || own[name] != others[name] && !p.impliesEntry(name.Parent()) && !other.impliesEntry(name.Parent())
+	})
+	return found
+}
+
+// impliesEntry says whether a message has a map whose entry is not spelled out.
+func (p *parsed) impliesEntry(name protoreflect.FullName) bool {
+	for i := range p.implied[name] {
+		if nested := p.own(name).descriptor.Messages(); nested.Get(nested.Len() - 1 - i).IsMapEntry() {
+			return true
+		}
+	}
+	return false
+}
+
+// defaults returns the default of each enum in which it need not be zero.
+func (p *parsed) defaults() map[protoreflect.FullName]protoreflect.EnumNumber {
+	defaults := map[protoreflect.FullName]protoreflect.EnumNumber{}
+	add := func(enums protoreflect.EnumDescriptors) {
 		for i := range enums.Len() {
 			if e := enums.Get(i); e.IsClosed() {
-				order[e.FullName()] = int(e.Values().Get(0).Number())
+				defaults[e.FullName()] = e.Values().Get(0).Number()
 			}
 		}
 	}
-	defaults(p.file.Enums())
-	eachMessage(p.file.Messages(), func(d protoreflect.MessageDescriptor) {
-		defaults(d.Enums())
-		if !d.IsMapEntry() {
-			order[d.FullName()] = d.Index()
-		}
-	})
-	return order
+	add(p.file.Enums())
+	eachMessage(p.file.Messages(), func(d protoreflect.MessageDescriptor) { add(d.Enums()) })
+	return defaults
 }
 
 // optionValues is a set of the values within options, each as a hash of its path and its text.

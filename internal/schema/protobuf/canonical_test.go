@@ -1,7 +1,6 @@
 package protobuf
 
 import (
-	"slices"
 	"testing"
 
 	"github.com/chronik/chronik/internal/schema"
@@ -79,14 +78,6 @@ func TestADescriptorFindsTheTextThatAnotherRegistryMadeOfIt(t *testing.T) {
 	const rule = `message R { int32 a = 1; int32 b = 2 [retention = RETENTION_SOURCE]; } extend google.protobuf.FileOptions { R r = 5000; }`
 	if !finds(descriptor(rule+`option (r).a = 1;`), mustParse(t, head+rule+`option (r) = { a: 1, b: 2 };`), false) {
 		t.Error("protoc leaves b out")
-	}
-
-	// protoc puts the entry first, and so gives N another index than the text does.
-	text := mustParse(t, proto3+`message M { map<int32, int32> m = 1; message N {} }`)
-	file := deserialize(t, text)
-	slices.Reverse(file.MessageType[0].NestedType)
-	if sent = mustParse(t, serialize(file)); finds(sent, text, false) || !finds(sent, text, true) {
-		t.Error("it must be found only if the producer normalizes")
 	}
 }
 

@@ -29,6 +29,9 @@ const (
 	otherKey = "@or"
 )
 
+// comparedMax bounds the other messages that a value's JSON is tried as. With more, it is taken to be mistakable.
+const comparedMax = 16
+
 // unknownField stands for each field that a message lacks, and comes after all others. Its values include their tags.
 var unknownField = &field{name: unknownKey, index: math.MaxInt}
 
@@ -61,7 +64,7 @@ func (m *message) mistakable(text []byte) (found bool) {
 				if other := m.types.messages[level.Get(i).FullName()]; other != m && !other.descriptor.IsMapEntry() && other.hasNames(root) {
 					var e encoder
 					tried++
-					found = tried > readingsMax || e.message(other, root) == nil && other.Validate(e.out) == nil
+					found = tried > comparedMax || e.message(other, root) == nil && other.Validate(e.out) == nil
 				}
 			}
 		}

@@ -11,7 +11,7 @@
 //
 // A message's indexes count the messages that the text declares. Those that maps and groups imply come after them, also
 // in the serialized form, so that clients that read the text and those that read the descriptor agree. A producer may have
-// counted as protoc does: see TypeOf.
+// counted otherwise: see TypeOf.
 //
 // A payload may have fields that the schema does not know, and numbers that an enum does not name, as Protobuf's evolution
 // depends on them. They must be well-formed. A known field must have its own wire type.

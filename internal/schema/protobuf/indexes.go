@@ -1,6 +1,7 @@
 package protobuf
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -11,7 +12,7 @@ import (
 )
 
 // readingsMax bounds the messages that are tried for one record.
-const readingsMax = 16
+const readingsMax = 100
 
 // TypeAt takes the empty path for the first message, as the wire format does.
 func (p *parsed) TypeAt(indexes []int) (schema.Type, error) {
@@ -30,47 +31,128 @@ func (p *parsed) TypeAt(indexes []int) (schema.Type, error) {
 	return p.types.messages[found.FullName()], nil
 }
 
-// TypeOf returns the type of a record. Confluent's Java serializer counts the messages of the text, as TypeAt does. The others
-// count as protoc does, which puts the entry of a map<> and the message of a group where the field was declared. A printed
-// text has lost those places, so the indexes may name several messages. The one that fits the payload best gives the name.
+// TypeOf returns the type of a record, which is a schema.Ambiguous if its indexes may name several messages. Serializers
+// count in three ways:
+//
+//   - As protoc does, which puts the entry of a map and the message of a group where the field was declared. So do all that
+//     are not Java's, and by default Java's too. A stored text has lost those places, unless it spells its entries out.
+//   - As the stored text does, like TypeAt. So does Java's with use.latest.version or use.schema.id.
+//   - Without any entries. So does Java's with normalize.schemas.
 func (p *parsed) TypeOf(indexes []int, payload []byte) (schema.Type, error) {
-	var found readings
-	if len(p.implied) > 0 && len(indexes) > 0 {
-		found = p.appendReadings(nil, "", p.file.Messages(), indexes)
+	if len(indexes) == 0 || len(indexes) == 1 && p.implied[""] == 0 {
+		return p.TypeAt(indexes)
 	}
+	found := p.appendReadings(nil, "", p.file.Messages(), indexes, 0)
 	switch len(found) {
 	case 0:
 		return p.TypeAt(indexes)
 	case 1:
-		return found[0], nil
+		return found[0].message, nil
 	}
-	best := found.fitting(payload)[0]
-	return slices.Insert(slices.DeleteFunc(found, func(m *message) bool { return m == best }), 0, best), nil
+	slices.SortStableFunc(found, func(a, b reading) int { return cmp.Compare(a.rank, b.rank) })
+	return found[:min(len(found), readingsMax)].withBestFirst(payload), nil
 }
 
-// appendReadings tries each number of implied messages that may have come before a declared one: first none, then all.
-func (p *parsed) appendReadings(found readings, scope protoreflect.FullName, level protoreflect.MessageDescriptors, indexes []int) readings {
-	implied := p.implied[scope]
-	for n := 0; n <= implied && len(found) < readingsMax; n++ {
-		before := (implied + 1 - n) % (implied + 1)
-		i := indexes[0] - before
-		if i < 0 || i >= level.Len() || before > 0 && i >= level.Len()-implied {
+// rank says how likely it is that an index means a message. Less is likelier. A path has the highest rank of its indexes.
+type rank int
+
+const (
+	asInText rank = iota
+	afterAllImplied
+	afterSomeImplied
+	// asGroup is for the message of a group, which may have been at any index.
+	asGroup
+	// withoutEntries and afterOtherEntries contradict the text, which spells its entries out.
+	withoutEntries
+	afterOtherEntries
+)
+
+// appendReadings appends each message of a scope that a path may name. It visits no message twice.
+func (p *parsed) appendReadings(found readings, scope protoreflect.FullName, level protoreflect.MessageDescriptors, indexes []int, outer rank) readings {
+	var messages []protoreflect.MessageDescriptor
+	for i := range level.Len() {
+		if d := level.Get(i); !d.IsMapEntry() {
+			messages = append(messages, d)
+		}
+	}
+	index, implied, entries := indexes[0], p.implied[scope], level.Len()-len(messages)
+	declared := level.Len() - implied
+	for n, d := range messages {
+		var r rank
+		switch shift := index - d.Index(); {
+		case index >= level.Len():
+			continue
+		case d.Index() >= declared:
+			r = asGroup
+		case shift == 0:
+			r = asInText
+		case shift == implied:
+			r = afterAllImplied
+		case shift > 0 && shift < implied:
+			r = afterSomeImplied
+		case index == n:
+			r = withoutEntries
+		case index > n && index <= n+entries:
+			r = afterOtherEntries
+		default:
 			continue
 		}
-		if d := level.Get(i); len(indexes) > 1 {
-			found = p.appendReadings(found, d.FullName(), d.Messages(), indexes[1:])
-		} else if !d.IsMapEntry() {
-			found = append(found, p.types.messages[d.FullName()])
+		if len(indexes) > 1 {
+			found = p.appendReadings(found, d.FullName(), d.Messages(), indexes[1:], max(r, outer))
+		} else {
+			found = append(found, reading{p.types.messages[d.FullName()], max(r, outer)})
 		}
 	}
 	return found
 }
 
-// readings is a schema.Type: the messages that one path of indexes may name.
-type readings []*message
+// reading is a schema.Type: a message that a record's indexes may name.
+type reading struct {
+	*message
+	rank rank
+}
+
+func (r reading) contradictsText() bool { return r.rank >= withoutEntries }
+
+// Validate passes no unknown fields for a reading that contradicts the text, or nearly any payload would pass as one.
+func (r reading) Validate(payload []byte) error {
+	if err := r.message.Validate(payload); err != nil || !r.contradictsText() || r.knowsAll(payload) {
+		return err
+	}
+	return &schema.FieldError{Reason: fmt.Sprintf("it has fields that the message %.200s lacks", r.Name())}
+}
+
+// readings is a schema.Ambiguous: the messages that one path of indexes may name, the likeliest first.
+type readings []reading
 
 func (r readings) Name() string   { return r[0].Name() }
 func (r readings) Indexes() []int { return r[0].Indexes() }
+
+func (r readings) Types() []schema.Type {
+	types := make([]schema.Type, len(r))
+	for i, one := range r {
+		types[i] = one
+	}
+	return types
+}
+
+func (r readings) Preferring(names []string, payload []byte) schema.Type {
+	var named, others readings
+	for _, one := range r {
+		if slices.Contains(names, one.Name()) {
+			named = append(named, one)
+		} else {
+			others = append(others, one)
+		}
+	}
+	return append(named, others...).withBestFirst(payload)
+}
+
+// withBestFirst moves the message that fits a payload best to the front, where it gives the name.
+func (r readings) withBestFirst(payload []byte) readings {
+	best := r.fitting(payload)[0]
+	return slices.Insert(slices.DeleteFunc(r, func(one reading) bool { return one == best }), 0, best)
+}
 
 func (r readings) AppendPayload(dst, text []byte) ([]byte, error) {
 	return r[0].AppendPayload(dst, text)
@@ -78,7 +160,7 @@ func (r readings) AppendPayload(dst, text []byte) ([]byte, error) {
 
 // Validate passes a payload of any of the messages.
 func (r readings) Validate(payload []byte) error {
-	if slices.ContainsFunc(r, func(m *message) bool { return m.Validate(payload) == nil }) {
+	if slices.ContainsFunc(r, func(one reading) bool { return one.Validate(payload) == nil }) {
 		return nil
 	}
 	return r[0].Validate(payload)
@@ -94,31 +176,36 @@ func (r readings) AppendJSON(dst, payload []byte) ([]byte, error) {
 	d := decoder{out: out[:len(out)-1], end: len(dst) + schema.JSONBytesMax}
 	d.key(otherKey)
 	d.out = append(d.out, '{')
-	for _, m := range fitting[1:] {
-		d.key(m.Name())
-		d.message(m, []value{{bytes: payload}})
+	for _, other := range fitting[1:] {
+		d.key(other.Name())
+		d.message(other.message, []value{{bytes: payload}})
 	}
 	d.out = append(d.out, "}}"...)
 	return d.result(dst)
 }
 
 // fitting returns the messages that know all of a payload's fields, or else those for which it is valid, or else the first.
+// Those that contradict the text count only if one of them comes first, and then they hide no other.
 func (r readings) fitting(payload []byte) readings {
-	var complete, valid readings
-	for _, m := range r {
-		if m.Validate(payload) == nil {
-			valid = append(valid, m)
-			if m.knowsAll(payload) {
-				complete = append(complete, m)
-			}
+	var complete, partial readings
+	for _, one := range r {
+		switch {
+		case one.Validate(payload) != nil:
+		case one.knowsAll(payload):
+			complete = append(complete, one)
+		default:
+			partial = append(partial, one)
 		}
 	}
-	if len(complete) > 0 {
-		return complete
-	} else if len(valid) > 0 {
-		return valid
+	switch {
+	case len(complete) > 0 && complete[0].contradictsText():
+		return append(complete, partial...)
+	case len(complete) > 0:
+		return slices.DeleteFunc(complete, reading.contradictsText)
+	case len(partial) > 0:
+		return partial
 	}
-	return r[:1]
+	return readings{r[0]}
 }
 
 // knowsAll says whether a valid payload has only the message's fields. It does not look into them.

@@ -45,12 +45,13 @@ type Shared struct {
 	resolvers atomic.Uint64
 	schemas   Cache[lookup, result]
 	failures  Cache[lookup, failures] // without an id
+	names     Cache[lookup, names]
 }
 
 // NewShared returns a Shared whose caches have that Cache.WeightMax.
 func NewShared(weightMax int) *Shared {
 	s := new(Shared)
-	s.schemas.WeightMax, s.failures.WeightMax = weightMax, weightMax
+	s.schemas.WeightMax, s.failures.WeightMax, s.names.WeightMax = weightMax, weightMax, weightMax
 	return s
 }
 
@@ -111,6 +112,9 @@ func (r *Resolver) Decode(ctx context.Context, dst []byte, f Field) (Decoded, er
 	}
 	d.Format = s.Format()
 	t, payload, err := frame.Open(s)
+	if several, ok := t.(schema.Ambiguous); ok {
+		t = several.Preferring(r.recordNames(ctx, f, frame.ID, s), payload)
+	}
 	if err == nil {
 		d.Type = t.Name()
 		if late := r.work(ctx, func() { d.JSON, err = t.AppendJSON(dst, payload) }); late != nil {

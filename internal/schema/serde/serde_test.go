@@ -19,6 +19,7 @@ import (
 // registry answers by path, and counts its requests.
 type registry struct {
 	answers  map[string]rest.Schema
+	subjects []string // of any id
 	down     bool
 	requests int
 }
@@ -26,7 +27,11 @@ type registry struct {
 func (r *registry) do(_ context.Context, request rest.Request) (rest.Response, error) {
 	r.requests++
 	path, _, _ := strings.Cut(request.Target, "?")
+	var answer any
 	answer, found := r.answers[path]
+	if strings.HasSuffix(path, "/subjects") {
+		answer, found = r.subjects, r.subjects != nil
+	}
 	switch {
 	case r.down:
 		return rest.Response{}, errors.New("connection refused")
@@ -92,6 +97,35 @@ func TestEachRecordIsDecodedByItsOwnSchema(t *testing.T) {
 			t.Errorf("%s with header %q: %s, %v; want %s", c.data, c.header, d.JSON, err, c.want)
 		}
 	}
+}
+
+// The record is Python's of Paid. Java's serializer may write the same bytes for Refunded.
+func TestTheSubjectsOfASchemaSayWhichMessageIsLikelier(t *testing.T) {
+	const (
+		text     = `syntax = "proto3"; message Order { map<string, string> tags = 1; message Paid { int64 paid = 1; } message Refunded { int64 refunded = 1; } }`
+		paid     = `Order.Paid{"paid":5,"@or":{"Order.Refunded":{"refunded":5}}}`
+		refunded = `Order.Refunded{"refunded":5,"@or":{"Order.Paid":{"paid":5}}}`
+	)
+	synctest.Test(t, func(t *testing.T) {
+		registry := &registry{answers: map[string]rest.Schema{"/schemas/ids/1": {Type: schema.Protobuf, Text: text}}}
+		r := New(registry.do)
+		f := func(want string, subjects ...string) {
+			t.Helper()
+			time.Sleep(keepNames)
+			registry.subjects, registry.requests = subjects, 0
+			for range 3 {
+				d, err := r.Decode(t.Context(), nil, field(t, "00000000010400020805", ""))
+				if got := d.Message + string(d.JSON); err != nil || got != want || registry.requests > 2 {
+					t.Errorf("%q: %s, %v, %d requests", subjects, got, err, registry.requests)
+				}
+			}
+		}
+		f(paid, "Order.Paid")
+		f(refunded, "Order.Paid", "t-value")
+		f(refunded, "Order.Paid", "Order.Refunded")
+		f(paid, "other-value", ":.eu:t-Order.Paid")
+		f(paid) // the request fails
+	})
 }
 
 func TestAnEncoderWritesTheIDAndTheIndexes(t *testing.T) {
