@@ -116,6 +116,9 @@ type Ambiguous interface {
 	Preferring(names []string, payload []byte) Type
 }
 
+// OtherKey is the member in which the JSON of an Ambiguous shows a payload as each other message, by their names.
+const OtherKey = "@or"
+
 // FieldError says where a payload or a value does not fit its type.
 type FieldError struct {
 	// Path is the field, such as "customer.addresses[1].zip". It is empty for the whole value.

@@ -14,6 +14,7 @@ package filter
 import (
 	"fmt"
 
+	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/jsondoc"
 )
 
@@ -30,15 +31,17 @@ type Filter struct {
 // package jsondoc, it counts as a string.
 type Part struct {
 	Data []byte
-	// FromAvro is set if it was decoded from Avro, whose JSON can have a wrapper around the value of a union.
-	FromAvro bool
+	// Format is set if it was decoded. Avro's JSON can have a wrapper around the value of a union, and Protobuf's can show
+	// the record as several messages.
+	Format schema.Format
 }
 
 // side is the key or the value of the present record. It is read only if a condition uses it.
 type side struct {
-	used, fromAvro bool
-	document       jsondoc.Document
-	root           jsondoc.Value
+	used     bool
+	format   schema.Format
+	document jsondoc.Document
+	root     jsondoc.Value
 }
 
 // test is a part of an expression. It reports whether the present record meets that.
@@ -64,7 +67,7 @@ func (s *side) read(p Part) {
 	if s.root, err = s.document.Parse(p.Data); err != nil {
 		s.root = s.document.Quote(p.Data)
 	}
-	s.fromAvro = p.FromAvro
+	s.format = p.Format
 }
 
 // Steps returns how many steps matching takes at most for each byte of a record, in instructions of a regular expression.

@@ -9,6 +9,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/jsondoc"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -43,13 +44,28 @@ func TestConditions(t *testing.T) {
 	}
 }
 
+func TestAConditionHoldsForAnyMessageThatARecordMayBe(t *testing.T) {
+	value := []byte(`{"refunded":5,"@or":{"Order.Paid":{"paid":5}}}`)
+	for expression, want := range map[string]bool{`paid == 5`: true, `refunded == 5`: true, `paid == 6`: false} {
+		f, err := Compile(expression)
+		require.NoError(t, err)
+		if got := f.Matches(Part{}, Part{value, schema.Protobuf}); got != want {
+			t.Errorf("%s is %v", expression, got)
+		}
+		if expression == `paid == 5` && f.Matches(Part{}, Part{Data: value}) {
+			t.Error("in plain JSON, the member has no such meaning")
+		}
+	}
+}
+
 // search returns whether any of some values matches, and the notes.
 func search(t *testing.T, expression string, fromAvro bool, values ...string) (matches bool, notes string) {
 	t.Helper()
 	f, err := Compile(expression)
 	require.NoError(t, err)
+	format := map[bool]schema.Format{true: schema.Avro}[fromAvro]
 	for _, value := range values {
-		matches = f.Matches(Part{}, Part{[]byte(value), fromAvro}) || matches
+		matches = f.Matches(Part{}, Part{[]byte(value), format}) || matches
 	}
 	return matches, strings.Join(f.Notes(), "\n")
 }
@@ -199,7 +215,7 @@ func FuzzFilter(f *testing.F) {
 			}
 			return
 		}
-		key, value := Part{Data: data}, Part{Data: data, FromAvro: true}
+		key, value := Part{Data: data}, Part{Data: data, Format: schema.Avro}
 		matches := compiled.Matches(key, value)
 		if negated, err := Compile("not (" + expression + ")"); err == nil && negated.Matches(key, value) == matches {
 			t.Fatal("it agrees with its negation")

@@ -133,7 +133,7 @@ func (p *parser) term() test {
 	p.conditions, in.used = append(p.conditions, c), true
 	return func() bool {
 		c.tried = true
-		return in.holds(in.root, path, c)
+		return in.meets(path, c)
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"unicode"
 	"unicode/utf8"
 
+	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/jsondoc"
 )
 
@@ -13,6 +14,18 @@ type step struct {
 	name            string
 	index           int // from the end, if it is negative
 	isElement, each bool
+}
+
+// meets is holds for the whole key or value, and for each other Protobuf message that it may be.
+func (s *side) meets(path []step, c *condition) bool {
+	if s.format == schema.Protobuf && s.root.Is(jsondoc.Object) && s.root.Member(schema.OtherKey).Present() {
+		for _, other := range s.root.Member(schema.OtherKey).Items() {
+			if s.holds(other, path, c) {
+				return true
+			}
+		}
+	}
+	return s.holds(s.root, path, c)
 }
 
 // holds reports whether any value at a path meets a condition. The path may name the branch in a union's wrapper, or leave it out.
@@ -66,7 +79,7 @@ func (s *side) contains(array jsondoc.Value, c *condition) bool {
 // unwrap returns the branch and the value in Avro's wrapper. The value is absent if there is no wrapper. Without the schema,
 // a wrapper is known by its one name: that of a primitive type, or one with a namespace or a capital, as types have and fields do not.
 func (s *side) unwrap(value jsondoc.Value) (branch []byte, inner jsondoc.Value) {
-	if !s.fromAvro || !value.Is(jsondoc.Object) || value.Count() != 1 {
+	if s.format != schema.Avro || !value.Is(jsondoc.Object) || value.Count() != 1 {
 		return nil, inner
 	}
 	for name, member := range value.Members() {

@@ -25,8 +25,6 @@ const (
 	bytesKey = "@bytes"
 	// typeKey names the message of an Any, or that of a whole payload that could be taken for another.
 	typeKey = "@type"
-	// otherKey holds a whole payload as each other message that its indexes may name.
-	otherKey = "@or"
 )
 
 // comparedMax bounds the other messages that a value's JSON is tried as. With more, it is taken to be mistakable.

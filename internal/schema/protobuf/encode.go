@@ -81,7 +81,7 @@ func (e *encoder) members(m *message, v jsondoc.Value, skip string) error {
 		switch name := string(key.Content()); {
 		case name == unknownKey && !unknown.Present():
 			unknown = value
-		case name == skip && skip != "" && value == v.Member(skip), name == otherKey && v == v.Root():
+		case name == skip && skip != "" && value == v.Member(skip), name == schema.OtherKey && v == v.Root():
 		case m.fieldNamed(name) == nil:
 			return refuse(value, "unknown field: the message %s has none of this name, or several", m.Name())
 		default:

@@ -34,10 +34,10 @@ func (p *parsed) TypeAt(indexes []int) (schema.Type, error) {
 // TypeOf returns the type of a record, which is a schema.Ambiguous if its indexes may name several messages. Serializers
 // count in three ways:
 //
-//   - As protoc does, which puts the entry of a map and the message of a group where the field was declared. So do all that
-//     are not Java's, and by default Java's too. A stored text has lost those places, unless it spells its entries out.
+//   - As protoc does, which puts the entry of a map and the message of a group where the field was declared. So do Python's
+//     and by default Java's. A stored text has lost those places, unless it spells its entries out.
 //   - As the stored text does, like TypeAt. So does Java's with use.latest.version or use.schema.id.
-//   - Without any entries. So does Java's with normalize.schemas.
+//   - Without any entries. So do JavaScript's, and Java's with normalize.schemas.
 func (p *parsed) TypeOf(indexes []int, payload []byte) (schema.Type, error) {
 	if len(indexes) == 0 || len(indexes) == 1 && p.implied[""] == 0 {
 		return p.TypeAt(indexes)
@@ -166,7 +166,7 @@ func (r readings) Validate(payload []byte) error {
 	return r[0].Validate(payload)
 }
 
-// AppendJSON shows the payload as the first message that fits it, and under otherKey as each other one.
+// AppendJSON shows the payload as the first message that fits it, and under schema.OtherKey as each other one.
 func (r readings) AppendJSON(dst, payload []byte) ([]byte, error) {
 	fitting := r.fitting(payload)
 	out, err := fitting[0].AppendJSON(dst, payload)
@@ -174,7 +174,7 @@ func (r readings) AppendJSON(dst, payload []byte) ([]byte, error) {
 		return out, err
 	}
 	d := decoder{out: out[:len(out)-1], end: len(dst) + schema.JSONBytesMax}
-	d.key(otherKey)
+	d.key(schema.OtherKey)
 	d.out = append(d.out, '{')
 	for _, other := range fitting[1:] {
 		d.key(other.Name())

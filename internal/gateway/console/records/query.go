@@ -15,7 +15,6 @@ import (
 
 	"github.com/chronik/chronik/internal/client/search"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
-	"github.com/chronik/chronik/internal/schema"
 	fields "github.com/chronik/chronik/internal/schema/filter"
 	"github.com/chronik/chronik/internal/schema/serde"
 )
@@ -70,7 +69,7 @@ func (d *decoder) searched(p *part, r *kgo.Record, stored []byte) (_ fields.Part
 	if err != nil {
 		return fields.Part{Data: stored}, !errors.Is(err, serde.ErrNoID)
 	}
-	return fields.Part{Data: out.JSON, FromAvro: out.Format == schema.Avro}, false
+	return fields.Part{Data: out.JSON, Format: out.Format}, false
 }
 
 func (f *filter) readsContent() bool {

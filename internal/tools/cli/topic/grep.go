@@ -14,7 +14,6 @@ import (
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/client/search"
-	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/filter"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -131,7 +130,7 @@ func decodeFor(q search.Query, d *decoder) func(*kgo.Record) (key, value filter.
 		return nil
 	}
 	both := q.Anywhere != nil || q.Where != nil
-	part := func(f *field) filter.Part { return filter.Part{Data: f.text(), FromAvro: f.Format == schema.Avro} }
+	part := func(f *field) filter.Part { return filter.Part{Data: f.text(), Format: f.Format} }
 	return func(r *kgo.Record) (key, value filter.Part) {
 		key.Data, value.Data = r.Key, r.Value
 		if both || q.Key != nil || q.KeyPattern != nil {
