@@ -30,7 +30,8 @@ import (
 //
 // A record is its value and its header with the schema's GUID, in hexadecimal digits, with a comma between them. WAYS are
 // joined by +. The serializer registers its schema (auto), looks it up (lookup), or takes the subject's (latest, id). It may
-// normalize it, and put the GUID into a header.
+// normalize it, and put the GUID into a header. Python's may name the subject by another strategy (record, topicrecord).
+// FORMAT may also be the full name of a Protobuf message, which then takes the order's place.
 const python, javaScript, java = "Python", "JavaScript", "Java"
 
 const guidHeader = "__value_schema_id"

@@ -36,7 +36,7 @@ func (r *registryCluster) exchangeRecords() {
 		{name: "derived-avro", format: "avro", ways: map[string]string{javaScript: own}},
 		{name: "derived-json", format: "json", ways: map[string]string{javaScript: own}},
 	} {
-		if !r.Check(t.name+": a topic that checks payloads", func(c *harness.Check) { r.createsOrders(c, t) }) {
+		if !r.Check(t.name+": a topic that checks payloads", func(c *harness.Check) { r.createsTopic(c, t.name, "TopicNameStrategy") }) {
 			continue
 		}
 		for _, client := range []string{python, javaScript, java} {
@@ -63,10 +63,12 @@ func (r *registryCluster) exchangeRecords() {
 	}
 }
 
-func (r *registryCluster) createsOrders(c *harness.Check, t *orderTopic) {
-	_, err := kadm.NewClient(r.kafka).CreateTopic(c.Ctx, 1, cluster.Size, map[string]*string{"value.schema.validation": new("payload")}, t.name)
+// createsTopic creates a topic that checks payloads.
+func (r *registryCluster) createsTopic(c *harness.Check, topic, strategy string) {
+	configs := map[string]*string{"value.schema.validation": new("payload"), "value.subject.name.strategy": &strategy}
+	_, err := kadm.NewClient(r.kafka).CreateTopic(c.Ctx, 1, cluster.Size, configs, topic)
 	c.NoError(err)
-	r.AwaitFullISR(c, t.name)
+	r.AwaitFullISR(c, topic)
 }
 
 // order returns an order in JSON. No field has its default, which Protobuf would leave out.
@@ -126,20 +128,25 @@ func (r *registryCluster) refusesOrder(c *harness.Check, t *orderTopic) {
 	}
 }
 
-func (r *registryCluster) readsOrders(c *harness.Check, t *orderTopic) {
-	consumer, err := kgo.NewClient(kgo.SeedBrokers(r.Addrs()...), kgo.ConsumeTopics(t.name))
+// consume returns the records of a topic, which must be count.
+func (r *registryCluster) consume(c *harness.Check, topic string, count int) []*kgo.Record {
+	consumer, err := kgo.NewClient(kgo.SeedBrokers(r.Addrs()...), kgo.ConsumeTopics(topic))
 	c.NoError(err)
 	defer consumer.Close()
 	ctx, cancel := context.WithTimeout(c.Ctx, clientproc.AnswerTimeout)
 	defer cancel()
 	var records []*kgo.Record
-	for len(records) < len(t.sent) {
+	for len(records) < count {
 		fetches := consumer.PollFetches(ctx)
 		c.NoError(fetches.Err())
 		records = append(records, fetches.Records()...)
 	}
-	c.Equal("records", len(records), len(t.sent))
-	for i, record := range records {
+	c.Equal("records", len(records), count)
+	return records
+}
+
+func (r *registryCluster) readsOrders(c *harness.Check, t *orderTopic) {
+	for i, record := range r.consume(c, t.name, len(t.sent)) {
 		readers := []string{python, javaScript}
 		switch {
 		case record.Headers != nil: // the others know only ids in the payload

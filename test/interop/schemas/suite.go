@@ -51,6 +51,7 @@ func Run(s *harness.Suite) {
 			}
 		}
 		r.exchangeRecords()
+		r.exchangeNested()
 		r.Check("the leader is killed twice: no id is given twice, and none is lost", r.failsOver)
 		r.Check("Python logs in with a password over TLS, and has its topic's rights", r.logsIn)
 	})

@@ -26,17 +26,18 @@ const connect = () => new SchemaRegistryClient({ baseURLs: urls.split(','), maxR
 const commands = {
   async encode(format, topic, how, text) {
     const ways = new Set(how.split('+'));
-    const serializer = new serializers[format](connect(), SerdeType.VALUE, {
+    const message = format === 'protobuf' ? Order : registry.getMessage(format);
+    const serializer = new serializers[message ? 'protobuf' : format](connect(), SerdeType.VALUE, {
       autoRegisterSchemas: ways.has('auto'),
       useLatestVersion: ways.has('latest'),
       normalizeSchemas: ways.has('normalize'),
       useSchemaId: ways.has('id') ? (await connect().getLatestSchemaMetadata(`${topic}-value`)).id : undefined,
       schemaIdSerializer: ways.has('header') ? HeaderSchemaIdSerializer : undefined,
       validate: true,
-      ...(format === 'protobuf' && { registry }), // Avro's library has an option of the same name
+      ...(message && { registry }), // Avro's library has an option of the same name
     });
     const [value, headers] = [JSON.parse(text), {}];
-    const data = await serializer.serialize(topic, format === 'protobuf' ? fromJson(Order, value) : value, headers);
+    const data = await serializer.serialize(topic, message ? fromJson(message, value) : value, headers);
     return `${data.toString('hex')},${headers[HEADER]?.toString('hex') ?? ''}`;
   },
   async decode(format, topic, record) {

@@ -7,12 +7,13 @@ import traceback
 
 from confluent_kafka import KafkaException, Producer
 from confluent_kafka.schema_registry import Schema, SchemaReference, SchemaRegistryClient, header_schema_id_serializer
+from confluent_kafka.schema_registry import record_subject_name_strategy, topic_record_subject_name_strategy
 from confluent_kafka.schema_registry.avro import AvroDeserializer, AvroSerializer
 from confluent_kafka.schema_registry.json_schema import JSONDeserializer, JSONSerializer
 from confluent_kafka.schema_registry.protobuf import ProtobufDeserializer, ProtobufSerializer
 from confluent_kafka.serialization import MessageField, SerializationContext
-from google.protobuf import json_format
-from shop.order_pb2 import Order
+from google.protobuf import json_format, message_factory
+from shop import order_pb2, parcel_pb2
 
 import registry
 
@@ -32,11 +33,21 @@ def order_schema(schema_type, suffix, **names):
         return Schema(file.read(), schema_type, [SchemaReference(name, f"shop/{to}{suffix}", 1) for to, name in names.items()])
 
 
+def message_class(form):
+    if form == "protobuf":
+        return order_pb2.Order
+    return message_factory.GetMessageClass(parcel_pb2.DESCRIPTOR.pool.FindMessageTypeByName(form))
+
+
 def encode(form, topic, ways, text):
     client, value, ways = connect(), json.loads(text), ways.split("+")
     conf = {"auto.register.schemas": "auto" in ways, "use.latest.version": "latest" in ways, "normalize.schemas": "normalize" in ways}
     if "header" in ways:
         conf["schema.id.serializer"] = header_schema_id_serializer
+    if "record" in ways:
+        conf["subject.name.strategy"] = record_subject_name_strategy
+    if "topicrecord" in ways:
+        conf["subject.name.strategy"] = topic_record_subject_name_strategy
     if "id" in ways:
         conf["use.schema.id"] = connect().get_latest_version(topic + "-value").schema_id
     if form == "avro":
@@ -44,7 +55,8 @@ def encode(form, topic, ways, text):
     elif form == "json":
         serializer = JSONSerializer(order_schema("JSON", ".json", customer="customer.json"), client, conf=conf)
     else:
-        serializer, value = ProtobufSerializer(Order, client, conf), json_format.ParseDict(value, Order())
+        message = message_class(form)
+        serializer, value = ProtobufSerializer(message, client, conf), json_format.ParseDict(value, message())
     headers = {}
     data = serializer(value, SerializationContext(topic, MessageField.VALUE, headers))
     return data.hex() + "," + headers.get(HEADER, b"").hex()
@@ -62,7 +74,8 @@ def decode(form, topic, record):
         return json.dumps(AvroDeserializer(connect())(data, context))
     if form == "json":
         return json.dumps(JSONDeserializer(None, schema_registry_client=connect())(data, context))
-    return json.dumps(json_format.MessageToDict(ProtobufDeserializer(Order, schema_registry_client=connect())(data, context)))
+    deserializer = ProtobufDeserializer(message_class(form), schema_registry_client=connect())
+    return json.dumps(json_format.MessageToDict(deserializer(data, context)))
 
 
 def send(topic, record):
