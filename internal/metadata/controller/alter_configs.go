@@ -20,9 +20,6 @@ import (
 // groupIDBytesMax is the longest id that the records of a group can hold.
 const groupIDBytesMax = 32767
 
-// groupSettingsBytesMax bounds the settings of all groups. A group need not exist to have settings, and they never expire.
-const groupSettingsBytesMax = 64 << 20
-
 // AlterConfigs alters the settings of resources, each independently. The changes to one resource are atomic.
 type AlterConfigs struct {
 	Resources []AlterResource
@@ -156,14 +153,16 @@ func (c AlterConfigs) alter(image *meta.Image, r *AlterResource, room *configRoo
 
 // configRoom is what one command may still add.
 type configRoom struct {
-	groupBytes, subscriptions, policies, principalGroups, memberships int
-	joined                                                            map[string]int // how many principal groups the command has added each member to
+	groupSettings, topicSettings                          *settingsPool
+	subscriptions, policies, principalGroups, memberships int
+	joined                                                map[string]int // how many principal groups the command has added each member to
 }
 
 func roomIn(image *meta.Image) configRoom {
 	groups, memberships := image.Configs.PrincipalGroups()
 	return configRoom{
-		groupBytes:      groupSettingsBytesMax - image.Configs.GroupBytes(),
+		groupSettings:   newGroupSettingsPool(image),
+		topicSettings:   newTopicSettingsPool(image),
 		subscriptions:   subscriptionsMax - image.Configs.Subscriptions().Len(),
 		policies:        topicpolicy.PoliciesMax - image.Configs.TopicPolicies().Len(),
 		principalGroups: extension.PrincipalGroupsMax - groups,
@@ -176,14 +175,12 @@ func roomIn(image *meta.Image) configRoom {
 func (r *configRoom) take(image *meta.Image, resource meta.Resource, before, after map[string]string) *wire.Error {
 	switch isNew := len(before) == 0 && len(after) > 0; {
 	case resource.Type == meta.GroupResource:
-		more := settingsBytes(resource, after) - settingsBytes(resource, before)
-		if more > max(r.groupBytes, 0) {
-			return wire.Errorf(kerr.PolicyViolation,
-				"The settings of all groups may take %d MiB: delete those of groups that are no longer used.", groupSettingsBytesMax>>20)
-		}
-		r.groupBytes -= more
+		return r.groupSettings.alter(resource, before, after)
 	case resource.Type == meta.TopicResource:
-		return checkTopicSettingsSize(image.Topics.ByName(resource.Name).Partitions, before, after)
+		if err := checkTopicSettingsSize(image.Topics.ByName(resource.Name).Partitions, before, after); err != nil {
+			return err
+		}
+		return r.topicSettings.alter(resource, before, after)
 	case resource.Type == meta.PrincipalGroupResource:
 		return r.takeMembers(image, before, after)
 	case resource.Type == meta.SubscriptionResource && isNew:
@@ -195,13 +192,6 @@ func (r *configRoom) take(image *meta.Image, resource meta.Resource, before, aft
 		r.policies--
 	}
 	return nil
-}
-
-func settingsBytes(r meta.Resource, values map[string]string) (bytes int) {
-	for name, value := range values {
-		bytes += meta.SettingBytes(r, name, value)
-	}
-	return bytes
 }
 
 // After returns the settings that a resource would have after the command, or an error if they are invalid.

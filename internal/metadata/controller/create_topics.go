@@ -65,6 +65,7 @@ func (c CreateTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		repeats:   repeated(c.Topics, func(t CreateTopic) string { return t.Name }),
 		spellings: NewSpellings(image),
 		policies:  NewPolicyCheck(image, env.Static),
+		settings:  newTopicSettingsPool(image),
 	}
 	result := CreateTopicsResult{Topics: make([]CreatedTopic, len(c.Topics))}
 	var records []meta.Record
@@ -104,6 +105,7 @@ type topicCreation struct {
 	taken     map[string]string // names created by this command, by collisionKey
 	spellings *Spellings
 	policies  *PolicyCheck
+	settings  *settingsPool
 	room      int // partitions that may still be created
 }
 
@@ -131,6 +133,9 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	}
 	if out.Err == nil && !isInternal(t.Name, d.image.Version) && t.Name != AuditTopic { // a full cluster needs those too
 		out.Err = d.placer.limit.take(d.creator, partitions, false)
+		if out.Err == nil {
+			out.Err = d.settings.take(d.creator, int64(meta.SettingsBytes(meta.Resource{Type: meta.TopicResource, Name: t.Name}, out.Configs)))
+		}
 	}
 	if out.Err != nil {
 		return out, nil

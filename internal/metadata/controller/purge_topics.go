@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/security/quota"
 )
 
 // softDeletedTopicsMax limits the memory that soft-deleted topics take in a cluster that creates and deletes topics
@@ -14,7 +15,7 @@ import (
 const softDeletedTopicsMax = 10_000
 
 // PurgeTopics permanently deletes the soft-deleted topics whose grace period has ended by the controller's clock, and
-// the oldest ones beyond softDeletedTopicsMax. Any node may send it, any number of times.
+// beyond softDeletedTopicsMax the oldest ones of the creator who has the most. Any node may send it, any number of times.
 type PurgeTopics struct {
 	// ForRoom is a soft-deleted topic to purge as well: a disk needs its space, or its grace period has passed although
 	// its deletion is dated in the future.
@@ -30,10 +31,17 @@ func (PurgeTopics) Name() string { return "PurgeTopics" }
 // Decide implements Command.
 func (c PurgeTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	var records []meta.Record
-	for i, t := range image.SoftDeleted.Sorted() {
-		if t.ID == c.ForRoom || i < image.SoftDeleted.Len()-softDeletedTopicsMax || PurgeTime(image, t) <= model.TimestampOf(env.Now) {
+	var kept []*meta.SoftDeletedTopic
+	for _, t := range image.SoftDeleted.Sorted() {
+		if t.ID == c.ForRoom || PurgeTime(image, t) <= model.TimestampOf(env.Now) {
 			records = append(records, &meta.PurgeTopicRecord{ID: t.ID})
+		} else {
+			kept = append(kept, t)
 		}
+	}
+	byCreator := func(t *meta.SoftDeletedTopic) (string, int) { return t.Creator, 1 }
+	for _, t := range quota.Evict(kept, len(kept)-softDeletedTopicsMax, byCreator) {
+		records = append(records, &meta.PurgeTopicRecord{ID: t.ID})
 	}
 	return records, TopicsPurged{}, nil
 }

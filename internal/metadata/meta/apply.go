@@ -312,8 +312,11 @@ func (r *RemoveTopicRecord) apply(e *editor) error {
 	if collision, ok := collisionName(t.Name); ok {
 		e.byMetric.delete(collision)
 	}
-	e.configs.delete(Resource{Type: TopicResource, Name: t.Name})
-	delete(e.ownConfigs, Resource{Type: TopicResource, Name: t.Name})
+	resource := Resource{Type: TopicResource, Name: t.Name}
+	values, _ := e.configs.get(resource)
+	e.next.Configs.count(resource, values, -1)
+	e.configs.delete(resource)
+	delete(e.ownConfigs, resource)
 	return nil
 }
 
@@ -334,14 +337,7 @@ func (r *ConfigRecord) apply(e *editor) error {
 			values = make(map[string]string)
 		}
 	}
-	if r.Resource.Type == GroupResource {
-		if old, ok := values[r.Name]; ok {
-			e.next.Configs.groupBytes -= SettingBytes(r.Resource, r.Name, old)
-		}
-		if !r.Remove {
-			e.next.Configs.groupBytes += SettingBytes(r.Resource, r.Name, r.Value)
-		}
-	}
+	e.next.Configs.count(r.Resource, values, -1)
 	if r.Resource.Type == PrincipalGroupResource {
 		e.indexMember(r, len(values))
 	}
@@ -356,6 +352,7 @@ func (r *ConfigRecord) apply(e *editor) error {
 	} else {
 		values[r.Name] = r.Value
 	}
+	e.next.Configs.count(r.Resource, values, 1)
 	if r.Resource.Type == SubscriptionResource {
 		e.next.Configs.subscriptions = e.next.Configs.subscriptions.with(r.Resource.Name, values)
 	}

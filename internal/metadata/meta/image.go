@@ -334,18 +334,40 @@ type Resource struct {
 type Configs struct {
 	byResource      table[Resource, map[string]string]
 	groupBytes      int
+	topicBytes      int
 	subscriptions   *Subscriptions
 	principalGroups principalGroups
 	topicPolicies   TopicPolicies
 }
 
-// GroupBytes is the sum of SettingBytes over the settings of all groups.
+// GroupBytes is the sum of SettingsBytes over all groups.
 func (c Configs) GroupBytes() int { return c.groupBytes }
 
-// SettingBytes estimates what a setting takes in memory and in a snapshot, which repeats the resource for each.
-func SettingBytes(r Resource, name, value string) int {
-	const overhead = 256
-	return overhead + len(r.Name) + len(name) + len(value)
+// TopicBytes is the sum of SettingsBytes over all topics.
+func (c Configs) TopicBytes() int { return c.topicBytes }
+
+// SettingsBytes estimates what a resource's settings take in a snapshot, which repeats the resource for each. For a group it
+// includes their memory, which nothing else bounds.
+func SettingsBytes(r Resource, values map[string]string) (bytes int) {
+	overhead := 8
+	if r.Type == GroupResource {
+		overhead = 256
+	}
+	for name, value := range values {
+		bytes += overhead + len(r.Name) + len(name) + len(value)
+	}
+	return bytes
+}
+
+// count adds n, which is 1 or -1, of a resource's settings to the sum for its type.
+func (c *Configs) count(r Resource, values map[string]string, n int) {
+	switch r.Type {
+	case GroupResource:
+		c.groupBytes += n * SettingsBytes(r, values)
+	case TopicResource:
+		c.topicBytes += n * SettingsBytes(r, values)
+	default:
+	}
 }
 
 // Of returns the settings altered for one resource, or nil. The caller must not change the map.

@@ -140,7 +140,9 @@ func (r *UndeleteTopicRecord) apply(e *editor) error {
 	e.putTopic(t)
 	e.countPartitions(t.Name, len(t.Partitions))
 	if len(softDeleted.Settings) > 0 {
-		e.configs.set(Resource{Type: TopicResource, Name: t.Name}, softDeleted.Settings)
+		resource := Resource{Type: TopicResource, Name: t.Name}
+		e.configs.set(resource, softDeleted.Settings)
+		e.next.Configs.count(resource, softDeleted.Settings, 1)
 	}
 	return nil
 }
