@@ -113,6 +113,25 @@ func TestAFloodPushesNothingElseOut(t *testing.T) {
 	})
 }
 
+func TestOneUsersFloodHidesNoEventOfAnother(t *testing.T) {
+	for _, kind := range []Kind{Denial, Administration} {
+		var q queue
+		now := time.Unix(1, 0)
+		for q.stats.Dropped == 0 {
+			q.add(&Event{Kind: kind, Principal: "User:loop", Resource: strings.Repeat("x", textBytesMax)}, now)
+		}
+		q.add(&Event{Kind: kind, Principal: "User:other"}, now)
+		if q.stats.Dropped != 1 {
+			t.Errorf("%v: the other user's event is dropped", kind)
+		}
+		q.remove(len(q.entries))
+		q.add(&Event{Kind: kind, Principal: "User:loop"}, now.Add(time.Second))
+		if len(q.entries) != 1 {
+			t.Errorf("%v: what is written still counts", kind)
+		}
+	}
+}
+
 func TestRefusalsAreWrittenAtABoundedRate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, false, Denial)

@@ -2,8 +2,12 @@ package audit
 
 import (
 	"time"
+
+	"github.com/chronik/chronik/internal/security/quota"
 )
 
+// The limits are those of one user. Users share twice as much by the rule of quota.Pool, so that a flood of one user's events
+// does not hide those of another. Failed logins have no principal, and count as one user's.
 const (
 	// acceptedBytesMax and refusedBytesMax bound the queued bytes of one class.
 	acceptedBytesMax = 8 << 20
@@ -33,6 +37,7 @@ type entry struct {
 	sequence int64
 	fields   []byte
 	class    class
+	user     string
 	notice   bool // it counts dropped events, and has no class
 }
 
@@ -40,9 +45,9 @@ func (e *entry) bytes() int { return entryBytes + len(e.fields) }
 
 // classUsage is how much of its limits a class has used.
 type classUsage struct {
-	waitingBytes int
+	waitingBytes *quota.Pool[string]
 	second       time.Time // when the current second has begun
-	secondBytes  int
+	secondBytes  *quota.Pool[string]
 }
 
 // queue has the entries that are not written yet, in their order. It is pure.
@@ -56,22 +61,23 @@ type queue struct {
 }
 
 func (q *queue) usage(c class) *classUsage {
+	a, limit := &q.accepted[c.kind], int64(acceptedBytesMax)
 	if c.refused {
-		return &q.refused[c.kind]
+		a, limit = &q.refused[c.kind], refusedBytesMax
 	}
-	return &q.accepted[c.kind]
+	if a.waitingBytes == nil {
+		a.waitingBytes = quota.NewPool[string](limit)
+	}
+	return a
 }
 
-// hasRoom reports whether a class has room for another event. If not, it counts the event as dropped.
-func (q *queue) hasRoom(c class, now time.Time) bool {
+// hasRoom reports whether a class has room for another event of a user. If not, it counts the event as dropped.
+func (q *queue) hasRoom(c class, user string, now time.Time) bool {
 	a := q.usage(c)
-	if now.Sub(a.second) >= time.Second {
-		a.second, a.secondBytes = now, 0
+	if a.secondBytes == nil || now.Sub(a.second) >= time.Second {
+		a.second, a.secondBytes = now, quota.NewPool[string](refusedBytesPerSecond)
 	}
-	room := a.waitingBytes < acceptedBytesMax
-	if c.refused {
-		room = a.waitingBytes < refusedBytesMax && a.secondBytes < refusedBytesPerSecond
-	}
+	room := a.waitingBytes.Admits(user, 1, 0) && (!c.refused || a.secondBytes.Admits(user, 1, 0))
 	if !room {
 		q.stats.Dropped++
 		q.unreported[c.kind]++
@@ -85,13 +91,13 @@ func (q *queue) hasRoom(c class, now time.Time) bool {
 // add queues an event or drops it. A dropped one is not encoded, so a flood costs little.
 func (q *queue) add(e *Event, now time.Time) {
 	c := classOf(e)
-	if !q.hasRoom(c, now) {
+	if !q.hasRoom(c, e.Principal, now) {
 		return
 	}
-	added := entry{time: now, fields: e.fields(), class: c}
+	added := entry{time: now, fields: e.fields(), class: c, user: e.Principal}
 	a := q.usage(c)
-	a.waitingBytes += added.bytes()
-	a.secondBytes += added.bytes()
+	a.waitingBytes.Add(added.user, int64(added.bytes()))
+	a.secondBytes.Add(added.user, int64(added.bytes()))
 	q.push(added)
 }
 
@@ -118,7 +124,7 @@ func (q *queue) next(now time.Time) []entry {
 func (q *queue) remove(count int) (events int64) {
 	for _, e := range q.entries[:count] {
 		if !e.notice {
-			q.usage(e.class).waitingBytes -= e.bytes()
+			q.usage(e.class).waitingBytes.Add(e.user, -int64(e.bytes()))
 			events++
 		}
 	}
