@@ -25,8 +25,15 @@ const (
 // min.incremental.fetch.session.eviction.ms, which is no setting there either).
 const sessionEvictAfter = 2 * time.Minute
 
-// sessionPartitionsMax bounds the partitions in all sessions of one user. Each takes about 300 bytes.
-const sessionPartitionsMax = 500_000
+// sessionPartitionsMax returns how many partitions all sessions of one user may have on a node. Each takes about 300 bytes, and
+// they get an eighth of the memory at most. A memory of 0 is unknown.
+func sessionPartitionsMax(memoryBytes int64) int64 {
+	const most, partitionBytes, share = 500_000, 300, 8
+	if memoryBytes <= 0 {
+		return most
+	}
+	return min(memoryBytes/share/partitionBytes, most)
+}
 
 // fetchSession is what the broker remembers between the fetches of a consumer. One fetch at a time uses its
 // partitions; the other fields are guarded by fetchSessions.mu.
@@ -52,10 +59,10 @@ type fetchSessions struct {
 	}
 }
 
-func newFetchSessions(slots int) *fetchSessions {
+func newFetchSessions(slots int, partitions int64) *fetchSessions {
 	s := new(fetchSessions)
 	s.mu.byID = make(map[int32]*fetchSession)
-	s.mu.slots, s.mu.partitions = quota.NewPool[model.Principal](int64(slots)), quota.NewPool[model.Principal](sessionPartitionsMax)
+	s.mu.slots, s.mu.partitions = quota.NewPool[model.Principal](int64(slots)), quota.NewPool[model.Principal](partitions)
 	return s
 }
 

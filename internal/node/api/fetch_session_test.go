@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/security/quota"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -30,7 +29,7 @@ func sessionRequest(id, epoch int32, partitions int32) *kmsg.FetchRequest {
 // A session that has not been used for two minutes gives its slot to a new one,
 // and the one idle for longest goes first.
 func TestIdleFetchSessionsMakeRoom(t *testing.T) {
-	s := newFetchSessions(2)
+	s := newFetchSessions(2, sessionPartitionsMax(0))
 	began := time.Unix(1_700_000_000, 0)
 	begin := func(id, epoch int32, after time.Duration) (int32, error) {
 		plan, err := s.begin(sessionRequest(id, epoch, 1), model.AnonymousPrincipal(), began.Add(after))
@@ -73,7 +72,7 @@ func TestIdleFetchSessionsMakeRoom(t *testing.T) {
 // Where all sessions are in use, a new one takes the slot of the smallest that is
 // smaller than it, once that has been used for more than two minutes.
 func TestSmallFetchSessionsMakeRoomForLargerOnes(t *testing.T) {
-	s := newFetchSessions(2)
+	s := newFetchSessions(2, sessionPartitionsMax(0))
 	began := time.Unix(1_700_000_000, 0)
 	request := func(id, epoch, partitions int32, after time.Duration) int32 {
 		t.Helper()
@@ -103,7 +102,7 @@ func TestSmallFetchSessionsMakeRoomForLargerOnes(t *testing.T) {
 }
 
 func TestOneUserCannotTakeAllFetchSessions(t *testing.T) {
-	s, now := newFetchSessions(4), time.Unix(1_700_000_000, 0)
+	s, now := newFetchSessions(4, sessionPartitionsMax(0)), time.Unix(1_700_000_000, 0)
 	open := func(user string) (opened int) {
 		for range 10 {
 			plan, err := s.begin(sessionRequest(0, 0, 3), loggedIn(user).Principal, now)
@@ -118,8 +117,7 @@ func TestOneUserCannotTakeAllFetchSessions(t *testing.T) {
 	if first, second := open("ann"), open("bob"); first != 4 || second != 2 {
 		t.Errorf("%d sessions, and %d for the next user", first, second)
 	}
-	s = newFetchSessions(4)
-	s.mu.partitions = quota.NewPool[model.Principal](7)
+	s = newFetchSessions(4, sessionPartitionsMax(17_000)) // an eighth of that holds 7 partitions
 	if got := open("ann"); got != 2 {
 		t.Errorf("%d sessions of 3 partitions, where 7 fit", got)
 	}

@@ -66,7 +66,7 @@ func New(s Services) *Handler {
 		denials:  denials{seed: maphash.MakeSeed()},
 		meter:    quota.NewMeter(s.Quotas),
 		loggers:  logging.Of(s.Logger),
-		sessions: newFetchSessions(s.FetchSessionsMax),
+		sessions: newFetchSessions(s.FetchSessionsMax, sessionPartitionsMax(s.MemoryBytes)),
 	}
 	h.topics.image = s.Image
 	h.Telemetry = telemetry.New(s.TelemetryBytesMax, func() *meta.Subscriptions { return s.Image().Configs.Subscriptions() })

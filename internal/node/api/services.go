@@ -92,6 +92,8 @@ type Services struct {
 	FetchBytesMax         int
 	FetchSessionsMax      int
 	TelemetryBytesMax     int
+	// MemoryBytes is the node's memory, or 0 if that is unknown.
+	MemoryBytes int64
 	// RackAware makes Fetch send consumers to a replica in their own rack (KIP-392).
 	RackAware bool
 }

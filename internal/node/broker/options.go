@@ -170,6 +170,6 @@ func (b *Broker) apiServices() api.Services {
 		DefaultPartitions: c.Topics.DefaultPartitions, DefaultReplicationFactor: -1, // the controller knows how many nodes there are
 		DescribePartitionsMax: c.Topics.DescribePartitionsMax,
 		FetchBytesMax:         c.Fetch.BytesMax, FetchSessionsMax: c.Fetch.SessionsMax, RackAware: c.Fetch.RackAware,
-		TelemetryBytesMax: c.TelemetryBytesMax,
+		TelemetryBytesMax: c.TelemetryBytesMax, MemoryBytes: c.Memory.AvailableBytes,
 	}
 }
