@@ -3,6 +3,7 @@ package coordinator
 import (
 	"encoding/binary"
 	"hash/maphash"
+	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -30,6 +31,9 @@ type Ledger struct {
 	entries map[uint64]entry // by the hash of the key
 	// pending has the records of open transactions, which count in addition until they end.
 	pending map[model.ProducerID][]posting
+	// allowances are the machine's, and allowed is the sum of those of all shards.
+	allowances []*Allowance
+	allowed    *atomic.Int64
 
 	// These belong to the event that is running.
 	user     *model.Principal
@@ -50,20 +54,35 @@ type posting struct {
 	changes bool // it differs from the entry before
 }
 
-// Reserving is a Machine that keeps more in memory than its records.
+// Reserving is a Machine that keeps more in memory than its records, or needs to know whose they are.
 type Reserving interface {
 	// UseLedger is called before the first record is replayed.
 	UseLedger(*Ledger)
 }
 
-func newLedger(b *Budget, weight func(Record) int) *Ledger {
+func newLedger(b *Budget, weight func(Record) int, allowed *atomic.Int64) *Ledger {
 	if b == nil {
 		return nil
 	}
 	return &Ledger{
-		budget: b, weight: weight, seed: maphash.MakeSeed(),
+		budget: b, weight: weight, seed: maphash.MakeSeed(), allowed: allowed,
 		entries: make(map[uint64]entry), pending: make(map[model.ProducerID][]posting),
 	}
+}
+
+// Owner stands for a user for whom a Ledger counts. It is the same on all nodes.
+type Owner = owner
+
+// OwnerOf returns whom the record with a key counts for, or would if the running event wrote it. Replay may ask it
+// for its record.
+func (l *Ledger) OwnerOf(key []byte) Owner {
+	if l == nil {
+		return 0
+	}
+	if stored, known := l.entries[maphash.Bytes(l.seed, key)]; known {
+		return stored.owner
+	}
+	return ownerOf(l.user)
 }
 
 // Admits reports whether the running event may raise what Reserve has counted for a key to bytes.
@@ -234,6 +253,9 @@ func (l *Ledger) release() {
 	}
 	for producer := range l.pending {
 		l.end(producer, false)
+	}
+	for _, a := range l.allowances {
+		a.Set(0)
 	}
 	held := make(map[owner]int64)
 	for _, e := range l.entries {

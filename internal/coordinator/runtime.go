@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -38,6 +39,8 @@ type Runtime[M Machine] struct {
 	options Options[M]
 	// started tells Run that there are pending shards.
 	started chan struct{}
+	// allowed is what the Allowances of all shards hold.
+	allowed atomic.Int64
 
 	mu struct {
 		sync.Mutex
@@ -89,7 +92,7 @@ func (r *Runtime[M]) Elected(p model.Partition, epoch model.LeaderEpoch) {
 	s := &shard[M]{
 		partition: p, epoch: epoch, logger: r.options.Logger, limits: r.options.Limits, gate: r.options.Gate,
 		newMachine: func() M { return r.options.New(p, epoch) },
-		newLedger:  func() *Ledger { return newLedger(r.options.Budget, r.options.Weight) },
+		newLedger:  func() *Ledger { return newLedger(r.options.Budget, r.options.Weight, &r.allowed) },
 		open:       func() (Log, error) { return r.options.Open(p, epoch) },
 		perform:    func(effect any) { r.options.Perform(p, epoch, effect) },
 		wake:       make(chan struct{}, 1),

@@ -9,6 +9,7 @@ import (
 // expire deletes offsets that have been unused for the retention time, and groups that have neither members nor
 // offsets left (KIP-211). An offset that an open transaction will change stays until the transaction ends.
 func (s *Groups) expire(now time.Time) outcome {
+	s.countHistories() // some may have gone with their groups
 	out := outcome{Divisible: true, Records: s.saved.Expire(now)}
 	for id, g := range s.groups {
 		left := 0

@@ -35,7 +35,8 @@ type Groups struct {
 	// values caches the groups' settings for image.
 	values map[string]*settings.GroupValues
 	// histories are separate from groups, since a compacted log may have a history before its group.
-	histories map[string]*history.Log
+	histories        map[string]*history.Log
+	historyAllowance *coordinator.Allowance
 	// unstored are groups whose history has changed. Invariant: historyDeadline is set if there are any.
 	unstored []string
 	// saved has the offsets from before resets and deletions, for undo. They outlive their groups.
@@ -63,6 +64,7 @@ func answer(w *waiter, response any) outcome { return coordinator.Reply(w, respo
 func (s *Groups) Loaded(now time.Time) outcome {
 	s.isLoaded = true
 	maps.DeleteFunc(s.histories, func(id string, _ *history.Log) bool { return s.groups[id] == nil })
+	s.countHistories()
 	var out outcome
 	for _, id := range slices.Sorted(maps.Keys(s.groups)) {
 		g := s.groups[id]

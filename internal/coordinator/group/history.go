@@ -2,12 +2,15 @@ package group
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/codec"
 	"github.com/chronik/chronik/internal/kafka/history"
+	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/security/quota"
 )
 
 // historyKey is the record type of a history entry, whose key is: group string │ slot int16. It is far from Kafka's
@@ -90,7 +93,32 @@ func (s *Groups) storeHistories() outcome {
 		}
 	}
 	s.unstored = nil
+	if bytes, bytesMax := s.countHistories(), s.historyAllowance.BytesMax(); bytes > bytesMax {
+		out.Records = append(out.Records, s.trimHistories(bytes-bytesMax/8*7)...) // an eighth more, so that it seldom has to sort
+	}
 	return out
+}
+
+// countHistories brings the allowance up to date, and returns the bytes of all histories.
+func (s *Groups) countHistories() (bytes int) {
+	for _, l := range s.histories {
+		bytes += l.OlderBytes()
+	}
+	s.historyAllowance.Set(bytes)
+	return bytes
+}
+
+// trimHistories returns tombstones that free excess bytes. The tenant that has the most gives way: its groups that have been
+// quiet for longest keep only their last change.
+func (s *Groups) trimHistories(excess int) (list []coordinator.Record) {
+	ids := slices.DeleteFunc(slices.Sorted(maps.Keys(s.histories)), func(id string) bool { return s.histories[id].OlderBytes() == 0 })
+	slices.SortStableFunc(ids, func(a, b string) int { return s.histories[a].Last().At.Compare(s.histories[b].Last().At) })
+	tenantOf := s.image.ACLs.Tenants(acl.Group, acl.Read)
+	for _, id := range quota.Evict(ids, excess, func(id string) (string, int) { return tenantOf(id), s.histories[id].OlderBytes() }) {
+		all := s.historyTombstones(id)
+		list = append(list, all[:max(len(all)-1, 0)]...)
+	}
+	return list
 }
 
 func historyKeyOf(id string, slot int16) []byte {

@@ -18,13 +18,15 @@ const (
 )
 
 // UseLedger implements coordinator.Reserving.
-func (s *Groups) UseLedger(l *coordinator.Ledger) { s.ledger = l }
+func (s *Groups) UseLedger(l *coordinator.Ledger) {
+	s.ledger, s.historyAllowance, s.saved.Allowance = l, l.NewAllowance(), l.NewAllowance()
+}
 
 // WeightOf is coordinator.Options.Weight.
 func WeightOf(r coordinator.Record) int {
 	switch kind, _ := kindOf(r); kind {
 	case historyKey, undo.Kind:
-		return 0 // they have their own limits, at which the oldest are dropped
+		return 0 // they have allowances, at which the oldest are dropped
 	case consumerKeys.target, consumerKeys.current, shareKeys.target, shareKeys.current, streamsTargetKey, streamsCurrentKey:
 		return 24 // a partition is four bytes in the record, and an entry of several maps and lists in memory
 	}

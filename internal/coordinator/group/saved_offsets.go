@@ -31,7 +31,7 @@ func (s *Groups) saveForUndo(id string, c undo.Change) outcome {
 	if !s.image.Version.HasGroupProtocols() {
 		return outcome{} // an older node would never delete the records
 	}
-	return s.saved.Save(id, c)
+	return s.saved.Save(id, c, s.image.ACLs)
 }
 
 // saveThen saves the offsets in c, and then carries out change.

@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/share/inflight"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -134,14 +135,19 @@ func TestWaitsGoOnWithoutSessions(t *testing.T) {
 	})
 }
 
-func TestIdleWindowsAreBounded(t *testing.T) {
+func TestIdleWindowsAreBoundedAtTheCostOfTheTenantWithTheMost(t *testing.T) {
 	var idle idleWindows
-	const room = idleSpansMax / idleWindowSpans
-	for i := range room + 1 {
-		idle.put(idleKey{group: fmt.Sprint(i)}, new(inflight.Window))
+	const room, freed = idleSpansMax / idleWindowSpans, idleSpansFreed / idleWindowSpans
+	acls := acl.Set{}.With([]acl.Binding{
+		{Type: acl.Group, Name: "quiet", Pattern: acl.Literal, Principal: "User:ann", Host: "*", Operation: acl.Read, Permission: acl.Allow},
+	}, nil)
+	idle.put(idleKey{group: "quiet"}, new(inflight.Window), acls)
+	for i := range room {
+		idle.put(idleKey{group: fmt.Sprint(i)}, new(inflight.Window), acls)
 	}
-	if len(idle.byKey) != room || idle.take(idleKey{group: "0"}) != nil || idle.take(idleKey{group: "1"}) == nil {
-		t.Errorf("%d windows are kept, or not the newest", len(idle.byKey))
+	has := func(group any) bool { return idle.byKey[idleKey{group: fmt.Sprint(group)}] != nil }
+	if len(idle.byKey) != room-freed || !has("quiet") || has(freed) || !has(freed+1) {
+		t.Errorf("%d windows are kept, or not the right ones", len(idle.byKey))
 	}
 }
 

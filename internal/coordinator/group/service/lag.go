@@ -15,6 +15,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/security/quota"
 )
 
 // Leaders asks partition leaders how much of their logs is left after a position. relay.Relay implements it.
@@ -28,8 +30,8 @@ const (
 	lagWaitMax = time.Second
 	// lagStatesMax is how many share groups' states are requested at a time.
 	lagStatesMax = 64
-	// uncommittedMax bounds the partitions without an offset in one measurement. Nothing else does: they take no memory,
-	// and every group may subscribe to every topic.
+	// uncommittedMax bounds the partitions without an offset in one measurement, for one tenant. Nothing else does: they take no
+	// memory, and every group may subscribe to every topic.
 	uncommittedMax = 200_000
 )
 
@@ -43,7 +45,7 @@ func (c *Coordinator) MeasureLag(ctx context.Context, ids ...string) []group.Lag
 	c.runtime.Inspect(func(m *machine) { groups = m.AppendProgress(groups, image, ids) })
 	slices.SortFunc(groups, func(a, b group.Progress) int { return strings.Compare(a.ID, b.ID) })
 	errs := c.addShareStates(ctx, groups)
-	addUncommitted(groups, errs, uncommittedMax)
+	addUncommitted(groups, errs, uncommittedMax, image.ACLs)
 	logs := c.askLeaders(ctx, image, groups)
 	list, now := make([]group.LagSummary, len(groups)), time.Now()
 	for i, g := range groups {
@@ -101,24 +103,27 @@ func (c *Coordinator) addShareStates(ctx context.Context, groups []group.Progres
 // sharestate.NoStart, or what a client has committed.
 const uncommitted model.Offset = math.MinInt64
 
-// addUncommitted adds a state for each consumed partition without an offset, up to room in all, and first to the groups that
-// have members. A group for which there is no room gets an error.
-func addUncommitted(groups []group.Progress, errs []error, room int) {
+// addUncommitted adds a state for each consumed partition without an offset, first to the groups that have members.
+// Tenants share the room by the rule of quota.Pool. A group for which there is none gets an error.
+func addUncommitted(groups []group.Progress, errs []error, room int64, acls acl.Set) {
+	pool, tenantOf := quota.NewPool[string](room), acls.Tenants(acl.Group, acl.Read)
 	for _, active := range []bool{true, false} {
 		for i := range groups {
 			if g := &groups[i]; len(g.Consumed) > 0 && (g.Members > 0) == active {
-				missing, ok := uncommittedOf(g, room)
+				tenant := tenantOf(g.ID)
+				missing, ok := uncommittedOf(g, func(count int) bool { return count <= 0 || pool.Admits(tenant, int64(count), 0) })
 				if !ok {
 					errs[i] = errTooManyUncommitted
 				}
-				g.States, room = append(g.States, missing...), room-len(missing)
+				g.States = append(g.States, missing...)
+				pool.Add(tenant, int64(len(missing)))
 			}
 		}
 	}
 }
 
 // uncommittedOf returns the states that a group lacks, or false if they are more than room.
-func uncommittedOf(g *group.Progress, room int) (missing []sharestate.Result, ok bool) {
+func uncommittedOf(g *group.Progress, fits func(count int) bool) (missing []sharestate.Result, ok bool) {
 	has, wanted := make(map[sharestate.Key]bool, len(g.States)), 0
 	for _, s := range g.States {
 		has[s.Key] = true
@@ -126,7 +131,7 @@ func uncommittedOf(g *group.Progress, room int) (missing []sharestate.Result, ok
 	for _, t := range g.Consumed {
 		wanted += len(t.Partitions)
 	}
-	if wanted-len(has) > room {
+	if !fits(wanted - len(has)) {
 		return nil, false
 	}
 	for _, t := range g.Consumed {

@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -54,9 +55,12 @@ func TestPartitionsWithoutAnOffsetAreBounded(t *testing.T) {
 	groups, errs := []group.Progress{
 		{Consumed: []*meta.Topic{topic}},
 		{Consumed: []*meta.Topic{topic}, Summary: group.Summary{Members: 1}, States: []sharestate.Result{committed}},
-	}, make([]error, 2)
-	addUncommitted(groups, errs, 4)
-	if errs[0] == nil || errs[1] != nil || len(groups[1].States) != 3 {
+		{Consumed: []*meta.Topic{topic}, Summary: group.Summary{ID: "ann's"}},
+	}, make([]error, 3)
+	addUncommitted(groups, errs, 4, acl.Set{}.With([]acl.Binding{
+		{Type: acl.Group, Name: "ann", Pattern: acl.Prefixed, Principal: "User:ann", Host: "*", Operation: acl.Read, Permission: acl.Allow},
+	}, nil))
+	if errs[0] == nil || errs[1] != nil || errs[2] != nil || len(groups[1].States) != 3 {
 		t.Errorf("got %v, %+v", errs, groups)
 	}
 }

@@ -47,6 +47,7 @@ func (c *Change) records(group string) (list []coordinator.Record) {
 
 // Replay applies a record of Kind.
 func (s *Store) Replay(r coordinator.Record) error {
+	defer func() { s.Allowance.Set(s.bytes) }()
 	_, key := codec.ReadKey(r.Key)
 	group, number, p := key.KeyText(), key.Int64(), PartitionID{Topic: key.UUID(), Partition: model.Partition(key.Int32())}
 	if err := key.Err(); err != nil {

@@ -9,6 +9,8 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/security/quota"
 )
 
 const (
@@ -102,6 +104,9 @@ func (c *Change) continues(last *Change) bool {
 
 // Store has the changes of the groups in one partition of the offsets topic. The zero value is empty.
 type Store struct {
+	// Allowance lowers bytesMax on a node that could not hold that much for each of its partitions. It may be nil.
+	Allowance *coordinator.Allowance
+
 	// groups has each group's changes, sorted by number. Invariant: no list or change is empty.
 	groups map[string][]*Change
 	// bytes is the sum of sizeOf for all changes.
@@ -114,8 +119,9 @@ func (s *Store) Of(group string) []*Change { return s.groups[group] }
 // Groups returns the groups that have changes, sorted.
 func (s *Store) Groups() []string { return slices.Sorted(maps.Keys(s.groups)) }
 
-// Save numbers a change and writes it. A second step deletes the changes that exceed the limits.
-func (s *Store) Save(group string, c Change) coordinator.Outcome {
+// Save numbers a change and writes it. A second step deletes the changes that exceed the limits. acls say whose the
+// groups are.
+func (s *Store) Save(group string, c Change, acls acl.Set) coordinator.Outcome {
 	if len(c.Before) == 0 {
 		return coordinator.Outcome{}
 	}
@@ -132,7 +138,7 @@ func (s *Store) Save(group string, c Change) coordinator.Outcome {
 		list := s.groups[group]
 		newest := list[len(list)-1]
 		newest.By.Connection = c.By.Connection
-		return coordinator.Outcome{Divisible: true, Records: append(s.trimGroup(group), s.trim(newest)...)}
+		return coordinator.Outcome{Divisible: true, Records: append(s.trimGroup(group), s.trim(newest, acls)...)}
 	}}
 }
 
@@ -151,10 +157,12 @@ func (s *Store) trimGroup(group string) (records []coordinator.Record) {
 	return records
 }
 
-// trim returns tombstones that free an eighth of a full store, so that it seldom has to sort. The more a group has
-// saved after a change, the sooner that change is dropped, so a busy group does not push out the others.
-func (s *Store) trim(spared *Change) (records []coordinator.Record) {
-	if s.bytes <= bytesMax {
+// trim returns tombstones that free an eighth of a full store, so that it seldom has to sort. The tenant that has the
+// most gives way. The more a group has saved after a change, the sooner that change is dropped, so a busy group does not push
+// out the tenant's others.
+func (s *Store) trim(spared *Change, acls acl.Set) (records []coordinator.Record) {
+	limit := min(bytesMax, s.Allowance.BytesMax())
+	if s.bytes <= limit {
 		return nil
 	}
 	type candidate struct {
@@ -174,9 +182,9 @@ func (s *Store) trim(spared *Change) (records []coordinator.Record) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Or(cmp.Compare(b.since, a.since), a.At.Compare(b.At)) })
-	for left := s.bytes; left > bytesMax/8*7 && len(all) > 0; all = all[1:] {
-		records = append(records, all[0].tombstones(all[0].group)...)
-		left -= all[0].size
+	tenantOf := acls.Tenants(acl.Group, acl.Read)
+	for _, c := range quota.Evict(all, s.bytes-limit/8*7, func(c candidate) (string, int) { return tenantOf(c.group), c.size }) {
+		records = append(records, c.tombstones(c.group)...)
 	}
 	return records
 }
