@@ -28,7 +28,7 @@ const (
 )
 
 const (
-	// bytesMax bounds what is read of a registry. It is twice what ours may hold.
+	// bytesMax bounds what is read of a registry. It is what all users of ours may hold together.
 	bytesMax = 1 << 30
 	// entryBytes is about what an entry needs besides its texts.
 	entryBytes = 256

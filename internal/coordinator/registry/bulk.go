@@ -78,7 +78,7 @@ func (r *Registry) Export(ctx context.Context, after, revision string, allowed A
 		}
 		for k, e := range s.settings {
 			if k.Kind == stored.KindFollowed && after == "" && shown(k.Subject) {
-				page.Followed = append(page.Followed, e)
+				page.Followed = append(page.Followed, e.Entry)
 			}
 		}
 		stored.Sort(page.Followed)
@@ -155,6 +155,7 @@ func (r *Registry) Import(ctx context.Context, in stored.Import, dryRun bool) (s
 		}
 	}
 	return write(ctx, r, func(e *edit) (result stored.Imported, _ error) {
+		e.imports = true
 		for _, entry := range entries {
 			before := len(e.records)
 			if err := e.importEntry(entry, in.Follow); err != nil {
@@ -237,7 +238,8 @@ func (e *edit) importEntry(entry stored.Entry, follow bool) error {
 		if !follow { // a registry that is followed gives the next id itself, so this one has to skip again
 			entry.Seed = old.Seed
 		}
-		return cmp.Or(e.put(entry), e.grow())
+		e.grows = true
+		return cmp.Or(e.put(entry), e.shares.checkTotalBytes())
 	case entry.Removed && entry.Kind == stored.KindSchema && !follow:
 		return rest.Errorf(rest.NotPermitted, "An import cannot remove %v: delete it.", entry.Key)
 	case entry.Removed:

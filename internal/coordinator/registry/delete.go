@@ -99,7 +99,7 @@ func (r *Registry) DeleteContext(ctx context.Context, name string) error {
 		if _, subject := stored.Split(scope); subject != "" {
 			return rest.Errorf(rest.InvalidSubject, "%q is no context.", name)
 		}
-		if e.contexts[name] > 0 {
+		if e.contexts[name].versions > 0 {
 			return rest.Errorf(rest.ContextNotEmpty, "The context %s is not empty: first delete its subjects permanently.", name)
 		}
 		return cmp.Or(e.remove(configKey(scope)), e.remove(modeKey(scope)))

@@ -1,6 +1,7 @@
 package registry
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"slices"
@@ -17,8 +18,10 @@ type edit struct {
 	records []coordinator.Record
 	// grows says that the records need memory. What only deletes is never refused.
 	grows bool
+	// imports lifts the limits of one user, since what is imported may be the work of many.
+	imports bool
 
-	replaced      []stored.Entry
+	replaced      []ownedEntry
 	highestBefore map[string]int32
 }
 
@@ -41,24 +44,22 @@ func (e *edit) put(entry stored.Entry) error {
 		}
 		e.highestBefore[context] = e.highest[context]
 	}
-	before := e.bytes
-	if err := e.apply(entry); err != nil {
+	owner, bytesBefore, contextsBefore := e.ledger.OwnerOf(key), e.shares.totalBytes(), len(e.contexts)
+	if err := e.apply(entry, owner); err != nil {
 		return rest.Errorf(rest.NotPermitted, "Cannot store %v: %v.", entry.Key, err)
 	}
-	e.records, e.replaced = append(e.records, coordinator.Record{Key: key, Value: value}), append(e.replaced, old)
-	if e.bytes > before && entry.Kind != stored.KindHighestID { // a deletion may need that entry
-		return e.grow()
+	e.records, e.replaced = append(e.records, coordinator.Record{Key: key, Value: value}), append(e.replaced, ownedEntry{old, owner})
+	if e.shares.totalBytes() <= bytesBefore || entry.Kind == stored.KindHighestID { // a deletion may need that entry
+		return nil
 	}
-	return nil
-}
-
-// grow notes that the edit needs memory, and refuses it if the state has become too large.
-func (e *edit) grow() error {
 	e.grows = true
-	if e.bytes > BytesMax {
-		return rest.Errorf(rest.TooLarge, "The registry may hold %d MiB, and is full: delete subjects permanently.", BytesMax>>20)
+	switch {
+	case e.imports:
+		return e.shares.checkTotalBytes()
+	case len(e.contexts) > contextsBefore && context != stored.DefaultContext:
+		return cmp.Or(e.shares.checkContexts(owner), e.shares.checkBytes(owner))
 	}
-	return nil
+	return e.shares.checkBytes(owner)
 }
 
 // remove removes an entry, if it exists.
@@ -125,7 +126,7 @@ func (e *edit) newID(context string, h history) (int32, error) {
 // undo restores the state that the edit began with.
 func (e *edit) undo() {
 	for _, old := range slices.Backward(e.replaced) {
-		if err := e.apply(old); err != nil {
+		if err := e.apply(old.Entry, old.owner); err != nil {
 			panic(fmt.Sprintf("registry: undo %v: %v", old.Key, err))
 		}
 	}

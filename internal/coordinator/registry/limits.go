@@ -11,15 +11,15 @@ import (
 	"github.com/chronik/chronik/internal/schema/stored"
 )
 
-// The limits of the state. Those of a schema are in package schema.
+// The limits of the state; all users together get twice what one does (see shares). Those of a schema are in package schema.
 const (
 	// SubjectBytesMax bounds a subject's name with its context, and any other name.
 	SubjectBytesMax = 1024
 	// ContractBytesMax bounds the JSON of a schema's metadata and rules, and that of all which a config has.
 	ContractBytesMax = 128 << 10
-	// ContextsMax bounds the contexts that users begin, since the look-up of an id may try each under the shard's lock.
+	// ContextsMax bounds the contexts that one user begins, since the look-up of an id may try each under the shard's lock.
 	ContextsMax = 1000
-	// BytesMax bounds the whole state, so that a new leader is ready in seconds. Each entry counts entryBytes more than it holds.
+	// BytesMax bounds what one user stores, so that a new leader is ready in seconds. Each entry counts entryBytes more than it holds.
 	BytesMax   = 512 << 20
 	entryBytes = 256
 	// BatchBytesMax is the topic's max.message.bytes. A text of the greatest size fits even if JSON doubles it.

@@ -33,7 +33,7 @@ func TestInvariants(t *testing.T) {
 			}
 		}
 
-		log, s := h.records(), newState("")
+		log, s := h.records(), newState("", BytesMax)
 		given := make(map[contextID]*content) // all that there have ever been
 		var fold stored.Fold
 		for end, r := range log {
@@ -113,7 +113,7 @@ func compacted(log []coordinator.Record, end, tombstonesEnd int) (left []coordin
 }
 
 func replay(h *harness, log []coordinator.Record) *state {
-	s := newState("")
+	s := newState("", BytesMax)
 	for _, r := range log {
 		require.NoError(h.t, s.Replay(r))
 	}
@@ -133,7 +133,7 @@ func dump(s *state) []any {
 			versions[v.key()] = v.schema()
 		}
 	}
-	return []any{versions, maps.Clone(s.settings), maps.Clone(s.highest), maps.Clone(s.contexts), s.versions, s.bytes}
+	return []any{versions, maps.Clone(s.settings), maps.Clone(s.highest), maps.Clone(s.contexts), s.versions, s.shares.totalBytes()}
 }
 
 // checkIndexes checks that the indexes hold exactly what the subjects have.

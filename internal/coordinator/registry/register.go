@@ -185,9 +185,6 @@ func (q *request) commit(e *edit, next rest.Schema) (rest.Schema, error) {
 	if err := e.checkWritable(q.subject); err != nil {
 		return next, err
 	}
-	if context, _ := stored.Split(q.subject); context != stored.DefaultContext && e.contexts[context] == 0 && len(e.contexts) >= ContextsMax {
-		return next, rest.Errorf(rest.TooLarge, "The registry may have %d contexts: use one that exists, or delete all subjects of one.", ContextsMax)
-	}
 	var err error
 	if q.mode == stored.Importing {
 		err = e.checkFits(&next)

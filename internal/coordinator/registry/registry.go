@@ -26,7 +26,7 @@ type Options struct {
 	// Open gives the log of Topic, which this node leads.
 	Open func(model.Partition, model.LeaderEpoch) (coordinator.Log, error)
 	// Gate holds calls back while a restore point is taken, and Budget bounds the state's memory. Both may be nil.
-	// A write is charged to the user in its context (coordinator.WithUser).
+	// A write is charged to the user in its context (coordinator.WithUser); without a Budget, all users are one.
 	Gate   *partition.Gate
 	Budget *coordinator.Budget
 	Logger *slog.Logger
@@ -50,6 +50,8 @@ type Registry struct {
 	runtime *coordinator.Runtime[*state] // nil if Empty
 	parser  *parser
 	history func() history
+	// userBytesMax is BytesMax, except in tests.
+	userBytesMax int64
 }
 
 // New returns a registry that leads nothing yet.
@@ -61,13 +63,15 @@ func New(o Options) *Registry {
 		o.Seed = func() uint64 { return 0 }
 	}
 	past := func() history { return history{restores: o.Restores(), seed: o.Seed()} }
-	return &Registry{parser: newParser(o.Parse, o.SchemaTextBytes), history: past, runtime: coordinator.New(coordinator.Options[*state]{
+	r := &Registry{parser: newParser(o.Parse, o.SchemaTextBytes), history: past, userBytesMax: BytesMax}
+	r.runtime = coordinator.New(coordinator.Options[*state]{
 		Logger: o.Logger.With("component", "registry"), Open: o.Open, Gate: o.Gate, Budget: o.Budget,
-		New: func(model.Partition, model.LeaderEpoch) *state { return newState(rand.Text()) },
+		New: func(model.Partition, model.LeaderEpoch) *state { return newState(rand.Text(), r.userBytesMax) },
 		// Budget is charged one byte for each byte of a record's value, instead of coordinator.UsualWeight: the state is
 		// smaller than the records' JSON, and subjects with the same schema share its text.
 		Weight: func(coordinator.Record) int { return 1 },
-	})}
+	})
+	return r
 }
 
 // Empty returns a registry that answers for a cluster in which Topic does not exist. It is not run.
@@ -82,7 +86,7 @@ func (r *Registry) Elected(p model.Partition, epoch model.LeaderEpoch) { r.runti
 // Resigned implements coordinator.Elections.
 func (r *Registry) Resigned(p model.Partition) { r.runtime.Resigned(p) }
 
-// Stats are the figures of a registry. Schemas counts ids.
+// Stats are the figures of a registry. Schemas counts ids. Bytes is of all users, and BytesMax is the limit of one.
 type Stats struct {
 	Subjects, Versions, Schemas int
 	Bytes, BytesMax             int64
@@ -92,7 +96,7 @@ type Stats struct {
 func (r *Registry) Stats() (stats Stats) {
 	if r.runtime != nil {
 		r.runtime.Inspect(func(s *state) {
-			stats = Stats{Subjects: len(s.subjects), Versions: s.versions, Schemas: len(s.byID), Bytes: s.bytes, BytesMax: BytesMax}
+			stats = Stats{Subjects: len(s.subjects), Versions: s.versions, Schemas: len(s.byID), Bytes: s.shares.totalBytes(), BytesMax: r.userBytesMax}
 		})
 	}
 	return stats
@@ -108,7 +112,7 @@ func read[T any](ctx context.Context, r *Registry, look func(*state) (T, error))
 func write[T any](ctx context.Context, r *Registry, decide func(*edit) (T, error)) (result T, refusal error) {
 	var none T
 	if r.runtime == nil { // Empty: decide sees a blank state, and there is no log to append to
-		e := edit{state: newState("none")}
+		e := edit{state: newState("none", BytesMax)}
 		if result, refusal = decide(&e); refusal == nil && len(e.records) > 0 {
 			return none, ErrNoTopic
 		}

@@ -259,7 +259,7 @@ func TestLimits(t *testing.T) {
 	ok(h.load(false, at(avro("R"), "last", math.MaxInt32, math.MaxInt32)))
 	h.refused(h.try("last", avro("R", "x")), rest.NotPermitted)
 	h.refused(h.try("a", avro("S")), rest.NotPermitted)
-	h.runtime.Inspect(func(s *state) { s.bytes += BytesMax })
+	h.runtime.Inspect(func(s *state) { s.shares.bytes.Add(0, BytesMax) })
 	h.refused(h.try(":.c:a", avro("S")), rest.TooLarge)
 	h.purge("last")
 }
@@ -398,16 +398,6 @@ func TestALookUpParsesItsMetadataOnce(t *testing.T) {
 	if allocations > 5000 {
 		t.Errorf("%.0f allocations for 1,000 versions", allocations)
 	}
-}
-
-func TestContextsAreBounded(t *testing.T) {
-	h := start(t)
-	for i := range ContextsMax {
-		h.register(fmt.Sprintf(":.c%d:a", i), avro("R"))
-	}
-	h.refused(h.try(":.new:a", avro("R")), rest.TooLarge)
-	h.register(":.c0:b", avro("R"))
-	h.register("a", avro("R"))
 }
 
 func TestNothingIsRevealedBeforeItIsCommitted(t *testing.T) {

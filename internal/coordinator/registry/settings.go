@@ -18,7 +18,7 @@ func (s *state) inherited(kind stored.Kind, scope string) (entries []stored.Entr
 	context, _ := stored.Split(scope)
 	for _, from := range slices.Compact([]string{scope, stored.Join(context, ""), ""}) {
 		if e, found := s.settings[stored.Key{Kind: kind, Subject: from}]; found {
-			entries = append(entries, e)
+			entries = append(entries, e.Entry)
 		}
 	}
 	return entries

@@ -23,7 +23,7 @@ type state struct {
 
 	subjects map[string]*subject // those with versions
 	// settings has the entries that are no versions.
-	settings map[stored.Key]stored.Entry
+	settings map[stored.Key]ownedEntry
 	// highest is the highest id that each context has ever had.
 	highest map[string]int32
 
@@ -31,13 +31,26 @@ type state struct {
 	byID      map[contextID]*content
 	byGUID    map[stored.GUID][]*content
 	referrers map[stored.Key][]*content // what refers to a version
-	contexts  map[string]int            // how many versions each has
+	contexts  map[string]contextUse     // those with versions
 	versions  int
-	bytes     int64
+
+	ledger *coordinator.Ledger // knows the owners of records; it may be nil
+	shares shares
 
 	// exporting has the entries that existed when the newest export began, so that they are sorted once for all its pages. It
 	// serves older exports as well, and is nil after a last page.
 	exporting []place
+}
+
+// ownedEntry is an entry with the user whom it counts for.
+type ownedEntry struct {
+	stored.Entry
+	owner coordinator.Owner
+}
+
+type contextUse struct {
+	versions int
+	owner    coordinator.Owner
 }
 
 type contextID struct {
@@ -55,6 +68,7 @@ type version struct {
 	subject string
 	number  int32
 	deleted bool
+	owner   coordinator.Owner
 	*content
 }
 
@@ -69,6 +83,8 @@ type content struct {
 	// contractHash is the same for the metadata and the rules.
 	contractHash atomic.Uint64
 	users        []*version
+	// payer is whom its size counts for.
+	payer coordinator.Owner
 }
 
 // definition is what makes two schemas the same.
@@ -127,13 +143,16 @@ func (v *version) schema() rest.Schema {
 	return s
 }
 
-func newState(life string) *state {
+func newState(life string, userBytesMax int64) *state {
 	return &state{
-		life: life, subjects: map[string]*subject{}, settings: map[stored.Key]stored.Entry{}, highest: map[string]int32{},
+		life: life, subjects: map[string]*subject{}, settings: map[stored.Key]ownedEntry{}, highest: map[string]int32{},
 		byID: map[contextID]*content{}, byGUID: map[stored.GUID][]*content{}, referrers: map[stored.Key][]*content{},
-		contexts: map[string]int{},
+		contexts: map[string]contextUse{}, shares: newShares(userBytesMax),
 	}
 }
+
+// UseLedger implements coordinator.Reserving.
+func (s *state) UseLedger(l *coordinator.Ledger) { s.ledger = l }
 
 // Replay implements coordinator.Machine.
 func (s *state) Replay(r coordinator.Record) error {
@@ -141,7 +160,7 @@ func (s *state) Replay(r coordinator.Record) error {
 	if err != nil {
 		return err
 	}
-	if err := s.apply(e); err != nil {
+	if err := s.apply(e, s.ledger.OwnerOf(r.Key)); err != nil {
 		return fmt.Errorf("%v: %w", e.Key, err)
 	}
 	s.revision++
@@ -163,7 +182,7 @@ func (*state) Deadline() (time.Time, bool) { return time.Time{}, false }
 // entry returns the entry of a key, which is Removed if there is none.
 func (s *state) entry(k stored.Key) stored.Entry {
 	if e, found := s.settings[k]; found {
-		return e
+		return e.Entry
 	}
 	if v := s.version(k); v != nil {
 		return stored.SchemaEntry(v.schema())
@@ -194,22 +213,22 @@ func search(versions []*version, number int32) (int, bool) {
 
 var errIDTaken = errors.New("its id is that of another schema")
 
-// apply sets or removes an entry. If it fails, nothing has changed.
-func (s *state) apply(e stored.Entry) error {
+// apply sets or removes an entry of an owner. If it fails, nothing has changed.
+func (s *state) apply(e stored.Entry, owner coordinator.Owner) error {
 	if e.Kind == stored.KindSchema {
 		if !e.Removed {
-			return s.putVersion(e.Schema)
+			return s.putVersion(e.Schema, owner)
 		}
 		s.removeVersion(s.version(e.Key))
 		return nil
 	}
 	if old, found := s.settings[e.Key]; found {
-		s.bytes -= sizeOf(old)
+		s.shares.bytes.Add(old.owner, -sizeOf(old.Entry))
 		delete(s.settings, e.Key)
 	}
 	if !e.Removed {
-		s.settings[e.Key] = e
-		s.bytes += sizeOf(e)
+		s.settings[e.Key] = ownedEntry{e, owner}
+		s.shares.bytes.Add(owner, sizeOf(e))
 	}
 	if context, _ := stored.Split(e.Subject); e.HighestID > s.highest[context] {
 		s.highest[context] = e.HighestID
@@ -229,7 +248,7 @@ func sizeOf(e stored.Entry) int64 {
 	return size
 }
 
-func (s *state) putVersion(given *rest.Schema) error {
+func (s *state) putVersion(given *rest.Schema, owner coordinator.Owner) error {
 	guids, err := stored.GUIDsOf(given)
 	if err != nil {
 		return err
@@ -249,7 +268,7 @@ func (s *state) putVersion(given *rest.Schema) error {
 
 	c := s.byID[id]
 	if c == nil {
-		c = &content{contextID: id, guids: guids, definition: d}
+		c = &content{contextID: id, guids: guids, definition: d, payer: owner}
 		s.byID[id] = c
 		for _, guid := range guids {
 			s.byGUID[guid] = append(s.byGUID[guid], c)
@@ -259,14 +278,14 @@ func (s *state) putVersion(given *rest.Schema) error {
 			s.referrers[target] = append(s.referrers[target], c)
 		}
 		s.highest[context] = max(s.highest[context], c.id)
-		s.bytes += c.size()
+		s.shares.bytes.Add(c.payer, c.size())
 	}
 	sub := s.subjects[given.Subject]
 	if sub == nil {
 		sub = &subject{name: given.Subject}
 		s.subjects[sub.name] = sub
 	}
-	v := &version{subject: sub.name, number: given.Version, deleted: given.Deleted, content: c}
+	v := &version{subject: sub.name, number: given.Version, deleted: given.Deleted, owner: owner, content: c}
 	at, _ := search(sub.versions, v.number)
 	sub.versions, c.users = slices.Insert(sub.versions, at, v), append(c.users, v)
 	s.count(v, 1)
@@ -295,16 +314,23 @@ func (s *state) removeVersion(v *version) {
 	for _, r := range c.references {
 		unlist(s.referrers, stored.Target(v.subject, r), c)
 	}
-	s.bytes -= c.size()
+	s.shares.bytes.Add(c.payer, -c.size())
 }
 
 // count adds n, which is 1 or -1, of a version to the totals.
 func (s *state) count(v *version, n int) {
 	s.versions += n
-	s.bytes += int64(n * (entryBytes + len(v.subject)))
-	s.contexts[v.context] += n
-	if s.contexts[v.context] == 0 {
+	s.shares.bytes.Add(v.owner, int64(n*(entryBytes+len(v.subject))))
+	use, exists := s.contexts[v.context]
+	if !exists {
+		use.owner = v.owner
+		s.shares.addContext(v.context, use.owner, 1)
+	}
+	use.versions += n
+	s.contexts[v.context] = use
+	if use.versions == 0 {
 		delete(s.contexts, v.context)
+		s.shares.addContext(v.context, use.owner, -1)
 	}
 }
 

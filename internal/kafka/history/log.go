@@ -99,6 +99,16 @@ func (l *Log) Changes() []Change {
 	return list
 }
 
+// OlderBytes estimates the memory of all changes but the newest.
+func (l *Log) OlderBytes() (bytes int) {
+	const entryBytes = 200
+	for i := range len(l.entries) - 1 {
+		c := &l.entries[i]
+		bytes += entryBytes + len(c.Member) + len(c.Instance) + len(c.ClientID) + len(c.Host) + len(c.Detail)
+	}
+	return bytes
+}
+
 // Last returns a copy of the newest change, or nil.
 func (l *Log) Last() *Change {
 	if len(l.entries) == 0 {

@@ -34,7 +34,7 @@ func registryFamilies() []family {
 		held("chronik_registry_subjects", "Subjects in the schema registry.", func(r Registry) float64 { return float64(r.Subjects) }),
 		held("chronik_registry_versions", "Versions of all subjects.", func(r Registry) float64 { return float64(r.Versions) }),
 		held("chronik_registry_schemas", "Schemas, each of which has one id.", func(r Registry) float64 { return float64(r.Schemas) }),
-		held("chronik_registry_used_ratio", "The share of its size limit that the registry has used.",
+		held("chronik_registry_used_ratio", "The registry's size, divided by one user's limit. Nobody is refused below 1.",
 			func(r Registry) float64 { return float64(r.Bytes) / float64(r.BytesMax) }),
 	}
 }

@@ -1,6 +1,6 @@
 package rest
 
-// Usage is the response to GET /chronik/usage: how much a registry holds, and how much it may hold.
+// Usage is the response to GET /chronik/usage: how much a registry holds, and how much one user may hold.
 type Usage struct {
 	Subjects int   `json:"subjects"`
 	Versions int   `json:"versions"`

@@ -47,8 +47,8 @@ func checkSchemas(f *Facts, out *findings) {
 		out.unchecked("the schema registry was not read: "+f.SchemasErr.Error(), "The user needs DESCRIBE on the cluster.")
 	case used.Bytes*100 > used.BytesMax*schemasPercentMax:
 		out.add(Finding{
-			Status: Warning, What: fmt.Sprintf("the schema registry is at %d %% of its size limit", used.Bytes*100/max(used.BytesMax, 1)),
-			Meaning:  fmt.Sprintf("It has %d versions in %d subjects, and refuses new schemas at its limit.", used.Versions, used.Subjects),
+			Status: Warning, What: fmt.Sprintf("the schema registry is at %d %% of one user's size limit", used.Bytes*100/max(used.BytesMax, 1)),
+			Meaning:  fmt.Sprintf("It has %d versions in %d subjects, and refuses new schemas of a user at that limit.", used.Versions, used.Subjects),
 			Remedy:   "Delete unused subjects permanently, and look for a producer that keeps registering new schemas.",
 			Commands: run("chronik schema list"),
 		})

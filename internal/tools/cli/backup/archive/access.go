@@ -52,8 +52,8 @@ func (d Dir) ReadAccess(want AccessFile) (a Access, err error) {
 }
 
 // writeJSON writes and fsyncs a file that only the user can read, and returns its SHA-256.
-func (d Dir) writeJSON(name string, text []byte, bytesMax int) (string, error) {
-	if len(text) > bytesMax {
+func (d Dir) writeJSON(name string, text []byte, bytesMax int64) (string, error) {
+	if int64(len(text)) > bytesMax {
 		return "", fmt.Errorf("%s would have more than %d MiB; save less in one backup", name, bytesMax>>20)
 	}
 	file, err := os.OpenFile(d.path(name), os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)

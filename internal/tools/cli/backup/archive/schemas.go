@@ -10,7 +10,7 @@ import (
 const (
 	schemasName = "schemas.json"
 	// schemasBytesMax has room for the largest registry, with JSON's escapes.
-	schemasBytesMax = 1536 << 20
+	schemasBytesMax = 3 << 30
 )
 
 // SchemasFile describes the file with the entries of the schema registry.
