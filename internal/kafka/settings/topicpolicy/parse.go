@@ -184,8 +184,9 @@ func canonical(d *settings.Definition, value string) string {
 func (p Policy) checkConsistent() error {
 	for _, a := range p.rules {
 		for _, b := range p.rules {
-			if a.subject.Name == b.subject.Name && b.kind != "allowed" && !slices.ContainsFunc(a.values, b.admits) &&
-				(a.kind == "allowed" || a.kind == "min") {
+			// A total of 0 is meant to refuse every topic.
+			bounds := a.subject.Name == b.subject.Name || a.subject.Name == partitions && b.subject.Name == Total && b.values[0] != "0"
+			if bounds && b.kind != "allowed" && !slices.ContainsFunc(a.values, b.admits) && (a.kind == "allowed" || a.kind == "min") {
 				return fmt.Errorf("%s=%s contradicts %s=%s", a.name(), strings.Join(a.values, ","), b.name(), b.values[0])
 			}
 		}

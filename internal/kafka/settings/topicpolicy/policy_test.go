@@ -47,6 +47,7 @@ func TestBadPoliciesAreExplained(t *testing.T) {
 		"cleanup.policy.allowed=erase":                          "not one of compact, delete",
 		"local.retention.ms.max=-2":                             "stands for retention.ms",
 		"leader.replication.throttled.replicas.allowed=*":       "unknown rule",
+		"partitions.min=6 partitions.total.max=5":               "contradicts",
 		"retention.ms.min=-1 retention.ms.max=1d":               "contradicts",
 		"replication.factor.allowed=1 replication.factor.min=2": "contradicts",
 	} {
