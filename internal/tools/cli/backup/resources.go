@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,7 +90,11 @@ func (r *restorer) checkGroupsAndPolicies(ctx context.Context) error {
 // createResources creates each resource in one step. It goes on after a refusal.
 func (r *restorer) createResources(ctx context.Context, of kmsg.ConfigResourceType, all archive.Resources, noun string) (failure error) {
 	for _, name := range slices.Sorted(maps.Keys(all)) {
-		err := client.ConfigResources{Node: r.cluster.Seed(), Type: of}.Replace(ctx, name, all[name])
+		to := client.ConfigResources{Node: r.cluster.Seed(), Type: of}
+		err := to.Replace(ctx, name, all[name])
+		if of == kmsg.ConfigResourceTypeGroupConfig && errors.Is(err, kerr.InvalidConfig) {
+			err = setEach(ctx, to, name, all[name])
+		}
 		if err != nil && failure == nil {
 			failure = fmt.Errorf("%s %q: %w", noun, name, err)
 		}
@@ -100,7 +105,7 @@ func (r *restorer) createResources(ctx context.Context, of kmsg.ConfigResourceTy
 	return failure
 }
 
-// restoreGroupSettings only notes a failure. Another cluster may have other bounds, or lack a setting.
+// restoreGroupSettings only notes a failure. Another cluster may have other bounds, or lack a setting or a dead-letter topic.
 func (r *restorer) restoreGroupSettings(ctx context.Context, saved archive.Resources) {
 	err := r.dropExisting(ctx, kmsg.ConfigResourceTypeGroupConfig, saved, "groups' settings")
 	if err == nil {
@@ -109,4 +114,12 @@ func (r *restorer) restoreGroupSettings(ctx context.Context, saved archive.Resou
 	if err != nil {
 		r.env.Notef("Not all settings of groups are restored; the backup's manifest.json has them: %s", err)
 	}
+}
+
+// setEach sets a resource's settings one by one, so that one that is refused does not cost the others.
+func setEach(ctx context.Context, to client.ConfigResources, name string, values map[string]string) (failure error) {
+	for _, setting := range slices.Sorted(maps.Keys(values)) {
+		failure = cmp.Or(failure, to.Alter(ctx, name, map[string]*string{setting: new(values[setting])}))
+	}
+	return failure
 }
