@@ -63,7 +63,7 @@ test("nodes that differ, secrets, restarts, and a node that hangs", async ({ pag
   await page.getByRole("searchbox", { name: "Filter settings" }).fill("unclean");
   await button(page, "Edit unclean.leader.election.enable").click();
   await page.getByLabel("New value").selectOption("true");
-  await expect(page.getByRole("dialog")).toContainText("Elections ignore a value that is set for one node.");
+  await expect(page.getByRole("dialog")).toContainText("applies only while that node is the active controller");
   await submit(page, "Cancel");
   await edit(page, "log.retention.ms", "3d");
   await submit(page, "Apply");

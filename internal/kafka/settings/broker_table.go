@@ -98,9 +98,10 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 			"affects topics that are already deleted. It needs metadata.version 31."},
 	{Name: "errors.deadletterqueue.auto.create.topics.enable", Type: Boolean, Update: ClusterWide, Since: 31,
 		Default: "false", Lenient: true,
-		Doc: "Whether a share group's dead-letter topic is created when it is missing."},
+		Doc: "Whether a share group's dead-letter topic is created when it is missing, if its name has the prefix for such topics."},
 	{Name: "errors.deadletterqueue.topic.name.prefix", Type: String, Update: ClusterWide, Since: 31, Default: "dlq.", Lenient: true,
-		Doc: "The required prefix of a dead-letter topic's name; empty allows any name."},
+		Doc: "If set, the required prefix of a dead-letter topic's name; empty allows any name. " +
+			"If unset, a topic without the default prefix can be named too, once it exists and takes dead letters."},
 	{Name: "fetch.max.bytes", Type: Int, Default: "57671680", rule: atLeast(1024),
 		Doc: "The maximum number of bytes that one fetch returns, whatever the consumer asks for."},
 	{Name: "follower.replication.throttled.rate", Type: Long, Update: DynamicOnly, Since: 30, Default: "9223372036854775807",

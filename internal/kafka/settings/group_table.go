@@ -49,7 +49,7 @@ var groupTable = inScope(GroupScope, []Definition{
 	{Name: "share.renew.acknowledge.enable", Type: Boolean, Since: 31, Default: "true",
 		Doc: "Whether members may renew their locks on records."},
 	{Name: "share.retry.backoff.max.ms", Type: Int, Since: 33, Own: true, Default: "900000", rule: atLeast(1),
-		Doc: "The longest wait between two deliveries of a record, if share.retry.backoff.ms is set."},
+		Doc: "The longest wait between two deliveries of a record, if share.retry.backoff.ms is set. If unset, it is at least that."},
 	{Name: "share.retry.backoff.ms", Type: Int, Since: 33, Own: true, Default: "0", rule: atLeast(0),
 		Doc: "How long a record waits after its first failed delivery. The wait doubles with each further one. " +
 			"0: it is delivered again at once, as in Kafka."},

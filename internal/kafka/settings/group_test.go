@@ -91,7 +91,7 @@ func TestEachSettingReachesItsGroupValue(t *testing.T) {
 		})
 	f("errors.deadletterqueue.topic.name=d errors.deadletterqueue.copy.record.enable=true",
 		"errors.deadletterqueue.topic.name.prefix=", func(v *GroupValues) {
-			v.Share.DeadLetter = DeadLetter{Topic: "d", CopyRecord: true}
+			v.Share.DeadLetter = DeadLetter{Topic: "d", CopyRecord: true, PrefixRequired: true}
 		})
 	f("share.retry.backoff.ms=1000 share.retry.backoff.max.ms=5000 share.delivery.delay.ms=2000", "", func(v *GroupValues) {
 		v.Share.Backoff, v.Share.Delay = Backoff{s, 5 * s}, 2*s
@@ -190,6 +190,25 @@ func TestEveryBoundRefusesNewValuesAndCapsOldOnes(t *testing.T) {
 			}
 		}
 	}
+}
+
+func TestAFirstWaitIsNeverShortenedUnasked(t *testing.T) {
+	l := Layers{Group: pairs("share.retry.backoff.ms=3600000")}
+	if shown, _ := l.GroupSetting(backoffLongest); l.GroupValues().Share.Backoff.After(2) != time.Hour || shown.Value != "3600000" {
+		t.Errorf("%+v is used, and %s shown", l.GroupValues().Share.Backoff, shown.Value)
+	}
+	f := func(before, after string, refused bool) {
+		t.Helper()
+		if err := (Layers{Group: pairs(after)}).CheckGroupBounds(pairs(before)); (err != nil) != refused {
+			t.Errorf("from %q to %q: %v", before, after, err)
+		}
+	}
+	const first, longest = " share.retry.backoff.ms=", " share.retry.backoff.max.ms="
+	f("", first+"3600000", false)
+	f("", first+"5"+longest+"5", false)
+	f("", first+"6"+longest+"5", true)
+	f(longest+"5", first+"6"+longest+"5", false) // the script's next line raises the other
+	f(first+"6"+longest+"9", first+"3600000", false)
 }
 
 func TestWrongGroupSettingsAreNamed(t *testing.T) {

@@ -52,6 +52,19 @@ type ShareValues struct {
 // Backoff says how long a share group's records wait between deliveries. They do not wait if First is 0.
 type Backoff struct{ First, Max time.Duration }
 
+const (
+	backoffFirst   = "share.retry.backoff.ms"
+	backoffLongest = "share.retry.backoff.max.ms"
+)
+
+// backoffMax returns share.retry.backoff.max.ms. Its default never shortens a first wait that the group has set.
+func (l Layers) backoffMax() int64 {
+	if _, set := l.Group[backoffLongest]; set {
+		return l.number(backoffLongest)
+	}
+	return max(l.number(backoffLongest), l.number(backoffFirst))
+}
+
 // After returns the wait after a record's nth delivery has failed.
 func (b Backoff) After(deliveries int) time.Duration {
 	wait := b.First
@@ -69,12 +82,35 @@ func (b Backoff) Total(deliveryLimit int) (total time.Duration) {
 	return total
 }
 
+// The settings of a group for dead letters.
+const (
+	DeadLetterTopic = "errors.deadletterqueue.topic.name"
+	DeadLetterCopy  = "errors.deadletterqueue.copy.record.enable"
+)
+
 // DeadLetter says what happens to records that a share group rejects or has delivered too often (KIP-1191).
 type DeadLetter struct {
-	Topic      string // "": they are dropped
-	Prefix     string // the required prefix of Topic
-	CopyRecord bool
-	AutoCreate bool
+	Topic string // "": they are dropped
+	// Prefix is the brokers' prefix for dead-letter topics. Topic needs it only if it is set explicitly, which is
+	// PrefixRequired: a team that may create only topics of its own prefix could otherwise have none.
+	Prefix         string
+	PrefixRequired bool
+	CopyRecord     bool
+	AutoCreate     bool
+}
+
+// HasPrefix reports whether the topic's name begins with the brokers' prefix.
+func (d DeadLetter) HasPrefix() bool { return strings.HasPrefix(d.Topic, d.Prefix) }
+
+// Creates reports whether the brokers create the topic if it is missing.
+func (d DeadLetter) Creates() bool { return d.AutoCreate && d.HasPrefix() }
+
+func (l Layers) deadLetter() DeadLetter {
+	prefix, _ := l.BrokerSetting("errors.deadletterqueue.topic.name.prefix")
+	return DeadLetter{
+		Topic: l.text(DeadLetterTopic), Prefix: prefix.Value, PrefixRequired: prefix.Source != FromDefault,
+		CopyRecord: l.text(DeadLetterCopy) == "true", AutoCreate: l.text("errors.deadletterqueue.auto.create.topics.enable") == "true",
+	}
 }
 
 // StreamsValues holds the settings of a streams group (KIP-1071).
@@ -113,14 +149,9 @@ func (l Layers) GroupValues() GroupValues {
 			ReadCommitted: l.text("share.isolation.level") == "read_committed",
 			Renew:         l.text("share.renew.acknowledge.enable") != "false",
 			Reset:         reset,
-			Backoff:       Backoff{Milliseconds(l.number("share.retry.backoff.ms")), Milliseconds(l.number("share.retry.backoff.max.ms"))},
+			Backoff:       Backoff{Milliseconds(l.number(backoffFirst)), Milliseconds(l.backoffMax())},
 			Delay:         Milliseconds(l.number("share.delivery.delay.ms")),
-			DeadLetter: DeadLetter{
-				Topic:      l.text("errors.deadletterqueue.topic.name"),
-				Prefix:     l.text("errors.deadletterqueue.topic.name.prefix"),
-				CopyRecord: l.text("errors.deadletterqueue.copy.record.enable") == "true",
-				AutoCreate: l.text("errors.deadletterqueue.auto.create.topics.enable") == "true",
-			},
+			DeadLetter:    l.deadLetter(),
 		},
 		Streams: StreamsValues{
 			Membership:            l.membership("streams"),

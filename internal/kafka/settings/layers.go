@@ -140,6 +140,9 @@ func (l Layers) groupSetting(d *Definition) Effective {
 	if len(d.Fallbacks) == 0 {
 		e.Synonyms = append(e.Synonyms, Synonym{d.Name, d.Default, FromDefault})
 	}
+	if d.Name == backoffLongest && len(e.Synonyms) == 1 {
+		e.Synonyms[0].Value = strconv.FormatInt(l.backoffMax(), 10)
+	}
 	e.Value, e.Source = e.Synonyms[0].Value, e.Synonyms[0].Source
 	return e
 }

@@ -61,7 +61,7 @@ func (c call) alterAllowed(
 		if err := cmp.Or(c.checkGroupBounds(command, &r), c.checkMirroredRetention(command, &r)); err != nil {
 			return err
 		}
-		return c.checkDeadLetterRights(ctx, command, &r)
+		return c.checkDeadLetters(ctx, command, &r)
 	}
 	return checkThenApply(command.Resources, check, justError, func(allowed []controller.AlterResource) ([]error, error) {
 		command.Resources = allowed

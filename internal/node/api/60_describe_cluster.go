@@ -53,7 +53,11 @@ func (h *Handler) describeCluster(ctx context.Context, c call, r *kmsg.DescribeC
 	}
 	slices.SortFunc(resp.Brokers, func(a, b kmsg.DescribeClusterResponseBroker) int { return int(a.NodeID - b.NodeID) })
 	if q, ok := nodeinfo.ParseRequest(r); ok {
-		nodeinfo.PutReport(resp, c.report(q))
+		report := c.report(q)
+		if q.DeadLetters != nil {
+			report.DeadLetters = c.reportDeadLetters(ctx, q.DeadLetters)
+		}
+		nodeinfo.PutReport(resp, report)
 	}
 	return resp, nil
 }

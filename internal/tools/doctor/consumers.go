@@ -144,6 +144,7 @@ func quotedNames(summaries []*groups.Summary) (names []string) {
 func checkGroups(f *Facts, out *findings) {
 	unknownWorkload(f, out, "groups", f.GroupsErr, "The user needs DESCRIBE on all groups.")
 	checkDiscards(f, out)
+	checkDeadLetters(f, out)
 	report := func(finding Finding, is func(*groups.Summary) bool) {
 		matching := slices.DeleteFunc(slices.Clone(f.Groups), func(g *groups.Summary) bool { return !is(g) })
 		if len(matching) == 0 {
@@ -213,4 +214,25 @@ func checkDiscards(f *Facts, out *findings) {
 	finding.What = fmt.Sprintf("records have used up their deliveries and were dropped by %s (records: %d)",
 		some("share group", names), records)
 	out.add(finding)
+}
+
+// checkDeadLetters reports share groups whose dead-letter topics do not take their records. On a standby that is usual.
+func checkDeadLetters(f *Facts, out *findings) {
+	for _, status := range []Status{Warning, Note} {
+		var names, reasons, commands []string
+		for _, p := range f.DeadLetters {
+			if p.Mirrored == (status == Note) {
+				names, reasons = append(names, strconv.Quote(p.Group)), union(reasons, []string{p.Reason})
+				commands = append(commands, run("chronik group config list -- %s deadletter", p.Group)...)
+			}
+		}
+		if len(names) > 0 {
+			out.add(Finding{
+				Status: status, What: "dead letters are not written for " + some("share group", names),
+				Meaning:  "Records that are rejected or delivered too often leave no trace.",
+				Remedy:   "Remove the cause: " + strings.Join(reasons[:min(len(reasons), namedMax)], "; ") + ". Then check:",
+				Commands: commands[:min(len(commands), namedMax)],
+			})
+		}
+	}
 }

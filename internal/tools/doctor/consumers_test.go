@@ -31,6 +31,11 @@ func TestGroups(t *testing.T) {
 			c.Nodes[i].Report = &nodeinfo.Report{Discards: []nodeinfo.Discards{{Group: "g", Records: 3}}}
 		}
 	})
+	for status, mirrored := range map[Status]bool{Warning: false, Note: true} {
+		f(status, `not written for share group "g"`, func(c testFacts) {
+			c.DeadLetters = []nodeinfo.DeadLetterProblem{{Group: "g", Reason: "there is no topic", Mirrored: mirrored}}
+		})
+	}
 	f(Unchecked, "were not read", func(c testFacts) { c.GroupsErr = errors.New("no") })
 	facts := healthy()
 	facts.GroupsErr, facts.TransactionsErr = kerr.GroupAuthorizationFailed, kerr.TopicAuthorizationFailed

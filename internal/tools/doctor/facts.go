@@ -39,6 +39,8 @@ type Facts struct {
 	// Groups has only the groups whose lag has a cause to report.
 	Groups    []*groups.Summary
 	GroupsErr error
+	// DeadLetters has the share groups whose dead-letter topics do not take their records.
+	DeadLetters []nodeinfo.DeadLetterProblem
 	// Transactions are the open transactions of the nodes' Probe.Held.
 	Transactions    []transactions.OpenTransaction
 	TransactionsErr error

@@ -65,6 +65,9 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 	note(beyond, "the offset is beyond the end of the log, so the lag shows as 0. Consumers go on where auto.offset.reset says.")
 	note(waiting, "records wait for another delivery, because one has failed (records: %d). They are part of the lag, "+
 		"and the offset stays at the oldest of them.", g.Waiting)
+	if g.Type == Share {
+		e.Notes = append(e.Notes, c.DeadLetterWarnings(ctx, g.Group, nil)...)
+	}
 	holds, err := transactions.Identify(ctx, c.Cluster, blocked)
 	if err != nil {
 		note(unidentified, "an open transaction holds up consumers with isolation.level=read_committed. It is not known which: %v.", err)

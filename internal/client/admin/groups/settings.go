@@ -14,6 +14,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/configs"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
 
@@ -56,6 +57,20 @@ func (c Client) AlterSettings(ctx context.Context, id string, values map[string]
 		return fmt.Errorf("alter the settings of group %q: %w", id, err)
 	}
 	return nil
+}
+
+// DeadLetterWarnings says in a sentence why a group's dead letters are not written, if that is so, once it has got the values.
+func (c Client) DeadLetterWarnings(ctx context.Context, id string, values map[string]string) (sentences []string) {
+	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+	defer cancel()
+	problems, err := nodeinfo.DeadLetterQuery{Group: id, Set: values}.Ask(ctx, cmp.Or[kmsg.Requestor](c.Home, c.Cluster))
+	if err != nil {
+		return []string{fmt.Sprintf("It is not known whether the group's dead letters are written: %v.", err)}
+	}
+	for _, p := range problems {
+		sentences = append(sentences, p.Sentence())
+	}
+	return sentences
 }
 
 // Named returns the rows of some settings.

@@ -3,6 +3,7 @@ package deadletter
 import (
 	"cmp"
 	"errors"
+	"fmt"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -73,13 +74,22 @@ func (p *packer) recordFor(l *Letter, offset model.Offset) (r record.Record, err
 		}
 	}
 	r.Headers = l.headers(offset, r.Headers)
-	if record.HeaderSize+sizeOf(r) > p.bytesMax() {
-		r = record.Record{Headers: l.headers(offset, nil)}
-	}
-	if r.Key == nil && p.values.Compact {
-		return r, refusef("topic %s is compacted, and a letter has no key: set its cleanup.policy=delete", p.topic.Name)
+	if r = p.survivingCompaction(r, l, offset); record.HeaderSize+sizeOf(r) > p.bytesMax() {
+		r = p.survivingCompaction(record.Record{Headers: l.headers(offset, nil)}, l, offset)
 	}
 	return r, nil
+}
+
+// survivingCompaction gives a dead letter without a key one of its own, if the topic is compacted. It also gets a value,
+// since it would otherwise be a tombstone.
+func (p *packer) survivingCompaction(r record.Record, l *Letter, offset model.Offset) record.Record {
+	if p.values.Compact && r.Key == nil {
+		r.Key = fmt.Appendf(nil, "%s@%d", l.Source, offset)
+		if r.Value == nil {
+			r.Value = []byte{}
+		}
+	}
+	return r
 }
 
 func (p *packer) flush() error {

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -75,11 +76,26 @@ func TestLettersHaveACopyWhereThereIsOneThatFits(t *testing.T) {
 	}
 }
 
-func TestACompactedTopicGetsTheLettersWithAKey(t *testing.T) {
+func TestACompactedTopicGetsAKeyForEveryLetter(t *testing.T) {
 	p := newTestPacker(t)
 	p.values.Compact = true
-	if err := p.pack([]Letter{letter(0, 10, 13)}); !errors.Is(err, ErrRefused) || len(p.sent) != 2 {
+	err := p.pack([]Letter{letter(0, 11, 14)})
+	want := []string{"0 t-0@11=b t 0 11 g 5", "0 t-0@12= t 0 12 g 5", "0 k=d t 0 13 g 5", "0 t-0@14= t 0 14 g 5"}
+	if err != nil || !slices.Equal(p.sent, want) {
 		t.Errorf("%q, %v", p.sent, err)
+	}
+	if r, _ := p.recordFor(new(letter(0, 12, 12)), 12); r.Value == nil {
+		t.Error("a letter is a tombstone")
+	}
+}
+
+func TestHeadersFitTheSizeThatIsRequired(t *testing.T) {
+	name := strings.Repeat("n", 100)
+	l := Letter{Group: name, Source: model.TopicPartition{Topic: name, Partition: 999}, Deliveries: 25}
+	b := record.NewBuilder(record.BuildOptions{})
+	b.Append(0, nil, nil, l.headers(1<<40, nil)...)
+	if size := len(b.Build()); size > headersBytes {
+		t.Errorf("%d bytes", size)
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -24,9 +23,6 @@ var ErrRefused = errors.New("dead letters are refused")
 func refusef(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrRefused, fmt.Sprintf(format, args...))
 }
-
-// enableSetting is the topic setting that allows dead letters.
-const enableSetting = "errors.deadletterqueue.group.enable"
 
 // Writer writes letters. It may be used concurrently.
 type Writer struct {
@@ -62,29 +58,30 @@ func (w *Writer) Write(ctx context.Context, rules settings.DeadLetter, letters [
 // open finds or creates the topic. ErrRefused drops the dead letters, so it is returned only after a look at the
 // newest metadata.
 func (w *Writer) open(ctx context.Context, rules settings.DeadLetter) (destination, error) {
-	switch {
-	case strings.HasPrefix(rules.Topic, "__"):
-		return destination{}, refusef("errors.deadletterqueue.topic.name is %q, and must not begin with __", rules.Topic)
-	case !strings.HasPrefix(rules.Topic, rules.Prefix):
-		return destination{}, refusef("the name of topic %s does not begin with errors.deadletterqueue.topic.name.prefix, which is %q",
-			rules.Topic, rules.Prefix)
-	}
-	if to, err := w.find(w.Relay.Image(), rules.Topic); err == nil {
+	if to, _ := w.view(w.Relay.Image()).find(rules); to.topic != nil {
 		return to, nil
 	}
 	image, err := w.Relay.Newest(ctx)
 	if err != nil {
 		return destination{}, fmt.Errorf("look for topic %s: %w", rules.Topic, err)
 	}
-	if rules.AutoCreate && image.Topics.ByName(rules.Topic) == nil {
-		// The brokers' default may be to compact, and most letters have no key.
-		err := w.Create(ctx, rules.Topic, map[string]string{enableSetting: "true", "cleanup.policy": "delete"})
+	to, problem := w.view(image).find(rules)
+	if problem != nil && problem.Cause == Missing && rules.Creates() {
+		err := w.Create(ctx, rules.Topic, createdSettings())
 		image = w.Relay.Image()
 		if err != nil && image.Topics.ByName(rules.Topic) == nil {
 			return destination{}, creationError(rules.Topic, err)
 		}
+		to, problem = w.view(image).find(rules)
 	}
-	return w.find(image, rules.Topic)
+	if to.topic == nil {
+		return destination{}, refusef("%s", problem.Reason)
+	}
+	return to, nil
+}
+
+func (w *Writer) view(image *meta.Image) View {
+	return View{Image: image, Node: w.Relay.Node, Static: w.Static}
 }
 
 // ErrPolicy means that the dead-letter topic cannot be created until somebody acts. The dead letters wait for that.
@@ -100,22 +97,6 @@ func creationError(topic string, err error) error {
 		return fmt.Errorf("%w: %s", ErrPolicy, why.Message)
 	}
 	return fmt.Errorf("create topic %s: %w", topic, err)
-}
-
-func (w *Writer) find(image *meta.Image, name string) (destination, error) {
-	topic := image.Topics.ByName(name)
-	if topic == nil {
-		return destination{}, refusef(
-			"there is no topic %s: create it with %s=true, or set errors.deadletterqueue.auto.create.topics.enable", name, enableSetting)
-	}
-	values, err := image.TopicLayers(topic, w.Relay.Node, w.Static).TopicValues()
-	switch {
-	case err != nil:
-		return destination{}, refusef("topic %s: %v", name, err)
-	case !values.DeadLetters:
-		return destination{}, refusef("topic %s needs %s=true", name, enableSetting)
-	}
-	return destination{topic: topic, values: values}, nil
 }
 
 // read returns the batch at an offset.
@@ -140,7 +121,7 @@ func (w *Writer) send(ctx context.Context, topic *meta.Topic, p model.Partition,
 	})
 	switch {
 	case refused != nil:
-		return refusef("%v: raise max.message.bytes of topic %s", refused, topic.Name)
+		return refusef("topic %s: %v", topic.Name, refused)
 	case err != nil:
 		return fmt.Errorf("append to topic %s: %w", topic.Name, err)
 	}

@@ -38,14 +38,16 @@ func TestWhichTopicsTakeLetters(t *testing.T) {
 		}
 	}
 	f(settings.DeadLetter{Topic: "dlq.open", Prefix: "dlq."}, false, "<nil>")
-	f(settings.DeadLetter{Topic: "dlq.open", Prefix: "dead."}, true, "name.prefix")
+	f(settings.DeadLetter{Topic: "dlq.open", Prefix: "dead.", PrefixRequired: true}, true, "name.prefix")
+	f(settings.DeadLetter{Topic: "dlq.open", Prefix: "dead."}, false, "<nil>")
 	f(settings.DeadLetter{Topic: "__consumer_offsets"}, true, "must not begin")
 	f(settings.DeadLetter{Topic: "dlq.closed", AutoCreate: true}, true, "needs "+enableSetting)
-	f(settings.DeadLetter{Topic: "dlq.new"}, true, "auto.create.topics.enable")
+	f(settings.DeadLetter{Topic: "dlq.new"}, true, "there is no topic")
 	uncreated = wire.Errorf(kerr.InvalidTopicException, "collides")
 	f(settings.DeadLetter{Topic: "dlq_open", AutoCreate: true}, true, "collides")
 	uncreated = wire.Errorf(kerr.InvalidReplicationFactor, "too few brokers")
 	f(settings.DeadLetter{Topic: "dlq.new", AutoCreate: true}, false, "too few brokers")
+	f(settings.DeadLetter{Topic: "team.new", Prefix: "dlq.", AutoCreate: true}, true, "there is no topic")
 	uncreated = wire.Errorf(kerr.PolicyViolation, "too long")
 	f(settings.DeadLetter{Topic: "dlq.new", AutoCreate: true}, false, "the policy allows: too long")
 	unreachable = errors.New("no controller")

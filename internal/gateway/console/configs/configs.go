@@ -20,7 +20,7 @@ import (
 // nodeTimeout is how long the settings page of another node waits for that node.
 const nodeTimeout = 2 * time.Second
 
-// uncleanSetting can be set for a single node, but elections ignore that value.
+// uncleanSetting can be set for a single node, but that value applies only while the node is the active controller.
 const uncleanSetting = "unclean.leader.election.enable"
 
 // Routes returns the package's API routes.
@@ -103,6 +103,8 @@ func (o owner) definition(name string) *settings.Definition {
 func (o owner) explainDenial(err error, operation string) error {
 	switch {
 	case err == nil || endpoint.Status(err) != http.StatusForbidden:
+		return err
+	case o.Kind == configs.Group && errors.Is(err, kerr.TopicAuthorizationFailed): // it names the right on the dead-letter topic
 		return err
 	case o.Kind == configs.Topic || o.Kind == configs.Group:
 		return endpoint.Forbidden("You need the permission %s on this %s.", operation, o.Kind)

@@ -1,12 +1,14 @@
 package configs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/client/admin/configs"
+	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/settings"
@@ -44,8 +46,8 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 	}
 	e := &effect{Steps: []step{}, Effect: configs.Effect{Warnings: []string{}}}
 	if ch.Kind == configs.Node && d.Name == uncleanSetting {
-		e.Warn("Elections ignore a value that is set for one node. Set it for the cluster or for a topic.")
-		e.Note("The change is stored, and has no effect.")
+		e.Warn("A value for one node applies only while that node is the active controller. Set it for the cluster or for a topic.")
+		e.CheckSetting(d.Name, all[0].Value, ch.Value)
 		return e, nil
 	}
 	e.Note(ch.scopeNote(d))
@@ -66,6 +68,10 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 	if ch.Kind == configs.Topic && ch.Value != nil {
 		own := schemaclient.Over(c.Cluster.Broker(c.Node)) // the brokers use no external registry
 		e.Warnings = append(e.Warnings, schemaclient.Unchecked(ctx, own, ch.Name, map[string]string{d.Name: *ch.Value})...)
+	}
+	if d.Name == settings.DeadLetterTopic || d.Name == settings.DeadLetterCopy {
+		asked := groups.Client{Cluster: c.Cluster, Timeout: nodeTimeout, Home: c.Cluster.Broker(c.Node)}
+		e.Warnings = append(e.Warnings, asked.DeadLetterWarnings(ctx, ch.Name, map[string]string{d.Name: *cmp.Or(ch.Value, new(""))})...)
 	}
 	if h := inheritor(d); h != nil {
 		d = h

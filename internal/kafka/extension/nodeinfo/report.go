@@ -23,7 +23,8 @@ type Report struct {
 	Stalls  []Stall  `json:"stalls,omitempty"`
 	Store   *Store   `json:"store,omitempty"`
 
-	Connections *Connections `json:"connections,omitempty"`
+	Connections *Connections        `json:"connections,omitempty"`
+	DeadLetters []DeadLetterProblem `json:"dead_letters,omitempty"`
 	// Discards comes with Machine.
 	Discards []Discards `json:"discards,omitempty"`
 }

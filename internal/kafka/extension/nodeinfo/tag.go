@@ -28,6 +28,8 @@ type Request struct {
 	Store   bool `json:"store,omitempty"`
 	// Connections asks who is connected.
 	Connections *ConnectionQuery `json:"connections,omitempty"`
+	// DeadLetters asks which share groups' dead letters are not written.
+	DeadLetters *DeadLetterQuery `json:"dead_letters,omitempty"`
 	// Changes is how many of the newest changes are wanted.
 	Changes int `json:"changes,omitempty"`
 	// Topic limits Layout, Logs and Stalls to one topic. Moving limits Logs to partitions that are being reassigned.

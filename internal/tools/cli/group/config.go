@@ -81,6 +81,9 @@ func (s session) listSettings(ctx context.Context, id, text string, all bool) er
 	if err != nil {
 		return err
 	}
+	if found.Value(settings.DeadLetterTopic) != "" {
+		s.warnOfDeadLetters(ctx, id)
+	}
 	return s.printSettings(slices.DeleteFunc(slices.Clone(found), func(r configs.Setting) bool {
 		return !strings.Contains(r.Name, text) || r.Origin == configs.Default && text == "" && !all
 	}), waitsOf(found))
@@ -139,7 +142,16 @@ func (s session) alterSettings(ctx context.Context, id string, values map[string
 		s.env.Notef("The delay counts from the records' timestamps, so one that is dated in the future holds back all after it. " +
 			"Give the topics message.timestamp.type=LogAppendTime.")
 	}
+	if changed("errors.deadletterqueue.") {
+		s.warnOfDeadLetters(ctx, id)
+	}
 	return s.printSettings(found.Named(names...), nil)
+}
+
+func (s session) warnOfDeadLetters(ctx context.Context, id string) {
+	for _, warning := range s.groups.DeadLetterWarnings(ctx, id, nil) {
+		s.env.Notef("%s", warning)
+	}
 }
 
 // waitsOf says how long a share group's records wait, if they do.

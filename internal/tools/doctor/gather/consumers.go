@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/tools/doctor"
 )
@@ -53,7 +54,8 @@ func Consumers(ctx context.Context, o client.Options, f *doctor.Facts, skip []st
 	if !doctor.Skips(skip, doctor.GroupsName) {
 		listed, failures := groups.Client{Cluster: c, Timeout: o.Timeout}.List(ctx, nodes, groups.ListOptions{Lag: true})
 		f.Groups = slices.DeleteFunc(listed, func(g *groups.Summary) bool { return g.LagCauses == insight.LagCauses{} })
-		f.GroupsErr = cmp.Or(failures...)
+		f.DeadLetters, err = nodeinfo.DeadLetterQuery{}.Ask(ctx, c)
+		f.GroupsErr = cmp.Or(append(failures, err)...)
 	}
 	mayHaveMirrors := func(n doctor.Node) bool { return n.Report != nil } // Kafka and releases before 0.4 send no report
 	if !doctor.Skips(skip, doctor.MirrorsName) && slices.ContainsFunc(f.Nodes, mayHaveMirrors) {

@@ -74,6 +74,9 @@ func (t *Target) Make(ctx context.Context, declared manifest.Objects) (*Plan, er
 	if err := t.check(ctx, p); err != nil {
 		return nil, err
 	}
+	if err := t.checkDeadLetters(ctx, p, declared); err != nil {
+		return nil, err
+	}
 	return p, t.addConsequences(ctx, p)
 }
 

@@ -50,7 +50,7 @@ func (t *Target) validate(ctx context.Context, p *Plan) (problems manifest.Probl
 	for _, step := range p.Steps {
 		byOldPolicy := policiesChange && errors.Is(step.err, kerr.PolicyViolation) && strings.Contains(step.err.Error(), "violates the policy for")
 		least, _ := strconv.Atoi(strings.TrimSpace(step.want.Settings[minInsyncReplicas])) // 0 unless it is set
-		if step.err != nil && !byOldPolicy {
+		if step.err != nil && !byOldPolicy && !p.awaitsDeadLetterTopic(step) {
 			problems = append(problems, step.want.Problemf("%v", step.err))
 		} else if step.phase == removeReplicas && least > int(step.want.Replicas) {
 			problems = append(problems, step.want.Problemf("%s is %d, which %d replicas cannot meet", minInsyncReplicas, least, step.want.Replicas))

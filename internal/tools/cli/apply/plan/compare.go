@@ -62,7 +62,12 @@ func compare(declared manifest.Objects, observed *state, resetPasswords bool) (*
 			c.problems = append(c.problems, want.Problemf("%v", why))
 		}
 	}
-	slices.SortStableFunc(c.Steps, func(a, b *Step) int { return cmp.Compare(a.phase, b.phase) })
+	slices.SortStableFunc(c.Steps, func(a, b *Step) int {
+		if a.phase == alterSettings && b.phase == alterSettings { // topics come first, since a group may name one for its dead letters
+			return cmp.Compare(slices.Index(manifest.Kinds(), a.Kind), slices.Index(manifest.Kinds(), b.Kind))
+		}
+		return cmp.Compare(a.phase, b.phase)
+	})
 	return c.Plan, c.problems.Err()
 }
 
