@@ -93,7 +93,6 @@ func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 		"log.segment.delete.delay.ms":              1000, "log.cleaner.delete.retention.ms": 1000,
 		"log.roll.ms":                             cluster["internal-segment-ms"],
 		"replica.lag.time.max.ms":                 cluster["lag-ms"],
-		"producer.id.expiration.ms":               cluster["producer-expiration-ms"],
 		"log.flush.offset.checkpoint.interval.ms": cluster["checkpoint-ms"],
 		"log.dir.reserve.bytes":                   cluster["reserve-kib"] << 10,
 	}
@@ -111,6 +110,9 @@ func configure(id int, cluster arguments, s *store) (*config.Config, error) {
 			"log.retention.check.interval.ms": cluster["retention-check-ms"], // it also paces evictions
 			"delete.topic.grace.ms":           cluster["grace-ms"],
 		})
+	}
+	if after := cluster["producer-expiration-ms"]; after > 0 { // otherwise idle producers give way to new ones
+		values["producer.id.expiration.ms"] = after
 	}
 	if states := cluster["producer-states"]; states > 0 {
 		values["producer.state.max.bytes.per.user"] = states * storage.ProducerStateBytes

@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -105,10 +106,14 @@ func (p *producer) next(to *partition) *record.Producer {
 	return &record.Producer{ID: model.ProducerID(p.id), Epoch: model.ProducerEpoch(p.epoch), BaseSequence: model.Sequence(p.sequences[to])}
 }
 
+// producerIdleMin is how long a node remembers a producer at least, if producer.id.expiration.ms is not set.
+const producerIdleMin = 10 * time.Minute
+
 // remembered reports whether every replica must still have the producer state of a batch, for at least one more
 // request.
 func (w *world) remembered(b *batch) bool {
-	return !b.forgotten && time.Since(b.sent)+timestampJitter+clientTimeout < w.cluster.duration("producer-expiration-ms")
+	kept := cmp.Or(w.cluster.duration("producer-expiration-ms"), producerIdleMin)
+	return !b.forgotten && time.Since(b.sent)+timestampJitter+clientTimeout < kept
 }
 
 // noRoomForProducer reports whether err may come from the scenario's limit on the states of producers.

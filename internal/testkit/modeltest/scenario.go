@@ -150,6 +150,9 @@ func Generate(seed uint64) Scenario {
 	}
 	if s.cluster.args["mirrored"] == 0 && g.rand.IntN(8) == 0 { // a mirror would pause for good
 		s.cluster.args["producer-states"] = 1 + g.rand.IntN(4)
+		if s.cluster.args["producer-expiration-ms"] > int(producerIdleMin.Milliseconds()) {
+			s.cluster.args["producer-expiration-ms"] = 0 // as a default, which lets the nodes reclaim the room
+		}
 	}
 	if g.rand.IntN(4) == 0 {
 		for range 1 + len(s.steps)/16 {
