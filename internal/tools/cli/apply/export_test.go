@@ -396,6 +396,22 @@ func TestARegistryThatHasGivenTheIDsGetsTheSameReferences(t *testing.T) {
 	}
 }
 
+func TestASchemaFromAnotherRegistryKeepsItsText(t *testing.T) {
+	t.Parallel()
+	for _, text := range []string{
+		`{ "type": "fixed", "name": "F", "size": 8 }`, `{"type":"record","name":"R","fields":[{"name":"a","type":"int","default":"x"}]}`,
+	} {
+		source, target := newSite(t), newSite(t)
+		entry := stored.SchemaEntry(rest.Schema{Subject: "s", Version: 1, ID: 1, Text: text})
+		source.registry("POST", "/chronik/import", stored.Import{Entries: []stored.Entry{entry}})
+		file, _ := source.run(0, "", "export")
+		target.apply(file)
+		if differences := source.facts().Differences(target.facts()); len(differences) > 0 {
+			t.Errorf("%s: %q", text, differences)
+		}
+	}
+}
+
 func TestAnExportedSubjectCanBeEditedAndAppliedAgain(t *testing.T) {
 	t.Parallel()
 	source, target := newSite(t), newSite(t)

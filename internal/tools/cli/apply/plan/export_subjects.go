@@ -13,6 +13,8 @@ import (
 
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/client/schemacopy"
+	"github.com/chronik/chronik/internal/schema"
+	"github.com/chronik/chronik/internal/schema/formats"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/tools/cli/apply/manifest"
@@ -56,7 +58,7 @@ func (e *exporter) exportSubjects(ctx context.Context) error {
 	}
 	subjects := e.objects.Of(manifest.Subject)
 	e.linkSubjects(subjects)
-	if keepsIDs(subjects) {
+	if registrationSuffices(ctx, subjects) {
 		for _, o := range subjects {
 			o.Schema.Version, o.Schema.ID = 0, 0
 		}
@@ -127,9 +129,9 @@ func (e *exporter) linkSubjects(subjects []*manifest.Object) {
 	}
 }
 
-// keepsIDs reports whether subjects get their versions and ids just by being registered in an empty registry, in the order of
-// readDeclared. The file then needs neither.
-func keepsIDs(subjects []*manifest.Object) bool {
+// registrationSuffices reports whether subjects get their versions, ids and texts just by being registered in an empty registry, in
+// the order of readDeclared. The file then needs no numbers.
+func registrationSuffices(ctx context.Context, subjects []*manifest.Object) bool {
 	declared, given := newSubjects(subjects), map[string]int32{}
 	var keeps func(s *subject) bool
 	keeps = func(s *subject) bool {
@@ -144,8 +146,22 @@ func keepsIDs(subjects []*manifest.Object) bool {
 		within, _ := stored.Split(o.Name)
 		given[within]++
 		s.ready = o.Schema.ID == given[within] && o.Schema.Version == 1 &&
-			len(o.History)+len(o.Schema.GUID)+len(o.Schema.Metadata)+len(o.Schema.RuleSet) == 0
+			len(o.History)+len(o.Schema.GUID)+len(o.Schema.Metadata)+len(o.Schema.RuleSet) == 0 && declared.keepsText(ctx, o)
 		return s.ready
 	}
 	return !slices.ContainsFunc(subjects, func(o *manifest.Object) bool { return !keeps(declared.latest(o.Name)) })
+}
+
+// keepsText reports whether a registry would take a schema whose references are all declared, and store its very text. It may
+// have been imported from another.
+func (all subjects) keepsText(ctx context.Context, o *manifest.Object) bool {
+	imports, err := stored.Imports(o.Name, o.Schema.Type, o.Schema.References, func(to stored.Key) *rest.Schema { return &all.byKey[to].want.Schema })
+	if err != nil {
+		return false
+	}
+	parsed, err := formats.Parse(ctx, schema.Source{Format: o.Schema.Type, Text: o.Schema.Text, Imports: imports})
+	if checker, is := parsed.(schema.DefaultsChecker); is && err == nil {
+		err = checker.CheckDefaults()
+	}
+	return err == nil && parsed.Print(schema.Stored) == o.Schema.Text
 }
