@@ -48,7 +48,7 @@ type entry struct {
 	References    []map[string]any `yaml:"references,omitempty"`
 	Metadata      text             `yaml:"metadata,omitempty"`
 	RuleSet       text             `yaml:"rule_set,omitempty"`
-	Text          text             `yaml:"text,omitempty"`
+	Text          block            `yaml:"text,omitempty"`
 	History       []*entry         `yaml:"history,omitempty"`
 }
 
@@ -63,7 +63,7 @@ func (s scalar) MarshalYAML() (any, error) {
 	return text(s).node(), nil
 }
 
-// text is a name, or a string that may have several lines.
+// text is a name, or another string.
 type text string
 
 // MarshalYAML implements yaml.Marshaler.
@@ -74,15 +74,25 @@ func (t text) node() *yaml.Node {
 	const first, others = "abcdefghijklmnopqrstuvwxyz_", "0123456789.@/=:-"
 	n, lower := &yaml.Node{Kind: yaml.ScalarNode, Tag: "!!str", Value: string(t)}, strings.ToLower(string(t))
 	switch {
-	case printable.Lines(n.Value) != n.Value || strings.TrimLeft(n.Value, " \t\n") != n.Value: // the library would break a block
+	case printable.Text(n.Value) != n.Value:
 		n.Style = yaml.DoubleQuotedStyle
-	case strings.Contains(n.Value, "\n"):
-		n.Style = yaml.LiteralStyle
 	case strings.IndexAny(lower, first) != 0 || strings.Trim(lower, first+others) != "" ||
 		slices.Contains([]string{"y", "n", "yes", "no", "on", "off", "true", "false", "null"}, lower):
 		n.Style = yaml.SingleQuotedStyle
 	}
 	return n
+}
+
+// block is a schema, whose lines are written as lines.
+type block string
+
+// MarshalYAML implements yaml.Marshaler. The library would break a block that begins with white space.
+func (b block) MarshalYAML() (any, error) {
+	n := text(b).node()
+	if strings.Contains(n.Value, "\n") && printable.Lines(n.Value) == n.Value && strings.TrimLeft(n.Value, " \t\n") == n.Value {
+		n.Style = yaml.LiteralStyle
+	}
+	return n, nil
 }
 
 func scalars(settings map[string]string) map[text]scalar {
@@ -194,7 +204,7 @@ func subjectEntry(o *Object) entry {
 func versionEntry(s rest.Schema) entry {
 	e := entry{
 		Version: s.Version, ID: s.ID, GUID: text(s.GUID), Deleted: s.Deleted, Type: strings.ToLower(string(s.Format())),
-		Metadata: text(s.Metadata), RuleSet: text(s.RuleSet), Text: text(s.Text),
+		Metadata: text(s.Metadata), RuleSet: text(s.RuleSet), Text: block(s.Text),
 	}
 	for _, r := range s.References {
 		ref := map[string]any{"name": text(r.Name), "subject": text(r.Subject)}
