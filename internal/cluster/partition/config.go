@@ -1,6 +1,8 @@
 package partition
 
 import (
+	"strconv"
+
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -9,9 +11,38 @@ import (
 
 // valuesOf returns the settings of a topic on this node.
 func (h *host) valuesOf(image *meta.Image, topic *meta.Topic) (settings.TopicValues, error) {
-	values, err := image.TopicLayers(topic, h.node, h.options.Static).TopicValues()
-	values.HeldBytesMax = h.options.HeldBytesMax
+	layers := image.TopicLayers(topic, h.node, h.options.Static)
+	values, err := layers.TopicValues()
+	values.HeldBytesMax = heldBytesMax(h.options.HeldBytesMax, layers, &values)
 	return values, err
+}
+
+// heldBytesMax returns how much of a topic's batch may be in memory in one piece. derived is what the node's memory allows
+// for each of several pieces, or 0 for no limit.
+//
+// A topic that only checks a batch as a stream holds one piece, which may be twice as large. A size that somebody has set raises
+// the limit: that of a node to any value, and that of a topic as far as for one piece, since a tenant may have set it.
+func heldBytesMax(derived int64, layers settings.Layers, v *settings.TopicValues) int64 {
+	if derived == 0 {
+		return 0
+	}
+	most, onePiece := derived, 2*derived
+	if !v.Compact && !v.Validation.Enabled() && v.CompressionType == "producer" {
+		most = onePiece
+	}
+	for _, name := range [...]string{"max.decompressed.message.bytes", "max.message.bytes"} {
+		setting, _ := layers.TopicSetting(name)
+		for _, given := range setting.Synonyms {
+			size, _ := strconv.ParseInt(given.Value, 10, 64) // it was checked when it was set
+			if given.Source == settings.FromTopic {
+				size = min(size, onePiece)
+			}
+			if given.Source != settings.FromDefault {
+				most = max(most, size)
+			}
+		}
+	}
+	return most
 }
 
 // logConfig returns the settings of a topic's logs.

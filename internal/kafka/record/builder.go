@@ -162,7 +162,14 @@ func (b *Builder) append(delta int32, ts model.Timestamp, key, value []byte, hea
 	buf = appendVarint(buf, tsDelta)
 	buf = appendVarint(buf, int64(delta))
 	buf = appendBytes(buf, key)
-	buf = appendBytes(buf, value)
+	if b.isTooLargeToHold(len(value)) {
+		b.buf = appendVarint(buf, int64(len(value)))
+		b.deflate()
+		b.deflater.compress(value)
+		buf, b.deflatedBytes = b.buf, b.deflatedBytes+len(value)
+	} else {
+		buf = appendBytes(buf, value)
+	}
 	if encoded != nil {
 		buf = append(buf, encoded...)
 	} else {
@@ -176,9 +183,14 @@ func (b *Builder) append(delta int32, ts model.Timestamp, key, value []byte, hea
 	b.buf = buf
 	b.last = delta
 	b.count++
-	if len(buf) > builderBytesMax && b.options.Codec != CodecNone && !b.options.OnlyIfSmaller {
+	if b.isTooLargeToHold(len(buf)) {
 		b.deflate()
 	}
+}
+
+// isTooLargeToHold reports whether so many bytes are compressed at once, instead of waiting for Build.
+func (b *Builder) isTooLargeToHold(bytes int) bool {
+	return bytes > builderBytesMax && b.options.Codec != CodecNone && !b.options.OnlyIfSmaller
 }
 
 // deflate compresses the records in buf, and empties it.

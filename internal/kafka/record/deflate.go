@@ -38,7 +38,8 @@ type encoder interface {
 // deflater compresses one stream onto the end of a slice.
 type deflater struct {
 	out     []byte
-	encoder encoder // nil for Snappy, whose blocks are independent
+	codec   Codec
+	encoder encoder // nil without compression, and for Snappy, whose blocks are independent
 	pool    *sync.Pool
 }
 
@@ -59,8 +60,10 @@ func appendCompressed(dst []byte, codec Codec, level int, src []byte) []byte {
 }
 
 func newDeflater(dst []byte, codec Codec, level int) *deflater {
-	d := &deflater{out: dst}
+	d := &deflater{out: dst, codec: codec}
 	switch codec {
+	case CodecNone:
+		return d
 	case CodecSnappy:
 		d.out = append(dst, xerialHeader...)
 		return d
@@ -85,12 +88,15 @@ func (d *deflater) Write(p []byte) (int, error) {
 
 // compress adds src to the stream.
 func (d *deflater) compress(src []byte) {
-	if d.encoder == nil {
+	switch d.codec {
+	case CodecNone:
+		d.out = append(d.out, src...)
+	case CodecSnappy:
 		d.out = xerial.Encode(d.out, src)
-		return
+	default:
+		_, err := d.encoder.Write(src)
+		mustCompress(err)
 	}
-	_, err := d.encoder.Write(src)
-	mustCompress(err)
 }
 
 // finish ends the stream, and returns the slice with it.

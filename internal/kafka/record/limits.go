@@ -13,8 +13,8 @@ type Limits struct {
 	// DecompressedBytesMaxDefault. Memory in use stays far below it: records are read as a
 	// stream, and only the largest one is in memory as a whole (in Reader).
 	DecompressedBytesMax int
-	// HeldBytesMax limits how much of a compressed batch is in memory in one piece: a record, a codec's window, or all
-	// records for another codec. 0 means no limit.
+	// HeldBytesMax limits how much of a compressed batch is in memory in one piece: a record, a codec's window or block, or
+	// the result of Recompress. 0 means no limit.
 	HeldBytesMax int64
 	// SkipHeaders has a Reader check headers without listing them. A list takes up to twenty times
 	// their bytes, so one that would exceed DecompressedBytesMax is ErrTooLarge.
@@ -33,6 +33,8 @@ type Rules struct {
 	Limits
 	// RequireKeys refuses null keys (a compacted topic).
 	RequireKeys bool
+	// RequireHeld refuses a record that a Reader with the same limits could not hold (a compacted topic).
+	RequireHeld bool
 	// ByCoordinator accepts what only a coordinator may write: control batches, and batches with a
 	// producer and no sequence number.
 	ByCoordinator bool

@@ -22,7 +22,8 @@ func (l Limits) heldBytesMax() int64 {
 type heldError int64
 
 func (e heldError) Error() string {
-	return fmt.Sprintf("%v: this node has the memory for %d MiB of a batch at a time; send smaller batches, or give it more",
+	return fmt.Sprintf("%v: this node has the memory for %d MiB of a batch in one piece; send less, or set "+
+		"max.decompressed.message.bytes: that of a topic allows up to a quarter of the memory, and that of the node any size",
 		ErrTooLarge, int64(e)>>20)
 }
 
@@ -30,16 +31,18 @@ func (heldError) Unwrap() error { return ErrTooLarge }
 
 // tooLarge returns the error for a stream that has ended with ErrTooLarge.
 func (l Limits) tooLarge(cause error) error {
-	if held := heldError(l.heldBytesMax()); l.decompressedBytesMax() == int64(held) || errors.Is(cause, held) {
+	if held, ok := errors.AsType[heldError](cause); ok {
 		return held
 	}
 	return fmt.Errorf("%d bytes: %w", l.decompressedBytesMax(), ErrTooLarge)
 }
 
-// Whole returns the limits for a batch whose records will all be in memory together.
-func (l Limits) Whole() Limits {
-	l.DecompressedBytesMax = int(min(l.decompressedBytesMax(), l.heldBytesMax()))
-	return l
+// tooLarge is Limits.tooLarge for a producer, whose limit is a setting.
+func (r Rules) tooLarge(cause error) error {
+	if held, ok := errors.AsType[heldError](cause); ok {
+		return held
+	}
+	return fmt.Errorf("max.decompressed.message.bytes is %d: %w", r.decompressedBytesMax(), ErrTooLarge)
 }
 
 // How much one byte can expand.
@@ -55,10 +58,10 @@ func (b Batch) StreamBytes(l Limits) int64 {
 func (b Batch) WholeBytes(l Limits) int64 {
 	const copies, measuredMin = 3, 4 << 20 // a window that has just doubled, and the output
 	content, _ := b.extent()
-	limit := l.Whole().decompressedBytesMax()
+	limit := min(l.decompressedBytesMax(), l.heldBytesMax())
 	if content > measuredMin && b.Attributes().Codec() == CodecGzip {
 		content = 0 // unless it can be read
-		if f, err := openInflater(CodecGzip, b.Payload(), l.Whole()); err == nil {
+		if f, err := openInflater(CodecGzip, b.Payload(), l); err == nil {
 			content, _ = io.CopyN(io.Discard, f.out, limit) // whoever reads it meets the same error
 			f.release(&cursor{buf: f.window})
 		}

@@ -115,7 +115,7 @@ func (r *Reader) finish() error {
 
 func (r *Reader) fail(p problem) error {
 	switch err := r.cursor.failure(); {
-	case p == problemRoom:
+	case r.room != nil && r.room.err != nil:
 		r.err = r.room.err
 	case p == problemHeaders:
 		r.err = fmt.Errorf("record %d: %s: %w", r.next, p, ErrTooLarge)

@@ -2,7 +2,7 @@ package record
 
 import "fmt"
 
-// problemRoom stands for the error in room.
+// problemRoom stands for the error in room, or in the cursor.
 const problemRoom problem = "there is no memory for it"
 
 // room is the memory of a Reader whose caller accounts for it.
@@ -20,14 +20,22 @@ func (b Batch) RecordsWithin(l Limits, reserve func(bytes int) error) (*Reader, 
 		return nil, err
 	}
 	m := &room{reserve: reserve}
-	if !m.enlarge(&m.codec, int(min(b.StreamBytes(l), l.decompressedBytesMax()))) {
+	first := min(b.StreamBytes(l), l.decompressedBytesMax())
+	if b.Attributes().Codec() == CodecZstd { // its reader asks for more when it needs it
+		first = min(first, zstdFirstWindowMax)
+	}
+	if !m.enlarge(&m.codec, int(first)) {
 		return nil, m.err
 	}
 	r, err := b.Records(l)
-	if err == nil {
-		r.room = m
+	if err != nil {
+		return nil, err
 	}
-	return r, err
+	r.room = m
+	if r.flate != nil {
+		r.flate.zstd.room = m
+	}
+	return r, nil
 }
 
 // enlarge makes one of the room's parts at least that large.

@@ -35,7 +35,9 @@ func (b Batch) Inspect(r Rules) (Summary, error) {
 	s := scan{rules: r, batch: b, appended: b.Attributes().LogAppendTime()}
 	if codec := b.Attributes().Codec(); codec != CodecNone {
 		f, err := openInflater(codec, b.Payload(), r.Limits)
-		if err != nil {
+		if errors.Is(err, ErrTooLarge) {
+			return Summary{}, r.tooLarge(err)
+		} else if err != nil {
 			return Summary{}, err
 		}
 		s.cursor = f.cursor()
@@ -170,6 +172,10 @@ func (s *scan) record(index int32) problem {
 	}
 	if s.consumed() != end {
 		return "its length is not that of its fields"
+	}
+	if s.in != nil && s.rules.RequireHeld && int64(length) > s.heldMax {
+		s.err = heldError(s.heldMax)
+		return problemRoom
 	}
 	return ""
 }

@@ -2,6 +2,8 @@ package record
 
 import (
 	"bytes"
+	"cmp"
+	"errors"
 	"fmt"
 	"io"
 
@@ -13,52 +15,73 @@ const (
 	// keep: that of the default level is 2 MiB. Larger ones get a decoder of their
 	// own.
 	zstdPooledWindowMax = 2 << 20
+	// zstdFirstWindowMax is the largest window that a frame gets before it has shown a need for more: that of level 19.
+	zstdFirstWindowMax = 8 << 20
 	// zstdWindowMin is what a window is never made smaller than: one block.
 	zstdWindowMin = zstdBlockBytesMax
 
 	// From RFC 8878.
 	zstdBlockBytesMax    = 128 << 10
 	zstdBlockHeaderSize  = 3
-	zstdWindowPos        = 5 // of the window descriptor, where there is one
+	zstdWindowPos        = 5      // of the window descriptor, where there is one
+	zstdSingleSegment    = 1 << 5 // in the byte before: the window is the content, and has no descriptor
 	zstdWindowExponent   = 10
 	zstdWindowDescriptor = 0xff // the largest
 )
 
 // zstdReader decompresses a stream. A decoder allocates the window that a frame claims. Kafka's
-// level 22 claims 128 MiB for a batch of ten records, and so could thirty bytes from anyone. But
-// no match reaches back beyond the frame's beginning, so a window never needs to be larger than
-// the content. The headers of the blocks limit the size of the content; if that is less than the
-// claim, the window in the frame's header is replaced.
+// level 22 claims 128 MiB for a batch of ten records, and so could thirty bytes from anyone. So
+// the window in the frame's header is replaced by a smaller one, with which the decoder either
+// gives the same bytes or fails at a match that reaches further back. Then the window is doubled,
+// and the frame is decoded again.
+//
+// No match reaches back beyond the frame's beginning, so a window never needs to be larger than
+// the content. The headers of the blocks tell only a bound of that: high levels cut small blocks.
 type zstdReader struct {
 	pooled *zstd.Decoder // nil: none yet
 	own    *zstd.Decoder // for one batch; nil: pooled is in use
+
+	src     *bytes.Reader // over payload
+	payload []byte
+	header  zstd.Header
+	// window is that of the decoder, enough is one with which no match fails, and heldMax is the largest that is allowed.
+	window, enough, heldMax uint64
+	read                    int64 // what Read has returned
+	room                    *room // nil: nobody accounts for the window
 }
 
-func (z *zstdReader) reset(src *bytes.Reader, payload []byte, l Limits) error {
-	var h zstd.Header
-	if err := h.Decode(payload); err != nil {
+func (z *zstdReader) reset(src *bytes.Reader, payload []byte, l Limits) (err error) {
+	z.src, z.payload, z.heldMax, z.read = src, payload, uint64(l.heldBytesMax()), 0
+	if err := z.header.Decode(payload); err != nil {
 		return invalidBatch("zstd: %v", err)
 	}
-	var in io.Reader = src
-	window := h.WindowSize
-	if !h.Skippable {
-		need, err := zstdWindow(&h, payload, l)
-		if err != nil {
+	z.enough = 0
+	if !z.header.Skippable {
+		if z.enough, err = zstdWindow(&z.header, payload, l); err != nil {
 			return err
 		}
-		if need > uint64(l.heldBytesMax()) {
-			return heldError(l.heldBytesMax())
-		}
-		if need < window && !h.SingleSegment {
-			var descriptor byte
-			descriptor, need = zstdWindowAtLeast(need)
-			head := append([]byte(nil), payload[:h.HeaderSize]...)
-			head[zstdWindowPos] = descriptor
-			in = io.MultiReader(bytes.NewReader(head), bytes.NewReader(payload[h.HeaderSize:]))
-		}
-		window = need
 	}
-	d, err := z.decoder(window)
+	return z.begin(zstdFirstWindowMax)
+}
+
+// begin starts to decode the payload, with a window of about that size at most.
+func (z *zstdReader) begin(window uint64) error {
+	h := &z.header
+	z.window = min(window, z.enough, z.heldMax)
+	z.src.Reset(z.payload)
+	var in io.Reader = z.src
+	if z.window < z.enough || z.window < h.WindowSize {
+		afterDescriptor := zstdWindowPos + 1
+		if h.SingleSegment {
+			afterDescriptor--
+		}
+		head := append([]byte(nil), z.payload[:zstdWindowPos+1]...)
+		head[zstdWindowPos-1] &^= zstdSingleSegment
+		head[zstdWindowPos], z.window = zstdWindowAtLeast(z.window)
+		z.src.Reset(z.payload[afterDescriptor:])
+		in = io.MultiReader(bytes.NewReader(head), z.src)
+	}
+	d, err := z.decoder(max(z.window, min(z.enough, z.heldMax))) // further frames keep their headers
 	if err != nil {
 		return err
 	}
@@ -66,6 +89,28 @@ func (z *zstdReader) reset(src *bytes.Reader, payload []byte, l Limits) error {
 		return invalidBatch("zstd: %v", err)
 	}
 	return nil
+}
+
+// mayNeedLargerWindow reports whether a failure of the next block can be due to the replaced window.
+func (z *zstdReader) mayNeedLargerWindow() bool {
+	return z.window < z.enough && z.window < uint64(z.read)+zstdBlockBytesMax
+}
+
+// enlarge doubles the window, and decodes again what has been read.
+func (z *zstdReader) enlarge() error {
+	if z.window >= z.heldMax {
+		return heldError(z.heldMax)
+	}
+	window := min(2*z.window, z.enough, z.heldMax)
+	if z.room != nil && !z.room.enlarge(&z.room.codec, int(window)) {
+		return z.room.err
+	}
+	z.closeOwn()
+	if err := z.begin(window); err != nil {
+		return err
+	}
+	_, err := io.CopyN(io.Discard, z.current(), z.read)
+	return err
 }
 
 // decoder returns a decoder that accepts the window.
@@ -87,7 +132,7 @@ func (z *zstdReader) decoder(window uint64) (*zstd.Decoder, error) {
 	return *which, nil
 }
 
-// zstdWindow returns the window that the first frame of payload needs.
+// zstdWindow returns a window that is enough for the first frame of payload.
 func zstdWindow(h *zstd.Header, payload []byte, l Limits) (uint64, error) {
 	bytesMax := l.decompressedBytesMax()
 	content, _ := zstdContentMax(payload[h.HeaderSize:])
@@ -143,18 +188,31 @@ func zstdWindowAtLeast(size uint64) (descriptor byte, window uint64) {
 	panic(fmt.Sprintf("record: no zstd window of %d bytes", size)) // it was a window's, or a length in memory
 }
 
+func (z *zstdReader) current() *zstd.Decoder { return cmp.Or(z.own, z.pooled) }
+
 func (z *zstdReader) Read(p []byte) (int, error) {
-	if z.own != nil {
-		return z.own.Read(p)
+	for {
+		n, err := z.current().Read(p)
+		z.read += int64(n)
+		if err == nil || errors.Is(err, io.EOF) || !z.mayNeedLargerWindow() {
+			return n, err
+		}
+		if err := z.enlarge(); err != nil || n > 0 {
+			return n, err
+		}
 	}
-	return z.pooled.Read(p)
 }
 
-func (z *zstdReader) release() {
+func (z *zstdReader) closeOwn() {
 	if z.own != nil {
 		z.own.Close()
 		z.own = nil
 	}
+}
+
+func (z *zstdReader) release() {
+	z.closeOwn()
+	z.payload, z.room = nil, nil
 	if z.pooled != nil && z.pooled.Reset(nil) != nil {
 		z.pooled.Close()
 		z.pooled = nil

@@ -19,7 +19,7 @@ type TopicValues struct {
 
 	MaxMessageBytes      int
 	MaxDecompressedBytes int // of one batch's records
-	// HeldBytesMax is how many of those may be in memory in one piece. No setting gives it: a node adds it by its memory.
+	// HeldBytesMax is how many of those may be in memory in one piece. A node adds it, since it also follows the memory.
 	HeldBytesMax int64
 
 	LogAppendTime      bool // message.timestamp.type

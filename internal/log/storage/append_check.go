@@ -24,7 +24,7 @@ func (l *Log) validate(batches []byte, c *Config, a Append) ([]byte, error) {
 			return nil, err
 		}
 		if len(b) > c.MaxMessageBytes {
-			return nil, fmt.Errorf("batch of %d bytes, limit %d: %w", len(b), c.MaxMessageBytes, ErrMessageTooLarge)
+			return nil, fmt.Errorf("batch of %d bytes, max.message.bytes is %d: %w", len(b), c.MaxMessageBytes, ErrMessageTooLarge)
 		}
 		if a.Origin == FromClient && b.BaseOffset() != 0 && len(rest) == len(batches) {
 			return nil, fmt.Errorf("first batch says base offset %d, not 0: %w", b.BaseOffset(), ErrInvalidBatch)
@@ -73,17 +73,14 @@ func compress(b record.Batch, c *Config) (record.Batch, error) {
 		return nil, err
 	}
 	if len(out) > c.MaxMessageBytes {
-		return nil, fmt.Errorf("batch of %d bytes after compression, limit %d: %w", len(out), c.MaxMessageBytes, ErrMessageTooLarge)
+		return nil, fmt.Errorf("batch of %d bytes after compression, max.message.bytes is %d: %w", len(out), c.MaxMessageBytes, ErrMessageTooLarge)
 	}
 	return out, nil
 }
 
 // rulesFor returns the validation rules for an append.
 func rulesFor(c *Config, a Append) record.Rules {
-	r := record.Rules{Limits: c.limits()}
-	if c.Compact { // so that no record is too large for compaction, which holds each
-		r.Limits = r.Whole()
-	}
+	r := record.Rules{Limits: c.limits(), RequireHeld: c.Compact} // compaction holds each record
 	if a.Origin != FromClient {
 		r.ByCoordinator = true
 		return r

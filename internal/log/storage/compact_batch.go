@@ -133,9 +133,10 @@ func (f *filter) rebuild(horizon model.Timestamp) (record.Batch, error) {
 		if f.keep(r) {
 			f.pass.builder.Copy(r)
 		}
-		// The batch may compress worse than before, since the producer's codec may have had a larger window.
-		if held := f.pass.config.HeldBytesMax; held > 0 && int64(f.pass.builder.HeldBytes()-len(f.batch)) > held {
-			return fmt.Errorf("the batch at offset %d grows by more than %d MiB when it is compressed again; give the node more memory: %w",
+		// The batch may compress worse than before, since the producer's codec may have had a larger window. A slice
+		// that grows is in memory twice.
+		if held := f.pass.config.HeldBytesMax / 2; held > 0 && int64(f.pass.builder.HeldBytes()-len(f.batch)) > held {
+			return fmt.Errorf("the batch at offset %d grows by more than %d MiB when it is compressed again: %w",
 				f.batch.BaseOffset(), held>>20, record.ErrTooLarge)
 		}
 		return nil

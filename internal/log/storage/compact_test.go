@@ -162,7 +162,7 @@ func TestABatchThatDecompressesBeyondTheMemoryIsCompacted(t *testing.T) {
 
 func TestCompactionKeepsABatchThatWouldGrowBeyondTheMemory(t *testing.T) {
 	c := compacted()
-	c.SegmentBytes, c.MaxMessageBytes, c.MaxDecompressedBytes, c.HeldBytesMax, c.Compact = 2<<20, 2<<20, 100<<20, 1<<20, false
+	c.SegmentBytes, c.MaxMessageBytes, c.MaxDecompressedBytes, c.HeldBytesMax, c.Compact = 2<<20, 2<<20, 100<<20, 2<<20, false
 	b := newFixture(t, vfs.NewMem(), c)
 	large := record.NewBuilder(record.BuildOptions{Codec: record.CodecGzip})
 	for i := range 30 {
