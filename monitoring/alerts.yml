@@ -231,7 +231,7 @@ groups:
 
       # A node keeps file descriptors for its logs, and so refuses clients before ChronikFilesRunOut fires.
       - alert: ChronikConnectionsRefused
-        expr: increase(chronik_connections_closed_total{reason=~"too few open files allowed|max.connections reached"}[5m]) > 0
+        expr: increase(chronik_connections_closed_total{reason=~"too few open files allowed|too little memory for more connections|max.connections reached"}[5m]) > 0
         for: 10m
         labels: {severity: critical}
         annotations:

@@ -286,19 +286,20 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		PerListener: true, Lenient: true, AlwaysLenient: true,
 		Doc: "How many connections the broker accepts in a second; further ones wait. A listener's own limit applies in addition."},
 	{Name: "max.connections", Type: Int, Update: ClusterWide, Since: 32, PerListener: true, Default: "2147483647", rule: atLeast(1),
-		Doc: "The maximum number of client connections. The operating system's limit of open files also applies. " +
-			"A listener's own limit applies in addition."},
+		Doc: "The maximum number of client connections. By default the free memory limits them; any other value replaces that limit. " +
+			"The operating system's limit of open files also applies. A listener's own limit applies in addition."},
 	{Name: "max.connections.per.ip", Type: Int, Update: ClusterWide, Since: 32, Default: "2147483647", rule: atLeast(0),
 		Doc: "The maximum number of client connections from one IP address."},
 	{Name: "max.connections.per.ip.overrides", Type: String, Update: ClusterWide, Since: 32, Default: "", rule: connectionOverrides(),
 		Doc: "Limits that replace max.connections.per.ip for some addresses, as address:limit,address:limit."},
 	{Name: "max.decompressed.message.bytes", Type: Int, Update: ClusterWide, Since: 29, Default: "268435456", rule: atLeast(1),
-		Doc: "The maximum size of a batch's records after decompression. A larger batch is rejected as too large."},
+		Doc: "The maximum size of a batch's records after decompression. A larger batch is rejected as too large. " +
+			"Setting it also raises how much of a batch may be in memory in one piece."},
 	{Name: "max.incremental.fetch.session.cache.slots", Type: Int, Default: "1000", rule: atLeast(0),
 		Doc: "The maximum number of one user's incremental fetch sessions. All users together get twice as many."},
 	{Name: "max.replicas.per.user", Type: Int, Default: "-1", rule: replicasPerUser(),
 		Doc: "How many replicas the topics that one user has created may have on this node. All users together get twice as many. " +
-			"-1 means one for each 48 KiB of memory, 256 KiB of disk and 64 inodes, from 1,000 to 100,000."},
+			"-1 means one for each 24 KiB of memory, 256 KiB of disk and 64 inodes, from 1,000 to 100,000."},
 	{Name: "max.request.partition.size.limit", Type: Int, Default: "2000", rule: atLeast(1),
 		Doc: "The maximum number of partitions in one DescribeTopicPartitions response."},
 	{Name: "message.max.bytes", Type: Int, Update: ClusterWide, Since: 29, Default: "1048588", rule: atLeast(0)},

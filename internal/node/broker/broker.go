@@ -324,6 +324,9 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	running.start("offline logs", b.retryOffline)
 	running.start("queues", b.shares.queues.Run)
 	b.startSecurity(running) // if configured: audit, sasl, tokens
+	if b.config.Memory.AvailableBytes > 0 {
+		running.start("connections", b.fitConnections)
+	}
 	running.start("server", b.server.Run)
 	if b.http != nil {
 		running.start("http", b.http.Run)

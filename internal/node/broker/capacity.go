@@ -1,8 +1,8 @@
 package broker
 
 const (
-	// What an idle replica takes. It is a directory of up to seven small files.
-	replicaMemoryBytes = 12 << 10
+	// What an idle replica takes, without garbage. It is a directory of up to seven small files.
+	replicaMemoryBytes = 6 << 10
 	replicaInodes      = 8
 	blockBytes         = 4 << 10
 	// By default one user's replicas may take a quarter of the memory and an eighth of the disks. All users get twice that, and

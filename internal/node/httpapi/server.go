@@ -21,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/httpserver"
+	"github.com/chronik/chronik/internal/platform/headroom"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/certificate"
@@ -37,7 +38,7 @@ const (
 	writeTimeout = 90 * time.Second
 	// grace is how long requests in progress may take when the node stops.
 	grace = 3 * time.Second
-	// connectionBytes is what a connection holds besides its account: buffers, a header, and a small body.
+	// connectionBytes is the most that a connection holds besides its account: buffers, a header, and a small body.
 	connectionBytes = 128 << 10
 	// registryCallBytes is what a request to the registry holds before the size of its response is known.
 	registryCallBytes = 4 << 20
@@ -106,10 +107,30 @@ func New(o Options) *Server {
 	s.local = httpserver.IsOnLoopback(o.Listeners[0])
 	s.http = httpserver.New(httpserver.Options{
 		Name: "http.addr", Listeners: o.Listeners, TLS: o.TLS, Handler: http.HandlerFunc(s.serve), Logger: o.Logger,
-		ConnectionsMax: min(o.ConnectionsMax, o.Memory.Count(connectionBytes)), HeaderBytesMax: headerBytesMax,
+		ConnectionsMax: s.connectionsMin(), HeaderBytesMax: headerBytesMax,
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, Grace: grace,
 	})
 	return s
+}
+
+// connectionsMin returns how many connections are taken however much memory is in use.
+func (s *Server) connectionsMin() int {
+	return min(s.options.ConnectionsMax, s.options.Memory.Count(connectionBytes))
+}
+
+// FitConnections limits the connections by a measurement of the memory. It does nothing for a nil Server.
+func (s *Server) FitConnections(m headroom.Memory) {
+	if s != nil {
+		s.http.FitConnections(m, s.connectionsMin(), s.options.ConnectionsMax)
+	}
+}
+
+// Connections returns how many connections are open; 0 for a nil Server.
+func (s *Server) Connections() int {
+	if s == nil {
+		return 0
+	}
+	return s.http.Connections()
 }
 
 // Run serves until ctx ends, and gives the requests in progress a moment to finish.

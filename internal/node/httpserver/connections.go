@@ -2,10 +2,14 @@ package httpserver
 
 import (
 	"log/slog"
+	"maps"
 	"net"
 	"net/http"
+	"slices"
 	"sync"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/headroom"
 )
 
 const (
@@ -19,11 +23,11 @@ const (
 // connections limits the open connections. At the limit a new one evicts an old one, so that nobody can keep others
 // out by holding connections open.
 type connections struct {
-	limit  int
 	logger *slog.Logger
 	served sync.WaitGroup // the connections that still have a goroutine
 
 	mu     sync.Mutex
+	limit  int
 	open   map[net.Conn]connection
 	logged time.Time // when an eviction was last logged
 }
@@ -116,13 +120,28 @@ func (c *connections) oldestLocked() (oldest net.Conn) {
 	return oldest
 }
 
+// fit sets the limit by a measurement of the memory, within bounds. If the memory is short, it closes what is beyond the limit.
+func (c *connections) fit(m headroom.Memory, least, most int) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.limit = min(m.Connections(len(c.open), least), most)
+	if len(c.open) <= c.limit || !m.IsShort() {
+		return
+	}
+	all := slices.SortedFunc(maps.Keys(c.open), func(a, b net.Conn) int { return c.open[b].since.Compare(c.open[a].since) })
+	for _, conn := range headroom.Surplus(all, len(all)-c.limit, func(conn net.Conn) string { return c.open[conn].user }) {
+		c.evictLocked(conn)
+	}
+}
+
 func (c *connections) evictLocked(conn net.Conn) {
 	delete(c.open, conn)
 	if time.Since(c.logged) >= evictionLogInterval {
 		c.logged = time.Now()
 		c.logger.Warn("closed the oldest connection to an HTTP listener: there are too many", "remote", conn.RemoteAddr().String(),
 			"max", c.limit,
-			"advice", "find out who keeps connections open; the limit follows the process's open files (ulimit -n) and its memory")
+			"advice", "find out who keeps connections open; the limit follows the process's open files (ulimit -n), and at "+
+				"http.addr also the free memory, unless http.max.bytes.per.user allows more")
 	}
 	if own, ok := conn.(accepted); ok {
 		conn = own.base().socket // sending close_notify could block

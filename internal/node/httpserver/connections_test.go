@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/headroom"
 )
 
 func TestANewConnectionEvictsAnOldOne(t *testing.T) {
@@ -63,6 +65,35 @@ func TestTheUserWithTheMostRequestsMakesRoom(t *testing.T) {
 		for i, conn := range conns {
 			if closed := conn.SetDeadline(time.Time{}) != nil; closed != (i == 1) {
 				t.Errorf("connection %d: closed is %v", i, closed)
+			}
+		}
+	})
+}
+
+func TestConnectionsFollowTheMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const least, most = 3, 10
+		all := newConnections(least, slog.New(slog.DiscardHandler))
+		fit := func(usedMiB int64) { all.fit(headroom.Memory{LimitBytes: 100 << 20, UsedBytes: usedMiB << 20}, least, most) }
+		fit(10)
+		var conns []net.Conn
+		for i := range most + 1 {
+			_, conn := net.Pipe()
+			conns = append(conns, conn)
+			all.changed(conn, http.StateNew)
+			if i == 1 {
+				all.attribute(conn, "bob")
+			}
+			time.Sleep(time.Millisecond)
+		}
+		fit(79)
+		if all.count() != most {
+			t.Errorf("%d are open while the memory is not short", all.count())
+		}
+		fit(81)
+		for i, conn := range conns {
+			if open := conn.SetDeadline(time.Time{}) == nil; open != (i == 1 || i >= most-1) {
+				t.Errorf("connection %d: open is %v", i, open)
 			}
 		}
 	})

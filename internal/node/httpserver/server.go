@@ -14,6 +14,8 @@ import (
 	"runtime/debug"
 	"sync"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/headroom"
 )
 
 const (
@@ -56,6 +58,11 @@ func New(o Options) *Server {
 
 // Connections returns how many connections are open.
 func (s *Server) Connections() int { return s.connections.count() }
+
+// FitConnections replaces Options.ConnectionsMax by what a measurement of the memory allows, within bounds.
+func (s *Server) FitConnections(m headroom.Memory, least, most int) {
+	s.connections.fit(m, least, most)
+}
 
 // connKey finds the connection in a request's context.
 type connKey struct{}

@@ -90,7 +90,7 @@ func (s *Server) limitAdvice(reason CloseReason) string {
 	case RefusedFiles:
 		return s.limits.FilesAdvice
 	case RefusedMemory:
-		return fmt.Sprintf("a node takes one connection for each %d KiB of its memory: give it more", memoryPerConnection>>10)
+		return "give the node more memory, or set max.connections, which then applies instead"
 	default:
 		return ""
 	}
@@ -101,7 +101,7 @@ func (s *Server) register(c *conn) (CloseReason, room) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, in := range scopesOf(c) {
-		if ok, reason := s.hasRoomLocked(in); !ok {
+		if ok, reason := s.hasRoomLocked(in, c.listener); !ok {
 			if result := s.evictUnauthenticatedLocked(in); result != roomNow {
 				return reason, result
 			}

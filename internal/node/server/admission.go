@@ -9,7 +9,7 @@ import (
 // Admission holds the limits on new connections. Those that have yet to log in may exceed them by Server.roomForLogins.
 // Its maps must not be changed once the server has it.
 type Admission struct {
-	// ConnectionsMax bounds the connections of all listeners (max.connections).
+	// ConnectionsMax bounds the connections of all listeners (max.connections). With math.MaxInt32 the memory does.
 	ConnectionsMax int
 	// ConnectionsPerIPMax bounds those of one address (max.connections.per.ip), and ConnectionsPerIPOverrides those of
 	// particular ones (max.connections.per.ip.overrides).
@@ -23,6 +23,12 @@ type Admission struct {
 
 // ListenerAdmission holds the limits of one listener; 0 means no limit.
 type ListenerAdmission struct{ ConnectionsMax, CreationRate int }
+
+// isLimitSet reports whether an operator has said how many connections a listener may have. The memory then sets no limit.
+func (a *Admission) isLimitSet(listener string) bool {
+	own := a.Listeners[listener].ConnectionsMax
+	return a.ConnectionsMax < math.MaxInt32 || own > 0 && own < math.MaxInt32
+}
 
 // gate is an Admission with what it counts. Server.mu guards it.
 type gate struct {

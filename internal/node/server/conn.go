@@ -64,7 +64,7 @@ type conn struct {
 	login          login
 	info           *ConnInfo
 	prefix         [4]byte       // the length of the next frame
-	buffered       *bufio.Reader // over nc; nil until the connection has sent bufferAfterRequests
+	buffered       *bufio.Reader // over nc; nil until bufferAfterRequests, and after restAfter
 	admitted       *ConnInfo     // info as admitUser has last seen it
 	starting       *inflight     // during Handler.Start
 	clientID       string        // of the last request
@@ -73,8 +73,8 @@ type conn struct {
 
 	handlerState any // Request.ConnState; only the writer uses it
 
-	queue   chan *inflight // from the reader to the writer; nil before the first request
-	written chan struct{}  // closed when the writer has ended; nil like queue
+	queue   chan *inflight // from the reader to the writer; nil before the first request, and after restAfter
+	written chan struct{}  // closed when the last writer has ended; nil before the first request
 
 	unanswered atomic.Int32 // requests started whose Reply has not returned
 	lastWrite  atomic.Int64 // when a reply returned or was written; Unix nanoseconds
@@ -182,6 +182,8 @@ func (c *conn) serve() {
 	}
 	if c.queue != nil {
 		close(c.queue)
+	}
+	if c.written != nil {
 		<-c.written
 	}
 	if ended.reason == ClosedLoginFailed {

@@ -6,15 +6,15 @@
 //
 // Run owns one accepting goroutine per listener, and two goroutines per connection. The reader reads frames and calls
 // Handler.Start. The writer calls the replies in the order of the requests, and writes what they return. It starts with
-// the connection's first request, so that a connection that never sends one costs a single small stack. Between the two
+// a request and ends when the connection is idle, which then costs a single small stack. Between the two
 // is a queue of at most Limits.PipelineMax requests; a full queue stops the reader, and TCP's window then stops the
 // client. Run returns when all goroutines have ended.
 //
 // # Memory
 //
 // A frame's buffer has at most twice the bytes that have arrived of it or of the connection's previous frame. Each size
-// is first reserved from a budget (budget.go). An idle connection holds no buffer, except for about 20 KiB in crypto/tls
-// (measured with a thousand TLS connections).
+// is first reserved from a budget (budget.go). An idle connection holds no buffer, except in crypto/tls, which keeps
+// up to 45 KiB once it has received large records.
 //
 // A Reply reserves memory before it builds a large response (response_budget.go), from a budget that is half as large
 // as that for requests. The response counts until its client has read it. If others wait for the memory, a client that
@@ -27,7 +27,7 @@
 //
 // A connection counts in up to three scopes: its address, its listener and the server (scopes.go). A full scope still
 // accepts a few connections to learn their users. One whose user has few then takes the place of a connection of the
-// user who has the most (users.go).
+// user who has the most (users.go). Unless max.connections is set, the measured memory limits them (headroom.go).
 //
 // # TLS
 //

@@ -32,7 +32,7 @@ func (r *Request) Forward(client netip.Addr) error {
 func (s *Server) changeAddress(c *conn, to netip.Addr) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if ok, _ := s.hasRoomLocked(scope{ip: to}); !ok || !c.counted {
+	if ok, _ := s.hasRoomLocked(scope{ip: to}, c.listener); !ok || !c.counted {
 		return false
 	}
 	s.uncountLocked(c)

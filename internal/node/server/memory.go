@@ -58,16 +58,18 @@ func (c *conn) claimFor(frameBytes int) claim {
 	return c.newClaim(largeFrames)
 }
 
-// The fractions of Limits.MemoryBytes that one request may take. The size of a response is mostly a generous estimate.
-const decodedDivisor, responseDivisor = 4, 2
+// How many quarters of Limits.MemoryBytes one request may take. The size of a response is mostly a generous estimate.
+const decodedQuarters, responseQuarters = 1, 2
 
-// checkFits returns an error that closes the connection, if n bytes are more than a fraction of all memory.
-func (l *Limits) checkFits(what string, n, divisor int64) error {
-	if l.MemoryBytes <= 0 || n <= l.MemoryBytes/divisor {
+// checkFits returns an error that closes the connection, if n bytes are more than so many quarters of all memory. The memory
+// for requests is such a quarter by default, and counts as one if it is set higher.
+func (l *Limits) checkFits(what string, n, quarters int64) error {
+	quarter := max(l.MemoryBytes/4, l.RequestMemoryBytesMax)
+	if l.MemoryBytes <= 0 || n/quarters <= quarter {
 		return nil
 	}
-	return &endError{ClosedTooLarge, fmt.Errorf("%s would take %d MiB, and this node has %d MiB for one: ask for less at a time",
-		what, n>>20, l.MemoryBytes/divisor>>20)}
+	return &endError{ClosedTooLarge, fmt.Errorf("%s would take %d MiB, and this node has %d MiB for one: ask for less at a time, "+
+		"or raise queued.max.request.bytes", what, n>>20, quarters*quarter>>20)}
 }
 
 // What a decoded request may take without being counted: any one, and one that is alone on its connection.
@@ -83,7 +85,7 @@ func (r *Request) ReserveDecoded(n int) error {
 	if n <= uncountedDecodedBytes || c == nil || n <= uncountedAloneDecodedBytes && c.unanswered.Load() == 0 {
 		return nil
 	}
-	if err := c.server.limits.checkFits("the decoded request", int64(n), decodedDivisor); err != nil {
+	if err := c.server.limits.checkFits("the decoded request", int64(n), decodedQuarters); err != nil {
 		return err
 	}
 	// A second claim in the same budget could wait for the first.

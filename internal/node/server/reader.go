@@ -20,6 +20,9 @@ const (
 	bufferAfterRequests = 64
 )
 
+// restAfter is how long a connection has to be idle to give back its writer and its read buffer.
+const restAfter = 2 * time.Second
+
 // readRequests reads frames and starts their requests until the connection ends.
 func (c *conn) readRequests() *endError {
 	c.publish("") // a certificate may have named the user
@@ -54,10 +57,13 @@ func (c *conn) readRequests() *endError {
 // limits.
 func (c *conn) readSize() (int, *endError) {
 	var began time.Time // when the first byte came
+	rest := c.lastRead.Add(restAfter)
 	for got := 0; got < len(c.prefix); {
 		deadline := c.idleDeadline()
 		if got > 0 {
 			deadline = began.Add(c.server.limits.FrameStallMax)
+		} else if c.queue != nil && (deadline.IsZero() || rest.Before(deadline)) {
+			deadline = rest
 		}
 		n, err := c.readSome(c.prefix[got:], deadline)
 		if n > 0 {
@@ -73,6 +79,11 @@ func (c *conn) readSize() (int, *endError) {
 		}
 		if c.unanswered.Load() == 0 && !time.Now().Before(c.idleDeadline()) {
 			return 0, &endError{ClosedIdle, fmt.Errorf("nothing read or written for %v (connections.max.idle.ms)", c.server.limits.IdleMax)}
+		}
+		rest = time.Now().Add(time.Since(c.lastRead))   // a request may wait for long
+		if c.queue != nil && c.unanswered.Load() == 0 { // the read has timed out, so nothing is buffered
+			close(c.queue)
+			c.queue, c.buffered = nil, nil
 		}
 	}
 	if c.login.bare { // it may be shorter than any request
@@ -185,7 +196,7 @@ func (c *conn) start(f *inflight, size int) *endError {
 	}
 	f.req.Bare, c.login.bare = c.login.bare, false
 	c.server.counters.requests.Add(1)
-	if c.published.requests.Add(1) == bufferAfterRequests && c.listener.TLS == nil {
+	if c.published.requests.Add(1)%bufferAfterRequests == 0 && c.buffered == nil && c.listener.TLS == nil {
 		c.buffered = bufio.NewReaderSize(c.nc, readBufferBytes)
 	}
 	c.published.bytesRead.Add(int64(len(c.prefix) + size))
@@ -203,9 +214,9 @@ func (c *conn) start(f *inflight, size int) *endError {
 		_ = c.pause(c.server.limits.FailedAuthenticationDelay - time.Since(f.req.Received)) // the connection ends either way
 	}
 	if c.queue == nil {
-		c.queue = make(chan *inflight, c.server.limits.PipelineMax)
-		c.written = make(chan struct{})
-		go c.writeReplies()
+		previous := c.written
+		c.queue, c.written = make(chan *inflight, c.server.limits.PipelineMax), make(chan struct{})
+		go c.writeReplies(c.queue, previous, c.written)
 	}
 	c.unanswered.Add(1)
 	// This send cannot block for ever: the writer drains the queue until it is closed, even after the connection has

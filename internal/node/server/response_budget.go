@@ -56,7 +56,7 @@ func (r *Request) TryReserveResponse(n int64) bool {
 }
 
 func (r *Request) checkResponseFits(more int64) error {
-	return r.conn.server.limits.checkFits("the response", r.large.claim.held+more, responseDivisor)
+	return r.conn.server.limits.checkFits("the response", r.large.claim.held+more, responseQuarters)
 }
 
 // reservation returns the request's largeResponse, and creates it on first use. It is nil in a Request that a test

@@ -5,9 +5,6 @@ import (
 	"net/netip"
 )
 
-// memoryPerConnection is how much of Limits.MemoryBytes allows one connection. An idle one takes less than a third of it.
-const memoryPerConnection = 128 << 10
-
 // scope is a set of connections that has a limit: those of an address, those of a listener, or else all.
 type scope struct {
 	ip       netip.Addr
@@ -36,8 +33,8 @@ type counts struct {
 
 func (s *Server) countsLocked(in scope) counts { return s.mu.scopes[in] }
 
-// limitLocked returns how many connections with a user a scope may have, and the reason for refusing one more.
-func (s *Server) limitLocked(in scope) (int, CloseReason) {
+// limitLocked returns how many connections with a user a scope may have, and the reason for refusing one more of a listener.
+func (s *Server) limitLocked(in scope, l *listener) (int, CloseReason) {
 	g := &s.mu.gate
 	switch {
 	case in.ip.IsValid():
@@ -52,8 +49,8 @@ func (s *Server) limitLocked(in scope) (int, CloseReason) {
 		return math.MaxInt32, RefusedConnections
 	}
 	most, reason := g.ConnectionsMax, RefusedConnections
-	if n := s.limits.MemoryBytes / memoryPerConnection; n > 0 && n < int64(most) {
-		most, reason = int(n), RefusedMemory
+	if n := s.mu.connectionsForMemory; n > 0 && !g.isLimitSet(l.Name) {
+		most, reason = n, RefusedMemory
 	}
 	if n := s.connectionsForFiles() - s.roomForLogins(); n < most {
 		most, reason = n, RefusedFiles
@@ -78,8 +75,11 @@ func (s *Server) roomForLogins() int {
 }
 
 // hasRoomLocked reports whether a scope takes another connection that has no user yet.
-func (s *Server) hasRoomLocked(in scope) (bool, CloseReason) {
-	most, reason := s.limitLocked(in)
+func (s *Server) hasRoomLocked(in scope, l *listener) (bool, CloseReason) {
+	most, reason := s.limitLocked(in, l)
+	if !s.hasLogins && reason.isShortage() {
+		return true, reason // admitUser follows at once, and may find an idle connection to close
+	}
 	n := s.countsLocked(in)
 	return most > 0 && n.unknown-s.roomForLogins() < max(most-n.admitted, 0), reason
 }

@@ -45,6 +45,8 @@ type Server struct {
 		scopes map[scope]counts  // of conns that are counted; no zero entries
 		users  map[userKey]*user // those that have such a connection
 		gate   gate
+		// connectionsForMemory is how many connections the memory allows now; 0 if it is unknown.
+		connectionsForMemory int
 		// unauthenticated has the connections that have no user yet, the oldest first.
 		unauthenticated list.List
 	}
@@ -69,7 +71,7 @@ func New(o Options) (*Server, error) {
 	s.stalled.all = make(map[*largeResponse]struct{})
 	s.mu.conns = make(map[*conn]struct{})
 	s.mu.scopes, s.mu.users = make(map[scope]counts), make(map[userKey]*user)
-	s.mu.gate = newGate(o.Limits.Admission)
+	s.mu.gate, s.mu.connectionsForMemory = newGate(o.Limits.Admission), o.Limits.connectionsMin()
 	for _, l := range o.Listeners {
 		s.listeners = append(s.listeners, &listener{Listen: l})
 		s.hasLogins = s.hasLogins || l.hasLogin()

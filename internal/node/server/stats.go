@@ -32,9 +32,10 @@ const (
 	ClosedLoginFailed                     // Request.Reject
 	ClosedNoLogin                         // ErrNoLogin, Limits.LoginMax
 	RefusedRate                           // Limits.ThrottleConnection
-	RefusedMemory                         // Limits.MemoryBytes
+	RefusedMemory                         // Server.FitConnections
 	ClosedForOtherUser                    // conn.admitUser
 	ClosedForMemory                       // overdraftWaitMax
+	ClosedForNewer                        // Server.replaceIdleLocked
 	closeReasonsEnd
 )
 
@@ -46,9 +47,13 @@ var closeReasonNames = [closeReasonsEnd]string{
 	"too few open files allowed", "idle, and its file was needed",
 	"authentication failed", "not authenticated", "connection_creation_rate reached",
 	"too little memory for more connections", "another user needed a connection", "another user needed its memory",
+	"idle, and a newer connection needed its place",
 }
 
 func (r CloseReason) String() string { return closeReasonNames[r] }
+
+// isShortage reports whether the reason is a limit of connections that no operator has chosen.
+func (r CloseReason) isShortage() bool { return r == RefusedMemory || r == RefusedFiles }
 
 // Stats is a snapshot of the server's counters since New, and of its current state.
 type Stats struct {

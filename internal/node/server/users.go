@@ -1,14 +1,20 @@
 package server
 
 import (
+	"errors"
 	"fmt"
 	"sync/atomic"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
 // administratorBonus is how many of an administrator's connections do not count when users are compared.
 const administratorBonus = 16
+
+// replacedIdleMin is how long a connection is safe from newer ones of its own user. It is longer than the pause between the
+// heartbeats of a classic group, so that clients who work do not take turns to disconnect each other.
+const replacedIdleMin = 4 * time.Second
 
 // userKey identifies a user. ACLs can make a principal an administrator at some addresses only.
 type userKey struct {
@@ -33,8 +39,8 @@ func (c *conn) admitIfChanged() *endError {
 }
 
 // admitUser counts the connection for the principal and the address that it now has. At a limit it takes the place of a
-// connection of the user who has the most, and is refused if that is its own user and no administrator. Only the reader
-// calls it, or openConn before there is one.
+// connection of the user who has the most, or in a shortage that of an idle one of its own user. Otherwise it is refused.
+// Only the reader calls it, or openConn before there is one.
 func (c *conn) admitUser() *endError {
 	s := c.server
 	c.admitted = c.info
@@ -50,9 +56,11 @@ func (c *conn) admitUser() *endError {
 	}
 	s.uncountLocked(c)
 	for _, in := range scopesOf(c) {
-		if most, reason := s.limitLocked(in); s.countsLocked(in).admitted >= most && !s.evictForLocked(u, in) {
-			return &endError{reason, fmt.Errorf("%w: %s has too many connections", ErrReset, key.principal)}
+		most, reason := s.limitLocked(in, c.listener)
+		if s.countsLocked(in).admitted < most || s.evictForLocked(u, in) || reason.isShortage() && s.replaceIdleLocked(u) {
+			continue
 		}
+		return &endError{reason, fmt.Errorf("%w: %s has too many connections", ErrReset, key.principal)}
 	}
 	c.user.Store(u)
 	c.hasUser = true
@@ -86,16 +94,33 @@ func (s *Server) evictForLocked(u *user, in scope) bool {
 	case users[u] > 0:
 		largest = u
 	}
-	var victim *conn
-	for c := range s.mu.conns {
-		if c.counted && c.hasUser && c.user.Load() == largest && in.has(c) && (victim == nil || c.isIdlerThan(victim)) {
-			victim = c
-		}
-	}
+	victim := s.idlestLocked(largest, in)
 	s.uncountLocked(victim)
 	victim.fail(&endError{ClosedForOtherUser, fmt.Errorf("%s has its share of the connections, and %s needs one",
 		largest.principal, u.principal)})
 	return true
+}
+
+// replaceIdleLocked closes the connection of u that has been idle for longest, if that is replacedIdleMin or more. Its client
+// connects again when it needs to, as after Limits.IdleMax. Without logins, this is how an operator gets into a full node.
+func (s *Server) replaceIdleLocked(u *user) bool {
+	victim := s.idlestLocked(u, scope{})
+	if victim == nil || victim.idleSince() > time.Now().Add(-replacedIdleMin).UnixNano() {
+		return false
+	}
+	s.uncountLocked(victim)
+	victim.fail(&endError{ClosedForNewer, errors.New("the node has no memory or files for more connections")})
+	return true
+}
+
+// idlestLocked returns the connection of a user in a scope that is closed first, or nil.
+func (s *Server) idlestLocked(u *user, in scope) (idlest *conn) {
+	for c := range s.mu.conns {
+		if c.counted && c.hasUser && c.user.Load() == u && in.has(c) && (idlest == nil || c.isIdlerThan(idlest)) {
+			idlest = c
+		}
+	}
+	return idlest
 }
 
 func (c *conn) isIdlerThan(other *conn) bool {

@@ -67,7 +67,7 @@ func TestUsersShareEveryLimitOfConnections(t *testing.T) {
 		"listener": {func(l *Limits) { l.Listeners = map[string]ListenerAdmission{"PLAINTEXT": {ConnectionsMax: 42}} }, RefusedConnections},
 		"address":  {func(l *Limits) { l.ConnectionsPerIPMax = 42 }, RefusedPerIP},
 		"files":    {func(l *Limits) { l.ConnectionsForFiles = func() int { return 42 + 6 } }, RefusedFiles},
-		"memory":   {func(l *Limits) { l.MemoryBytes = 42 * memoryPerConnection }, RefusedMemory},
+		"memory":   {func(l *Limits) { l.MemoryBytes = 42 * busyConnectionBytes }, RefusedMemory},
 	} {
 		t.Run(name, func(t *testing.T) {
 			f := start(t, handlerFunc(echo), withUsers(echo, c.change))
@@ -251,7 +251,7 @@ func TestDecodedRequestsAreCountedAndBounded(t *testing.T) {
 				return nil, err
 			}
 			return replyAfter(release).Start(ctx, r)
-		}), func(o *Options) { o.Limits.MemoryBytes = 40 * mebibyte })
+		}), func(o *Options) { o.Limits.MemoryBytes, o.Limits.RequestMemoryBytesMax = 40*mebibyte, 10*mebibyte })
 		small, large, beyond := f.dial(t), f.dial(t), f.dial(t)
 		mustWrite(t, small, frame(testVersion, 1, nil))
 		mustWrite(t, large, frame(testVersion, 10, make([]byte, 5000)))
@@ -269,7 +269,7 @@ func TestDecodedRequestsAreCountedAndBounded(t *testing.T) {
 }
 
 func TestResponseBeyondTheNodesMemoryClosesTheConnection(t *testing.T) {
-	f := start(t, handlerFunc(large), func(o *Options) { o.Limits.MemoryBytes = 18 * mebibyte })
+	f := start(t, handlerFunc(large), func(o *Options) { o.Limits.MemoryBytes, o.Limits.RequestMemoryBytesMax = 18*mebibyte, 4*mebibyte })
 	c := f.dial(t)
 	writeRequests(t, c, 1)
 	awaitClose(t, c)

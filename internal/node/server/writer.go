@@ -25,11 +25,14 @@ const (
 
 // writeReplies is the connection's writer. It goes on until the reader has closed
 // the queue: also after the connection has failed, since each Reply must be
-// called once.
-func (c *conn) writeReplies() {
-	defer close(c.written)
+// called once. It first waits for the previous writer, if there was one, whose client may read slowly.
+func (c *conn) writeReplies(queue <-chan *inflight, previous <-chan struct{}, written chan<- struct{}) {
+	defer close(written)
+	if previous != nil {
+		<-previous
+	}
 	for {
-		f, ok := c.nextReply()
+		f, ok := c.nextReply(queue)
 		if !ok {
 			return
 		}
@@ -40,9 +43,9 @@ func (c *conn) writeReplies() {
 
 // nextReply takes the next request, writing what is held back before it waits for
 // one. It returns false at the end of the queue, with everything written.
-func (c *conn) nextReply() (*inflight, bool) {
+func (c *conn) nextReply(queue <-chan *inflight) (*inflight, bool) {
 	select {
-	case f, ok := <-c.queue:
+	case f, ok := <-queue:
 		if ok {
 			return f, true
 		}
@@ -52,7 +55,7 @@ func (c *conn) nextReply() (*inflight, bool) {
 	c.writeLocked()
 	c.releaseLocked()
 	c.out.Unlock()
-	f, ok := <-c.queue
+	f, ok := <-queue
 	return f, ok
 }
 

@@ -2,10 +2,8 @@ package tuning
 
 import (
 	"os"
-	"runtime"
 	"runtime/debug"
 	"runtime/metrics"
-	"sync"
 	"time"
 )
 
@@ -27,11 +25,9 @@ func PaceHeap(interval time.Duration, room uint64) (stop func()) {
 		return func() {}
 	}
 	p := &pacer{interval: interval, room: room, percent: goPercent, last: sampleHeap()}
-	p.awaitCycle()
+	stopPacing := AfterEachCollection(p.collected)
 	return func() {
-		p.mu.Lock()
-		defer p.mu.Unlock()
-		p.stopped = true
+		stopPacing()
 		debug.SetGCPercent(goPercent)
 	}
 }
@@ -39,11 +35,8 @@ func PaceHeap(interval time.Duration, room uint64) (stop func()) {
 type pacer struct {
 	interval time.Duration
 	room     uint64
-
-	mu      sync.Mutex
-	percent int // in force
-	last    heapSample
-	stopped bool
+	percent  int // in force
+	last     heapSample
 }
 
 // heapSample is a sample of the runtime's heap counters.
@@ -59,19 +52,7 @@ func sampleHeap() heapSample {
 	return heapSample{at: time.Now(), allocated: counts[0].Value.Uint64(), live: counts[1].Value.Uint64()}
 }
 
-// awaitCycle has the runtime call collected after the next collection: it finds an object that
-// nobody refers to.
-func (p *pacer) awaitCycle() {
-	type unreferenced struct{ _ *byte } // without a pointer it could share its memory, and live on
-	runtime.AddCleanup(new(unreferenced), (*pacer).collected, p)
-}
-
 func (p *pacer) collected() {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.stopped {
-		return
-	}
 	l := sampleHeap()
 	// A change stops all goroutines for a moment, so small ones are left out.
 	if next := percent(p.last, l, p.interval, p.room); next < p.percent*3/4 || next > p.percent*5/4 {
@@ -79,7 +60,6 @@ func (p *pacer) collected() {
 		p.percent = next
 	}
 	p.last = l
-	p.awaitCycle()
 }
 
 // percent returns the GOGC at which as much garbage accumulates as is allocated in one interval, at the rate between

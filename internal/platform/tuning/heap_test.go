@@ -1,6 +1,7 @@
 package tuning
 
 import (
+	"math"
 	"runtime"
 	"testing"
 	"time"
@@ -42,6 +43,25 @@ func TestPacedProcessCollectsLessOften(t *testing.T) {
 	if paced > byGo/2 {
 		t.Errorf("%d collections for 400 MiB, %d by Go's rule", paced, byGo)
 	}
+}
+
+func TestNeededMemoryIsReportedAfterCollections(t *testing.T) {
+	needed := make(chan int64, 1)
+	defer AfterEachCollection(func() {
+		select {
+		case needed <- NeededBytes(math.MaxInt64):
+		default:
+		}
+	})()
+	await := func(is func(int64) bool) {
+		for runtime.GC(); !is(<-needed); {
+			runtime.GC()
+		}
+	}
+	sink = make([]byte, 100*mib)
+	await(func(n int64) bool { return n > 100*mib })
+	sink = nil
+	await(func(n int64) bool { return n < 50*mib })
 }
 
 var sink []byte // has what is allocated reach the heap

@@ -1,0 +1,33 @@
+package headroom
+
+import (
+	"slices"
+	"testing"
+)
+
+func TestConnectionsFollowTheMemoryThatIsLeft(t *testing.T) {
+	f := func(usedMiB int64, open, least, most int, short bool) {
+		t.Helper()
+		m := Memory{LimitBytes: 256 << 20, UsedBytes: usedMiB << 20}
+		if n := m.Connections(open, 2048); n < least || n > most || m.IsShort() != short {
+			t.Errorf("with %d MiB and %d connections: %d, short %v", usedMiB, open, n, m.IsShort())
+		}
+	}
+	f(15, 0, 6000, 8000, false)
+	f(65, 2048, 6000, 8000, false)
+	f(179, 9000, 9000, 9020, false)
+	f(200, 9000, 8000, 8500, false)
+	f(220, 9000, 7000, 7500, true)
+	f(250, 10, 2048, 2048, true)
+}
+
+func TestTheUsersWhoHaveTheMostLoseTheirLastConnections(t *testing.T) {
+	all := []string{"a1", "a2", "b1", "a3", "a4", "b2", "c1"}
+	for n, want := range map[int][]string{
+		-1: nil, 0: nil, 2: {"a3", "a4"}, 3: {"b2", "a3", "a4"}, 9: {"a1", "b1", "c1", "a2", "b2", "a3", "a4"},
+	} {
+		if got := Surplus(all, n, func(c string) byte { return c[0] }); !slices.Equal(got, want) {
+			t.Errorf("%d: %v, want %v", n, got, want)
+		}
+	}
+}
