@@ -118,8 +118,8 @@ var processTable = inScope(ProcessScope, []Definition{
 			"the nodes. If unset, one that needs no certificate, preferring SASL, then TLS, then SCRAM."},
 	{Name: "http.max.bytes.per.user", Type: Long, Default: "-1", rule: orMinusOne(),
 		Doc: "The memory that one user's requests to http.addr and to the console may take on a node. All users together get twice " +
-			"as much. The numbers of connections and of requests at a time follow it. -1 means half of queued.max.request.bytes. " +
-			"It is at least 32 MiB."},
+			"as much. The numbers of connections and of requests at a time follow it. -1 means half of queued.max.request.bytes, " +
+			"or three quarters of it up to 48 MiB. It is at least 32 MiB."},
 	{Name: "http.plaintext.logins.enable", Type: Boolean, Default: "false",
 		Doc: "Whether http.addr takes passwords and tokens from other machines without TLS, as it must behind a proxy that has the TLS."},
 	{Name: "http.ssl.keystore.location", Type: String, Null: true,

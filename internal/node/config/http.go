@@ -86,9 +86,11 @@ func (s *security) decideHTTP(c *Config) (_ *HTTP, err error) {
 // httpUserBytesMax returns http.max.bytes.per.user. By default it follows the memory for Kafka's requests.
 func httpUserBytesMax(g given, memory Memory) int64 {
 	const least = 32 << 20 // a body of the greatest size fits
+	const ample = 48 << 20 // so does one with the most records, and a batch of the greatest size that is read
 	set := integer(g, "http.max.bytes.per.user")
 	if set < 0 {
-		set = limits(g, memory).RequestMemoryBytesMax / 2
+		requests := limits(g, memory).RequestMemoryBytesMax
+		set = max(requests/2, min(requests/4*3, ample))
 	}
 	return max(set, least)
 }

@@ -217,7 +217,8 @@ func (s *Server) registryFor(who sasl.Verdict, from netip.AddrPort) rest.Transpo
 		defer cancel()
 		release, err := s.registryCalls.Take(waiting, who.Principal.String())
 		if err != nil {
-			return rest.Response{}, rest.Errorf(http.StatusServiceUnavailable, "This node is busy with your other requests to the registry. Try again.")
+			return rest.Response{}, rest.Errorf(http.StatusServiceUnavailable,
+				"This node is busy with your other requests to the registry. Try again. Their number follows http.max.bytes.per.user.")
 		}
 		defer release()
 		return registry(ctx, r)

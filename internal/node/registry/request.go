@@ -194,7 +194,11 @@ func page[T any](q *request, list []T, err error) ([]T, error) {
 type verbatim string
 
 func errResponseTooLarge(bytesMax int) error {
-	return rest.Errorf(rest.TooLarge, "The response would have more than %d MiB. Ask for a part, with offset and limit.", bytesMax>>20)
+	setting := ""
+	if bytesMax < rest.ResponseBytesMax {
+		setting = " The limit follows http.max.bytes.per.user."
+	}
+	return rest.Errorf(rest.TooLarge, "The response would have more than %d MiB. Ask for a part, with offset and limit.%s", bytesMax>>20, setting)
 }
 
 // respond returns the response for what a route's handler has returned.

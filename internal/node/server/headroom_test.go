@@ -53,7 +53,7 @@ func TestALimitThatIsSetWinsOverTheMemory(t *testing.T) {
 	for _, c := range []struct {
 		Admission
 		want int
-	}{{Admission{ConnectionsMax: 30}, 30}, {own("PLAINTEXT", 30), 30}, {own("PLAINTEXT", math.MaxInt32), 8}, {own("OTHER", 30), 8}} {
+	}{{Admission{ConnectionsMax: 30}, 30}, {own("PIPE", 30), 30}, {own("PIPE", math.MaxInt32), 8}, {own("OTHER", 30), 8}} {
 		synctest.Test(t, func(t *testing.T) {
 			f := startPipe(t, handlerFunc(echo), withUsers(echo, withMemory))
 			c.ConnectionsPerIPMax = math.MaxInt32

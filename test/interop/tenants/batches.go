@@ -52,29 +52,32 @@ func decompressMuch(t *trial) {
 		t.Equal("the error and the offset", []any{p.ErrorCode, p.Offset}, []any{0, 0})
 	}
 	t.produceAtOnce(30, careless, withWindow(large, 25), nil)
-	t.produceAtOnce(4, careless, withWindow(huge, 28), kerr.MessageTooLarge)
+	t.produceAtOnce(4, careless, withWindow(huge, 28), nil) // its matches need only a small one
 	recompressed := t.createTopic("lz4", 1, "compression.type=lz4")
 	t.produceAtOnce(15, recompressed, large, nil)
-	t.produceAtOnce(4, recompressed, huge, kerr.MessageTooLarge)
+	t.produceAtOnce(4, recompressed, huge, nil)
+	// A tenant's own settings do not make the node hold more than it can.
+	const anySize, anyBatch = "max.decompressed.message.bytes=2000000000", "max.message.bytes=2000000000"
+	t.produceAtOnce(4, t.createTopic("plain", 1, "compression.type=uncompressed", anySize, anyBatch), huge, kerr.MessageTooLarge)
+	t.produceAtOnce(4, t.createTopic("keyed", 1, "cleanup.policy=compact", anySize), huge, kerr.MessageTooLarge)
 	t.produceAtOnce(15, t.createTopic("checked", 1, "value.schema.validation=id"), large, kerr.InvalidRecord)
 }
 
-// compactMuch has a compacted topic, and one that has got a batch of half the node's memory before it is compacted.
+// compactMuch sends a batch of half the node's memory to a compacted topic, and to one that is compacted later.
 func compactMuch(t *trial) {
 	often := []string{"segment.ms=1", "min.cleanable.dirty.ratio=0"}
 	later, compacted := t.createTopic("later", 1, often...), t.createTopic("compacted", 1, append(often, "cleanup.policy=compact")...)
 	value := make([]byte, 1<<20)
 	huge := newBatch(record.CodecZstd, 250, value)
 	t.produceAtOnce(1, later, huge, nil)
-	t.produceAtOnce(1, compacted, huge, kerr.MessageTooLarge)
-	t.produceAtOnce(1, compacted, newBatch(record.CodecZstd, 30, value), nil)
+	t.produceAtOnce(1, compacted, huge, nil)
 	for _, topic := range []string{later, compacted, later, compacted} {
 		t.produceAtOnce(1, topic, newBatch(record.CodecNone, 1, []byte("newer")), nil)
 	}
 	altered, err := kadm.NewClient(t.client(careless)).AlterTopicConfigs(t.Ctx, []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, later)
 	t.NoError(err)
 	t.NoError(altered[0].Err)
-	for topic, want := range map[string]int32{later: 249, compacted: 29} {
+	for topic, want := range map[string]int32{later: 249, compacted: 249} {
 		t.Eventually(func() error {
 			batches := t.askAtOnce(1, fetchRequest(topic, 1))[0].(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
 			n := record.Batch(batches).Count()

@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/tls"
 	"net"
+	"regexp"
 	"time"
 
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -39,27 +40,41 @@ func connectionLoads() []load {
 			t.administratorsGetIn()
 		}},
 		{name: "all connections that the memory allows", memoryMiB: 256, long: true, run: func(t *trial) {
-			t.holdAllConnections(2000, 2048)
+			held := t.holdAllConnections(4000, 12_000)
+			// A large request leaves a connection with a larger buffer in TLS, for which the memory has no room.
+			large := encode(produceRequest(careless, make([]byte, 60_000)))
+			for _, conn := range held {
+				_, _ = conn.Write(large) // the node may have closed it
+			}
 			t.administratorsGetIn()
 		}},
 	}
 }
 
-// holdAllConnections opens connections of the careless user until one is refused, and checks their number.
-func (t *trial) holdAllConnections(least, most int) {
+// holdAllConnections opens connections of the careless user until one is refused, and checks their number. Instead of refusing
+// one, the node may close an idle one.
+func (t *trial) holdAllConnections(least, most int) (held []net.Conn) {
 	as := t.tlsOf(careless)
-	for held := 0; held <= most; held++ {
+	for len(held) <= most {
 		conn, err := t.dial(as)
 		if err == nil {
 			_, err = rawkafka.ExchangeWithin(conn, rawkafka.APIVersionsRequest(), serviceTimeout)
 		}
-		if err != nil && held >= least {
-			return
+		if err != nil && len(held) >= least {
+			return held
 		}
 		t.NoError(err)
+		held = append(held, conn)
+		if len(held)%100 == 0 && replacedIdle.Match(t.metrics()) {
+			t.Equal("the node has taken enough connections before it replaces one", len(held) >= least, true)
+			return held
+		}
 	}
 	t.Failf("the node takes more than %d connections", most)
+	return nil
 }
+
+var replacedIdle = regexp.MustCompile(`a newer connection needed its place"} [1-9]`)
 
 // connectWithoutLogin keeps 100 connections that send nothing and 20 that stop after the TLS handshake. Each that the node
 // closes is opened again.
