@@ -103,7 +103,8 @@ func (cs *clients) with(c *call, p purpose, use func(*lease) error) error {
 	endTurn, err := cs.turns.Take(waiting, quota{c.Principal, p}.String())
 	if err != nil {
 		return cmp.Or(c.Context().Err(), rest.Errorf(http.StatusServiceUnavailable,
-			"This node serves %d such requests of one user at a time, and fewer while others use it. Try again, or another node.", cs.most/2))
+			"This node serves %d such requests of one user at a time, and fewer while others use it. Try again, or another node. "+
+				"The number follows http.max.bytes.per.user and ulimit -n.", cs.most/2))
 	}
 	defer endTurn()
 	l, err := cs.take(owner{forward.User{Address: c.Address, Principal: c.Principal, Claim: c.Claim}, p}, c.Registry)

@@ -48,6 +48,7 @@ func TestHTTPMistakesAreExplained(t *testing.T) {
 func TestHTTPMemoryFollowsThatOfRequests(t *testing.T) {
 	for file, mib := range map[string]int64{
 		"queued.max.request.bytes=134217728": 64, "queued.max.request.bytes=33554432": 32, "http.max.bytes.per.user=104857600": 100,
+		"queued.max.request.bytes=67108864": 48,
 	} {
 		if got := mustLoad(t, user{file: file}).HTTPUserBytesMax; got != mib<<20 {
 			t.Errorf("%s: %d", file, got)

@@ -28,6 +28,7 @@ func TestConnectionsAreTakenWhileTheMemoryHasRoom(t *testing.T) {
 		if len(alice) != 25 {
 			t.Fatalf("alice has %d connections", len(alice))
 		}
+		synctest.Wait()
 		f.wantLog(t, "too little memory for more connections", "set max.connections")
 		time.Sleep(time.Second)
 		say(t, alice[0], "")

@@ -109,7 +109,7 @@ func (s *Server) replaceIdleLocked(u *user) bool {
 		return false
 	}
 	s.uncountLocked(victim)
-	victim.fail(&endError{ClosedForNewer, errors.New("the node has no memory or files for more connections")})
+	victim.fail(&endError{ClosedForNewer, errors.New("the node has no room for more: see max.connections and ulimit -n")})
 	return true
 }
 
