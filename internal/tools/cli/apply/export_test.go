@@ -161,6 +161,8 @@ func (s site) addOddObjects() {
 	}
 	s.set(kmsg.ConfigResourceTypeTopic, "no", "cleanup.policy", "compact,delete", "min.cleanable.dirty.ratio", "1e-1", "retention.ms", "-1")
 	s.set(kmsg.ConfigResourceTypeTopic, "010", "remote.storage.enable", "true", "local.retention.ms", "86400000")
+	brokertest.CreateTopic(s.t, s.admin, "dlq.jobs", 1, 1, "errors.deadletterqueue.group.enable=true")
+	s.set(kmsg.ConfigResourceTypeGroupConfig, "jobs", "errors.deadletterqueue.topic.name", "dlq.jobs")
 	for i, name := range append(oddNames(), " a ", "a\nb", "\ta", "a\r\n") {
 		s.set(kmsg.ConfigResourceTypeGroupConfig, name, "share.auto.offset.reset", "earliest", "consumer.session.timeout.ms", "50000",
 			"streams.num.standby.replicas", "1")
@@ -230,6 +232,9 @@ func TestACopyOfWhatAFileCanHaveIsTheSame(t *testing.T) {
 		source.createUser(name, kadm.ScramMechanism(1+i%2), access.IterationsMin)
 	}
 	source.createUser("null", kadm.ScramSha512, access.IterationsMin)
+	source.createACLs(access.Binding{Principal: "User:CN=no", Host: "*", Type: 2, Name: "no", Operation: 3, Permission: 3, Pattern: 3})
+	users, _ := source.run(0, "", "export", "users") // which must leave the certificate of the same name alone
+	source.run(0, users, "plan", "-")
 	want := source.facts()
 	for _, format := range []string{"table", "json"} {
 		file, stderr := source.run(0, "", "export", "--format", format)
