@@ -63,9 +63,6 @@ test("pages go from the newest, the oldest, an offset and a time", async ({ page
   await field(page, "Start from").selectOption("Oldest");
   await expect(keys(page)).toHaveText(orderKeys.slice(0, 50));
   await field(page, "Start from").selectOption("A time");
-  await field(page, "Time").fill("2206-01-01T00:00");
-  await button(page, "Show").click();
-  await expect(page.getByRole("alert")).toContainText("more than a year ahead");
   await field(page, "Time").fill(new Date(orders[117].timestamp).toISOString().slice(0, 19));
   await button(page, "Show").click();
   await expect(keys(page)).toHaveText(orderKeys.slice(117));

@@ -1,5 +1,5 @@
 // Package position parses positions in a partition, in the syntax of kcat and rpk, and resolves them to offsets. It
-// also has the one rule for times that people type: what is accepted, what is implausible, and how a time is shown back.
+// also has the one rule for times that people type: what is accepted, what may be acted on, and how a time is shown back.
 // It starts no goroutines.
 package position
 
@@ -41,7 +41,12 @@ func (p Position) Offset() (offset int64, ok bool) { return p.n, p.kind == absol
 func (p Position) Time() (t time.Time, ok bool) { return time.UnixMilli(p.n), p.kind == byTime }
 
 // Parse reads start, end, N (an offset), +N (after the start), -N (before the end) or @TIME.
-func Parse(text string, now time.Time) (Position, error) {
+func Parse(text string, now time.Time) (Position, error) { return parse(text, now, ParseTime) }
+
+// ParsePast is like Parse, but reads a time with ParsePastTime. It is for what deletes or skips records.
+func ParsePast(text string, now time.Time) (Position, error) { return parse(text, now, ParsePastTime) }
+
+func parse(text string, now time.Time, parseTime func(string, time.Time) (time.Time, error)) (Position, error) {
 	switch text {
 	case "start", "beginning", "earliest", "oldest":
 		return Start(), nil
@@ -49,7 +54,7 @@ func Parse(text string, now time.Time) (Position, error) {
 		return End(), nil
 	}
 	if before, when, ok := strings.Cut(text, "@"); ok && (before == "" || before == "s") { // kcat writes s@
-		t, err := ParseTime(when, now)
+		t, err := parseTime(when, now)
 		return At(t), err
 	}
 	k, digits := absolute, text
@@ -87,23 +92,11 @@ func ParseRange(text string, now time.Time) (from Position, to *Position, err er
 			err = firstErr
 		case firstErr != nil || secondErr != nil:
 		case first.kind == byTime && second.kind == absolute: // more likely mistyped seconds than an offset
-		case first.kind == second.kind && (first.kind == byTime || first.kind == absolute) && first.n > second.n:
-			return Position{}, nil, fmt.Errorf("the range ends at %s, before it begins at %s", second.Describe(now), first.Describe(now))
 		default:
 			return first, &second, nil
 		}
 	}
 	return Position{}, nil, err
-}
-
-// ParsePast is like Parse, but refuses a time in the future. It is for what deletes or skips records, where such a time
-// would mean all of them.
-func ParsePast(text string, now time.Time) (Position, error) {
-	p, err := Parse(text, now)
-	if t, ok := p.Time(); ok && err == nil {
-		err = CheckPast(t, now)
-	}
-	return p, err
 }
 
 // Describe says in words how a position was understood.

@@ -2,6 +2,7 @@ package position
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 	"time"
@@ -13,33 +14,27 @@ const (
 	day  = 24 * time.Hour
 	year = 365*day + 6*time.Hour
 
+	// The digits that a time of these decades has.
+	secondsDigits, millisDigits = 10, 13
+
 	// shownLayout is a form that ParseTime reads.
 	shownLayout = "2006-01-02T15:04:05.999Z07:00"
 )
 
-// ParseTime reads a date, a date and time, a time ago such as -90m or -7d, or seconds (10 digits) or milliseconds (13
-// digits, or 0) since 1970. A time without a zone is in the zone of now. It refuses other numbers, and times before 1970 or
-// more than a year ahead, since they are far more often mistakes than meant.
+// ParseTime reads a date, a date and time, a time ago such as -90m or -7d, or seconds (10 digits) or milliseconds (any other
+// number) since 1970. A time without a zone is in the zone of now. However unlikely the time is, a search for it does no harm,
+// so callers that only read show it with DescribeTime.
 func ParseTime(text string, now time.Time) (time.Time, error) {
-	t, err := readTime(text, now)
-	switch {
-	case err != nil:
-		return time.Time{}, err
-	case t.Before(time.Unix(0, 0).Add(-day)): // 1970-01-01 is valid in every zone
-		return time.Time{}, fmt.Errorf("%.60q is %s, before 1970; check the year or the unit", text, t.Format(time.DateOnly))
-	case t.Sub(now) > year:
-		return time.Time{}, fmt.Errorf("%.60q is %s, more than a year ahead; check the year or the unit", text, DescribeTime(t, now))
-	}
-	return t, nil
-}
-
-func readTime(text string, now time.Time) (time.Time, error) {
-	if text != "" && strings.Trim(text, "0123456789") == "" {
-		return readNumber(text, now)
+	if n, err := strconv.ParseUint(text, 10, 63); err == nil {
+		if len(text) == secondsDigits {
+			return time.Unix(int64(n), 0), nil
+		}
+		return time.UnixMilli(int64(n)), nil
 	}
 	ago := strings.TrimPrefix(text, "-")
 	if _, err := strconv.ParseFloat(ago, 64); err == nil {
-		return time.Time{}, noUnit(text)
+		return time.Time{}, fmt.Errorf("%.60q has no unit; write a time ago such as -90m, -12h or -7d, a date such as 2026-12-18, or whole "+
+			"milliseconds since 1970", text)
 	}
 	if d, err := units.ParseDuration(ago); err == nil {
 		if length := strings.TrimLeft(ago, "+-"); length != ago {
@@ -56,50 +51,36 @@ func readTime(text string, now time.Time) (time.Time, error) {
 		"since 1970", text)
 }
 
-// readNumber reads digits as a time since 1970. If they are none, the error says what they look like.
-func readNumber(digits string, now time.Time) (time.Time, error) {
-	n, err := strconv.ParseInt(digits, 10, 64)
-	t := time.UnixMilli(n)
-	if len(digits) == 10 {
-		t = time.Unix(n, 0)
-	}
-	valid := n == 0 || len(digits) == 10 || len(digits) == 13
-	if valid && t.Sub(now) <= year {
-		return t, nil
+// ParseTimeStrictly is like ParseTime, but refuses a number that looks like a date without separators, or like a time in a smaller
+// unit. It is for times that are stored or acted on.
+func ParseTimeStrictly(text string, now time.Time) (time.Time, error) {
+	t, err := ParseTime(text, now)
+	if err != nil || strings.Trim(text, "0123456789") != "" || len(text) == secondsDigits && t.Sub(now) <= year {
+		return t, err
 	}
 	for packed, layout := range map[string]string{
 		"20060102": time.DateOnly, "2006010215": "2006-01-02T15:04", "200601021504": "2006-01-02T15:04", "20060102150405": "2006-01-02T15:04:05",
 	} {
-		if date, err := time.Parse(packed, digits); err == nil && len(packed) == len(digits) && date.Year()/100 == now.Year()/100 {
-			return time.Time{}, fmt.Errorf("%s looks like a date without separators; write %s", digits, date.Format(layout))
+		if date, err := time.Parse(packed, text); err == nil && len(packed) == len(text) && date.Year()/100 == now.Year()/100 {
+			return time.Time{}, fmt.Errorf("%s looks like a date without separators; write %s", text, date.Format(layout))
 		}
 	}
-	unit := map[int]string{16: "microseconds", 19: "nanoseconds"}[len(digits)]
-	switch {
-	case valid: // ParseTime says how far ahead it is
-		return t, nil
-	case unit != "" && err == nil:
-		millis, _ := strconv.ParseInt(digits[:13], 10, 64) // the whole number has parsed
-		return time.Time{}, fmt.Errorf("%s looks like %s; write %d or %s", digits, unit, millis,
+	if unit := map[int]string{16: "microseconds", 19: "nanoseconds"}[len(text)]; unit != "" {
+		millis, _ := strconv.ParseInt(text[:millisDigits], 10, 64) // the whole number has parsed
+		return time.Time{}, fmt.Errorf("%s looks like %s; write %d or %s", text, unit, millis,
 			time.UnixMilli(millis).In(now.Location()).Format(shownLayout))
-	case len(digits) < 8:
-		return time.Time{}, noUnit(digits)
 	}
-	return time.Time{}, fmt.Errorf("%.60s is no time: seconds since 1970 have 10 digits, and milliseconds 13 digits; or write a date, "+
-		"such as 2026-12-18T10:00", digits)
+	return t, nil
 }
 
-func noUnit(text string) error {
-	return fmt.Errorf("%.60q has no unit; write a time ago such as -90m, -12h or -7d, a date such as 2026-12-18, or whole "+
-		"milliseconds since 1970", text)
-}
-
-// CheckPast fails for a time in the future.
-func CheckPast(t, now time.Time) error {
-	if t.After(now) {
-		return fmt.Errorf("%s is in the future; check the date, the zone and this machine's clock", DescribeTime(t, now))
+// ParsePastTime is like ParseTimeStrictly, but also refuses a time in the future. It is for what deletes or skips the records up
+// to a time, which would then be all of them.
+func ParsePastTime(text string, now time.Time) (time.Time, error) {
+	t, err := ParseTimeStrictly(text, now)
+	if err == nil && t.After(now) {
+		return time.Time{}, fmt.Errorf("%s is in the future; check the date, the zone and this machine's clock", DescribeTime(t, now))
 	}
-	return nil
+	return t, err
 }
 
 // DescribeTime shows a time in the zone of now, with its distance from now: "2026-12-24T09:30:00+01:00 (7 days ago)".
@@ -112,6 +93,9 @@ func DescribeTime(t, now time.Time) string {
 		if distance >= 2*unit.length || distance >= time.Second && unit.length == time.Second {
 			words = count(int64(distance/unit.length), unit.name)
 		}
+	}
+	if distance == math.MaxInt64 { // beyond a Duration's 292 years
+		words = count(int64(max(t.Year(), now.Year())-min(t.Year(), now.Year())), "year")
 	}
 	switch {
 	case distance < time.Second:

@@ -191,10 +191,19 @@ func TestMistakesAreExplained(t *testing.T) {
 		"topic=other": "no topic", "topic=": "Name a topic", "partition=1": "It has 0 to 0", "partition=-1": "whole number",
 		"cursor=gA": "damaged", "cursor=AgI": "created again", "q=(&regexp=1": "missing closing )", "q=.{999}&regexp=1": "too large",
 		"key=f&key_match=hex": "not hex", "since=2&until=2": "earlier", "q=" + strings.Repeat("x", 501): "longer",
-		"since=1797584400": "write 1797584400000", "until=1797584400000000": "microseconds", "from=time&at=9797584400000": "a year ahead",
+		"since=soon": "whole number",
 	} {
 		if got := endpoint.Explain(s.serve(s.ctx, "records/search", query, func(any) error { return nil })); !strings.Contains(got, want) {
 			t.Errorf("%s: %q; want %q", query, got, want)
+		}
+	}
+}
+
+func TestAnyTimeCanBeSearchedFor(t *testing.T) {
+	s := newFixture(t, 1)
+	for _, query := range []string{"since=1797584400", "until=1797584400000000", "from=time&at=9797584400000"} {
+		if err := s.serve(s.ctx, "records/search", query, func(any) error { return nil }); err != nil {
+			t.Errorf("%s: %v", query, err)
 		}
 	}
 }

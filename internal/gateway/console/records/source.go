@@ -60,9 +60,6 @@ func (s *service) open(ctx context.Context, c endpoint.Call) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := checkTimes(c.Query, time.Now()); err != nil {
-		return nil, err
-	}
 	topic, err := findTopic(ctx, c, c.Query.Get("topic"), only)
 	if err != nil {
 		return nil, err

@@ -60,10 +60,7 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 			}
 			if cmd.Flags().Changed("at") {
 				now := time.Now()
-				if r.At, err = position.ParseTime(strings.TrimPrefix(at, "@"), now); err == nil {
-					err = position.CheckPast(r.At, now)
-				}
-				if err != nil {
+				if r.At, err = position.ParsePastTime(strings.TrimPrefix(at, "@"), now); err != nil {
 					return cli.Usagef("--at: %v", err)
 				}
 				env.Notef("Looking for the last restore point up to %s.", position.DescribeTime(r.At, now))

@@ -204,7 +204,7 @@ func (o inputOptions) setTimestamp(r *kgo.Record, d *givenDocument) error {
 	}
 	millis, err := strconv.ParseFloat(raw, 64)
 	if err != nil {
-		t, err := position.ParseTime(strings.Trim(raw, `"`), time.Now())
+		t, err := position.ParseTimeStrictly(strings.Trim(raw, `"`), time.Now())
 		if err != nil {
 			return fmt.Errorf("timestamp: %w", err)
 		}

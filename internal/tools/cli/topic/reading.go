@@ -79,13 +79,14 @@ func (o *readFlags) open(ctx context.Context, env *cli.Env, topics []string, bou
 	return reader, ranges, err
 }
 
-// checkOffset says so if no range begins at the offset that was asked for. It refuses one that is also a valid time.
+// checkOffset says so if no range begins at the offset that was asked for. It refuses one that is far beyond all of them and has
+// the digits of a time, since the command would wait at the end instead of reading from that time.
 func checkOffset(env *cli.Env, offset int64, ranges []scan.Range) error {
 	if slices.ContainsFunc(ranges, func(r scan.Range) bool { return r.From == offset }) {
 		return nil
 	}
-	reached := slices.ContainsFunc(ranges, func(r scan.Range) bool { return r.From > offset })
-	if _, err := position.ParseTime(fmt.Sprint(offset), time.Now()); err == nil && !reached {
+	isNear := slices.ContainsFunc(ranges, func(r scan.Range) bool { return r.From > offset/2 })
+	if digits := len(fmt.Sprint(offset)); !isNear && (digits == 10 || digits == 13) {
 		return cli.Usagef("-o: no partition has reached offset %d; write a time as @%[1]d", offset)
 	}
 	env.Notef("No partition has offset %d, so each is read from the nearest that it has.", offset)
