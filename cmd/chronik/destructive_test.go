@@ -2,6 +2,9 @@ package main
 
 import (
 	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"runtime/debug"
 	"slices"
@@ -313,6 +316,35 @@ func (w twoClusters) slipsOfPlace(line string) {
 	}
 }
 
+// checkHarmlessMixes tries the command lines that look like slips, but name one cluster.
+func (w twoClusters) checkHarmlessMixes() {
+	prod, staging := w.prod.addr, w.staging.addr
+	w.must("topic trim orders --all --dry-run -b 127.0.0.1:0," + prod + " -b " + prod)
+
+	// Through a tunnel, a profile's registry and admin addresses apply, though its own brokers cannot be reached.
+	pages := httptest.NewServer(http.HandlerFunc(func(out http.ResponseWriter, _ *http.Request) { fmt.Fprint(out, "the profile's") }))
+	defer pages.Close()
+	w.must("profile create far -b 127.0.0.1:0 --schema-registry " + w.prod.registry + " --admin 1=" + pages.URL)
+	if said := w.must("schema list --profile far -b " + prod); !strings.Contains(said, "Using the registry 127.0.0.1:") {
+		w.Error(said)
+	}
+	w.refused("say which registry", "schema delete orders-value --profile far -b "+prod)
+	w.refused("say which registry", "schema list --profile prod -b "+staging)
+	if page := w.adminPage("--profile", "far", "-b", prod); page != "the profile's" {
+		w.Errorf("through a tunnel, the page is %q", page)
+	}
+}
+
+// adminPage returns a page of node 1, as a command with these flags gets it.
+func (w twoClusters) adminPage(flags ...string) string {
+	var page []byte
+	env := &cli.Env{Out: io.Discard, Err: io.Discard}
+	root := &cobra.Command{RunE: func(c *cobra.Command, _ []string) error { return env.Admin(c.Context(), 1, "/healthz", &page) }}
+	env.AddFlags(root)
+	env.Run(w.Context(), root, flags)
+	return string(page)
+}
+
 func TestASlipDestroysNothing(t *testing.T) {
 	defer debug.SetGCPercent(debug.SetGCPercent(800)) // each run builds all commands anew, and the heap is small
 	w := startTwoClusters(t)
@@ -349,6 +381,8 @@ func TestASlipDestroysNothing(t *testing.T) {
 	if after := w.state(); after != before {
 		t.Errorf("before:\n%s\nafter:\n%s", before, after)
 	}
+
+	w.checkHarmlessMixes()
 
 	// A question names the registry that is reached, and a profile still works with other addresses of its cluster.
 	if _, said := w.run("schema", "delete", "orders-value"); !strings.Contains(said, "Registry "+strings.TrimPrefix(w.prod.registry, "http://")) {

@@ -32,7 +32,7 @@ const description = `chronik inspects and manages a chronik or Apache Kafka clus
 It connects to the first of these that is set: --brokers or --profile; CHRONIK_BROKERS
 or CHRONIK_PROFILE; bootstrap.servers in --command-config; the current profile;
 localhost:9092. It refuses a mix that names two clusters, unless --brokers is a tunnel.
-A command that deletes or overwrites also refuses empty and repeated flags.
+A command that deletes or overwrites also refuses empty and conflicting flags.
 
 Durations and sizes, also in settings, may have units: 90s, 7d, 20MiB, 1GB.
 

@@ -73,52 +73,34 @@ func (o Options) addresses() string { return strings.Join(o.Servers, ",") }
 
 // Flags holds --bootstrap-servers and --command-config, which our programs share. The errors of this package refer to them.
 type Flags struct {
-	servers       []string
+	servers       string
 	commandConfig string
 	set           *pflag.FlagSet
 }
 
-// Add adds the flags to a set.
+// Add adds the flags to a set. Of several lists of servers the last one counts, since they may be of different clusters.
 func (f *Flags) Add(set *pflag.FlagSet) {
 	f.set = set
-	set.StringSliceVar(&f.servers, "bootstrap-servers", []string{"localhost:9092"}, "`host:port,...` of brokers")
+	set.StringVar(&f.servers, "bootstrap-servers", "localhost:9092", "`host:port,...` of brokers")
 	set.StringVar(&f.commandConfig, "command-config", "",
 		"`file` of Kafka client properties, for bootstrap.servers, security.protocol, ssl.* and sasl.*")
-	for _, name := range []string{"bootstrap-servers", "command-config"} {
-		flag := set.Lookup(name)
-		flag.Value = &singleValue{Value: flag.Value}
-	}
-}
-
-// singleValue is the value of a flag that names a cluster. An empty one would reach the default cluster, and of two either might
-// count, so it refuses both.
-type singleValue struct {
-	pflag.Value
-	given string
-}
-
-func (v *singleValue) Set(text string) error {
-	switch {
-	case strings.TrimSpace(text) == "":
-		return errors.New("it is empty; give it a value, or leave it out")
-	case v.given == text:
-		return nil
-	case v.given != "":
-		return errors.New("it is given twice with different values; give it once")
-	}
-	v.given = text
-	return v.Value.Set(text)
 }
 
 // Options returns the connection options, and reads the file of --command-config if one is given. The file's
 // servers replace the default, so that its login does not go to another cluster.
 func (f *Flags) Options() (Options, error) {
-	if f.commandConfig == "" {
-		return Options{Servers: f.servers}, nil
+	servers := SplitServers(f.servers)
+	switch {
+	case len(servers) == 0:
+		return Options{}, errors.New("--bootstrap-servers is empty; give it a value, or leave it out")
+	case f.commandConfig == "" && f.set.Changed("command-config") && !f.set.Changed("bootstrap-servers"):
+		return Options{}, errors.New("--command-config is empty, and no other flag names the cluster")
+	case f.commandConfig == "":
+		return Options{Servers: servers}, nil
 	}
 	o, err := ReadCommandConfig(f.commandConfig)
 	if len(o.Servers) == 0 || f.set.Changed("bootstrap-servers") {
-		o.Servers = f.servers
+		o.Servers = servers
 	} else {
 		o.Origin = "--command-config " + f.commandConfig + " at"
 	}

@@ -7,17 +7,21 @@ import (
 )
 
 func TestFlagsNameOneCluster(t *testing.T) {
-	f := func(valid bool, args ...string) {
+	f := func(want string, args ...string) {
 		t.Helper()
+		var flags Flags
 		set := pflag.NewFlagSet("", pflag.ContinueOnError)
-		new(Flags).Add(set)
-		if err := set.Parse(args); (err == nil) != valid {
-			t.Errorf("%q: %v", args, err)
+		flags.Add(set)
+		if err := set.Parse(args); err != nil {
+			t.Fatal(err)
+		}
+		if o, err := flags.Options(); o.addresses() != want || (err != nil) != (want == "") {
+			t.Errorf("%q: %s, %v; want %s", args, o.addresses(), err, want)
 		}
 	}
-	for _, flag := range []string{"--bootstrap-servers", "--command-config"} {
-		f(true, flag, "a", flag, "a")
-		f(false, flag, "a", flag, "b")
-		f(false, flag, "")
-	}
+	f("localhost:9092")
+	f("b:1,c:1", "--bootstrap-servers=a:1", "--bootstrap-servers=b:1,c:1")
+	f("a:1", "--bootstrap-servers=a:1", "--command-config=")
+	f("", "--bootstrap-servers=")
+	f("", "--command-config=")
 }

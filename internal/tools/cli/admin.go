@@ -36,7 +36,7 @@ func (e *StatusError) Error() string {
 func (e *Env) Admin(ctx context.Context, node int32, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Timeout())
 	defer cancel()
-	t, err := e.target()
+	t, err := e.adminTarget(ctx)
 	if err != nil {
 		return err
 	}
@@ -111,7 +111,7 @@ type KnownNode struct {
 func (e *Env) AdminOf(ctx context.Context, node KnownNode, path string, into any) error {
 	ctx, cancel := context.WithTimeout(ctx, e.Timeout())
 	defer cancel()
-	t, err := e.target()
+	t, err := e.adminTarget(ctx)
 	if err != nil {
 		return err
 	}

@@ -50,12 +50,22 @@ func parseAdmins(words []string) (map[int32]adminAddress, error) {
 		if err != nil || !ok || !named && len(words) > 1 {
 			return nil, Usagef("--admin takes node=URL, such as 1=https://a.example:19092,2=https://b.example:19092")
 		}
-		if earlier, twice := all[int32(node)]; twice && earlier.url != u.String() {
-			return nil, Usagef("--admin names two addresses for node %d; give one", node)
-		}
 		all[int32(node)] = adminAddress{url: u.String()}
 	}
 	return all, nil
+}
+
+// adminTarget returns the target, without the profile's admin addresses if --brokers leads to another cluster than the profile's.
+func (e *Env) adminTarget(ctx context.Context) (target, error) {
+	t, err := e.target()
+	if err != nil || t.overruled == nil || len(t.Admin) == 0 || len(e.flags.admin) > 0 {
+		return t, err
+	}
+	e.adminCheck.Do(func() { e.adminCheck.foreign = e.checkOneCluster(ctx, identityWait, t.overruled) != nil })
+	if e.adminCheck.foreign {
+		t.Admin = nil
+	}
+	return t, nil
 }
 
 // findAdmin returns the address of a node's admin listener: the one in --admin, or else the one that the node advertises.

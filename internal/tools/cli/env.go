@@ -14,8 +14,8 @@ import (
 const (
 	defaultTimeout = 10 * time.Second
 	// Connect waits this long for the other bootstrap servers to say which cluster they are in. One that hangs, or that only a
-	// tunnel reaches, costs that much, so only a destructive command waits long.
-	identityWait, destructiveIdentityWait = 250 * time.Millisecond, 2 * time.Second
+	// tunnel reaches, costs that much, so a command waits long only where the wrong cluster would be changed.
+	identityWait, longIdentityWait = 250 * time.Millisecond, 2 * time.Second
 )
 
 // Env is the environment of one run of a command: its streams, the global flags and the connection. Callers set only the streams.
@@ -33,6 +33,14 @@ type Env struct {
 		sync.Once
 		target target
 		err    error
+	}
+	registryCheck struct {
+		sync.Once
+		err error
+	}
+	adminCheck struct {
+		sync.Once
+		foreign bool // the profile's admin addresses are another cluster's
 	}
 	cluster struct {
 		sync.Mutex // held while connecting, so that callers share one client
@@ -101,7 +109,7 @@ func (e *Env) Connect(ctx context.Context) (*client.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := e.checkOneCluster(ctx, o); err != nil {
+	if err := e.checkBrokers(ctx); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -110,16 +118,26 @@ func (e *Env) Connect(ctx context.Context) (*client.Cluster, error) {
 	return c, nil
 }
 
-// checkOneCluster refuses bootstrap servers of several clusters, of which the fastest would get the command. For a
-// destructive command, those of an overruled profile count too: a tunnel leads to the same cluster.
-func (e *Env) checkOneCluster(ctx context.Context, o client.Options) error {
-	all, wait := []client.Options{o}, identityWait
+// checkBrokers refuses bootstrap servers of several clusters, of which the fastest would get the command. Those of a repeated
+// --brokers count too, and for a destructive command those of an overruled profile: a tunnel leads to the same cluster.
+func (e *Env) checkBrokers(ctx context.Context) error {
+	t := e.found.target
+	earlier := &target{Profile: Profile{Brokers: e.flags.earlierBrokers, Settings: t.Settings}, origin: "--brokers is given twice: the first"}
 	if e.destructive {
-		wait = destructiveIdentityWait
-		if overruled := e.found.target.overruled; overruled != nil {
-			if theirs, err := e.optionsOf(*overruled); err == nil { // else --command-config has replaced unusable settings
-				all = append(all, theirs)
-			}
+		return e.checkOneCluster(ctx, longIdentityWait, earlier, t.overruled)
+	}
+	return e.checkOneCluster(ctx, identityWait, earlier)
+}
+
+// checkOneCluster fails if the target's brokers and the others answer as more than one cluster. It skips nil.
+func (e *Env) checkOneCluster(ctx context.Context, wait time.Duration, others ...*target) error {
+	var all []client.Options
+	for _, t := range append(others, &e.found.target) {
+		if t == nil {
+			continue
+		}
+		if o, err := e.optionsOf(*t); err == nil { // else --command-config has replaced unusable settings, or Connect says why
+			all = append(all, o)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, min(wait, e.Timeout()))

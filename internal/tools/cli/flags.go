@@ -3,7 +3,6 @@ package cli
 import (
 	"cmp"
 	"errors"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -39,7 +38,9 @@ func (f *Format) Set(text string) error {
 
 // flags holds the global flags.
 type flags struct {
-	brokers, admin                         []string
+	brokerLists                            []string // each value of --brokers
+	brokers, earlierBrokers                []string // the addresses in the last one, and in the others
+	admin                                  []string
 	profile, commandConfig, adminTokenFile string
 	registry                               string
 	format                                 Format
@@ -52,7 +53,7 @@ type flags struct {
 func (e *Env) AddFlags(root *cobra.Command) {
 	f, set := &e.flags, root.PersistentFlags()
 	f.format = Table
-	set.StringSliceVarP(&f.brokers, "brokers", "b", nil,
+	set.StringArrayVarP(&f.brokerLists, "brokers", "b", nil,
 		"`host:port,...` of bootstrap brokers (default: the profile's, or "+defaultBroker+")")
 	set.StringVar(&f.profile, "profile", "", "`name` of the cluster's profile (default: the current one)")
 	set.StringVar(&f.commandConfig, "command-config", "", "`file` of Kafka client properties, for brokers, TLS and SASL")
@@ -79,7 +80,11 @@ func (e *Env) Timeout() time.Duration { return cmp.Or(e.flags.timeout, defaultTi
 
 // checkFlags validates the global flags, and notes those that are given empty.
 func (e *Env) checkFlags(set *pflag.FlagSet) error {
-	e.flags.brokers = client.SplitServers(strings.Join(e.flags.brokers, ","))
+	// The last list counts, since an earlier one may come from an alias for another cluster.
+	for _, list := range e.flags.brokerLists {
+		e.flags.earlierBrokers = append(e.flags.earlierBrokers, e.flags.brokers...)
+		e.flags.brokers = client.SplitServers(list)
+	}
 	e.flags.empty = map[string]bool{
 		"brokers":        set.Changed("brokers") && len(e.flags.brokers) == 0,
 		"profile":        set.Changed("profile") && e.flags.profile == "",

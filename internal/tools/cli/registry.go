@@ -52,22 +52,44 @@ func registryOf(settings map[string]string) string {
 
 func sameRegistry(a, b string) bool { return strings.TrimSuffix(a, "/") == strings.TrimSuffix(b, "/") }
 
-// doubtRegistry returns an error if the registry in the settings may be that of another cluster than the chosen one. The
-// file's settings, if any, replace the profile's.
-func (e *Env) doubtRegistry(chosen, profile naming, ofProfile map[string]string, file naming, ofFile map[string]string) error {
-	const remedy = "say which registry is meant, with --schema-registry URL or --schema-registry " + OwnRegistry
-	owner, named := profile, registryOf(ofProfile)
+// registryRemedy ends the errors about a registry that may be another cluster's.
+const registryRemedy = "say which registry is meant, with --schema-registry URL or --schema-registry " + OwnRegistry
+
+// doubtRegistry decides whether the registry in the settings may be that of another cluster than the chosen one. If so, a
+// destructive command gets an error, and another one the brokers to compare with. The file's settings, if any, replace the profile's.
+func (e *Env) doubtRegistry(chosen, profile naming, ofProfile map[string]string, file naming, ofFile map[string]string) (*target, error) {
+	owner, settings := profile, ofProfile
 	if ofFile != nil {
-		if e.destructive && named != "" && !sameRegistry(named, registryOf(ofFile)) {
-			return Usagef("%s names the registry %s, but %s does not; %s", profile.origin, hostsOf(named), file.origin, remedy)
+		if named := registryOf(ofProfile); e.destructive && named != "" && !sameRegistry(named, registryOf(ofFile)) {
+			return nil, Usagef("%s names the registry %s, but %s does not; %s", profile.origin, hostsOf(named), file.origin, registryRemedy)
 		}
-		owner, named = file, registryOf(ofFile)
+		owner, settings = file, ofFile
 	}
-	if named != "" && len(owner.brokers) > 0 && !client.ShareServer(chosen.brokers, owner.brokers) {
-		return Usagef("%s names the registry %s, but %s names other brokers, %s; %s",
-			owner.origin, hostsOf(named), chosen.origin, strings.Join(chosen.brokers, ","), remedy)
+	switch named := registryOf(settings); {
+	case named == "" || len(owner.brokers) == 0 || client.ShareServer(chosen.brokers, owner.brokers):
+		return nil, nil
+	case e.destructive:
+		return nil, Usagef("%s names the registry %s, but %s names other brokers, %s; %s",
+			owner.origin, hostsOf(named), chosen.origin, strings.Join(chosen.brokers, ","), registryRemedy)
 	}
-	return nil
+	return &target{Profile: Profile{Brokers: owner.brokers, Settings: settings}, origin: owner.origin}, nil
+}
+
+// checkRegistryOwner refuses the registry of a profile or file whose brokers answer as another cluster than those that replace
+// them. Otherwise the latter are taken for a tunnel, and a note names the registry.
+func (e *Env) checkRegistryOwner(ctx context.Context, urls string) error {
+	e.registryCheck.Do(func() {
+		owner := e.found.target.registryOwner
+		if owner == nil || e.flags.registry != "" {
+			return
+		}
+		if err := e.checkOneCluster(ctx, longIdentityWait, owner); err != nil {
+			e.registryCheck.err = fmt.Errorf("%w, or %s", err, registryRemedy)
+			return
+		}
+		e.Notef("Using the registry %s of %s.", hostsOf(urls), owner.origin)
+	})
+	return e.registryCheck.err
 }
 
 // hostsOf returns the hosts of a registry's URLs, without the passwords that those may have.
@@ -88,6 +110,9 @@ func (e *Env) Registry(ctx context.Context) (rest.Transport, error) {
 		return nil, err
 	}
 	if x.URL != "" {
+		if err := e.checkRegistryOwner(ctx, x.URL); err != nil {
+			return nil, err
+		}
 		return schemaclient.ToURL(x)
 	}
 	c, err := e.Connect(ctx)

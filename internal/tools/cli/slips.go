@@ -16,8 +16,8 @@ const (
 	mayBeEmptyKey  = "chronik_may_be_empty"
 )
 
-// placeFlags are the flags that say which cluster or registry is reached. They are checked in every command.
-var placeFlags = []string{"brokers", "profile", "command-config", "admin", "admin-token-file", "schema-registry", "source", "source-config"}
+// placeFlags say which registry or other cluster is reached. An empty one would reach a default, so every command refuses it.
+var placeFlags = []string{"schema-registry", "source", "source-config"}
 
 // octal matches a number that pflag would read in base 8, with another value than in base 10.
 var octal = regexp.MustCompile(`^[+-]?0+[1-9]\d+$`)
@@ -65,10 +65,10 @@ func checkSlips(c *cobra.Command, line, args []string) error {
 		case isFlag(set, value) && slices.Contains(line, value):
 			return Usagef("--%s has no value, and would take %s as one; is a shell variable not set? If it is meant, write --%[1]s=%[2]s",
 				f.Name, value)
-		case repeated && value != earlier && !isRepeatable(f):
+		case IsDestructive(c) && repeated && value != earlier && !isRepeatable(f):
 			return Usagef("--%s is given twice with different values, as by an alias; give it once", f.Name)
 		}
-		return checkValue(f, value, IsDestructive(c))
+		return checkValue(f, value)
 	})
 }
 
@@ -82,9 +82,10 @@ func isFlag(set *pflag.FlagSet, word string) bool {
 }
 
 // isRepeatable reports whether a flag's values add up, or only decide how the command runs, so that the last one may count.
+// Connect compares the values of --brokers.
 func isRepeatable(f *pflag.Flag) bool {
 	_, isList := f.Value.(pflag.SliceValue)
-	return isList && !isAddressList(f) || f.Value.Type() == "stringToString" || f.Name == "format" || f.Name == "timeout"
+	return isList && !isAddressList(f) || f.Value.Type() == "stringToString" || slices.Contains([]string{"format", "timeout", "brokers"}, f.Name)
 }
 
 // isAddressList reports whether a flag lists the brokers of one cluster. Two such lists may be of two clusters.
@@ -94,7 +95,7 @@ func isAddressList(f *pflag.Flag) bool {
 }
 
 // checkValue refuses a value that is empty, has an empty item, or would be read as an octal number.
-func checkValue(f *pflag.Flag, value string, destructive bool) error {
+func checkValue(f *pflag.Flag, value string) error {
 	items := []string{value}
 	if isAddressList(f) {
 		items[0] = strings.ReplaceAll(value, ",", "")
@@ -102,7 +103,7 @@ func checkValue(f *pflag.Flag, value string, destructive bool) error {
 		items = strings.Split(value, ",")
 	}
 	// findTarget decides about these, since another flag may name the cluster.
-	leftToTarget := f.Name == "profile" || f.Name == "command-config" || f.Name == "brokers" && !destructive
+	leftToTarget := f.Name == "profile" || f.Name == "command-config"
 	for _, item := range items {
 		switch item = strings.TrimSpace(item); {
 		case strings.HasPrefix(strings.TrimPrefix(f.Value.Type(), "u"), "int") && octal.MatchString(item):

@@ -18,6 +18,7 @@ type target struct {
 	settingsOrigin string
 	overruled      *target // the chosen profile, if other brokers replace its own
 	registryDoubt  error   // why the settings do not decide which schema registry is meant
+	registryOwner  *target // the profile or file that names the registry, if other brokers replace its own
 }
 
 // String names the cluster in a question.
@@ -59,7 +60,7 @@ func (e *Env) findTarget() (t target, err error) {
 		}
 	}
 	profile := naming{"profile " + name, t.Brokers}
-	if byDefault {
+	if byDefault && (name != "" || e.destructive) {
 		if err := e.checkEmpty(file, "command-config"); err != nil {
 			return t, err
 		}
@@ -76,9 +77,11 @@ func (e *Env) findTarget() (t target, err error) {
 	}
 	if name != "" && !client.ShareServer(chosen.brokers, profile.brokers) {
 		t.overruled = &target{Profile: t.Profile, origin: profile.origin, settingsOrigin: profile.origin}
-		t.Admin = nil // they are of the nodes at the profile's addresses
+		if e.destructive {
+			t.Admin = nil // they may be of another cluster, which does not answer
+		}
 	}
-	t.registryDoubt = e.doubtRegistry(chosen, profile, t.Settings, file, settings)
+	t.registryOwner, t.registryDoubt = e.doubtRegistry(chosen, profile, t.Settings, file, settings)
 	t.Brokers, t.origin, t.settingsOrigin = chosen.brokers, chosen.origin, profile.origin
 	if len(t.Brokers) == 0 {
 		t.Brokers = []string{defaultBroker}
@@ -186,7 +189,7 @@ func (e *Env) ApplyFlags(p *Profile) error {
 	}
 	own := naming{"the profile", p.Brokers}
 	if len(e.flags.brokers) > 0 {
-		own = naming{"--brokers", e.flags.brokers}
+		own = naming{"--brokers", client.SplitServers(strings.Join(e.flags.brokerLists, ","))}
 	}
 	chosen, err := e.agree(len(e.flags.brokers) > 0, own, file)
 	if err != nil {

@@ -81,13 +81,14 @@ func TestTwoClustersAreNeverMixed(t *testing.T) {
 	f("", "--profile= --command-config= -b s:9092", "s:9092 (--brokers)")
 	f("", "--brokers= --profile prod", "p1:9092,p2:9092 (profile prod)")
 	f("BROKERS=s:9092", "--command-config=", "s:9092 (CHRONIK_BROKERS)")
-	f("PROFILES_FILE=none", "--command-config=", "c: --command-config is empty")
+	f("PROFILES_FILE=none", "--command-config=", "localhost:9092 (the default)")
 	f("BROKERS=", "", "Using p1:9092,p2:9092 (profile prod), since CHRONIK_BROKERS is empty.\np1:9092,p2:9092 (profile prod)")
 	f("BROKERS=s:9092 PROFILE=", "", "s:9092 (CHRONIK_BROKERS)")
 	f("BROKERS=", "--profile prod", "p1:9092,p2:9092 (profile prod)")
 
-	f("", "-b s:9092 --bootstrap-server p1:9092", "c: --brokers is given twice")
+	f("", "-b s:9092 --bootstrap-server p1:9092,p2:9092", "p1:9092,p2:9092 (--brokers)")
 	f("", "-b s:9092 -b s:9092", "s:9092")
-	f("", "--profile prod --profile empty", "c: --profile is given twice")
-	f("", "--admin 1=a:1 --admin 1=b:1", "c: --admin names two addresses for node 1")
+	f("", "-b s:9092 --brokers=", "c: --brokers is empty")
+	f("", "--profile empty --profile prod", "p1:9092,p2:9092 (profile prod)")
+	f("", "--admin 1=a:1 --admin 1=b:1 --admin-token-file=", "p1:9092,p2:9092 (profile prod)")
 }
