@@ -63,6 +63,7 @@ func Run(s *harness.Suite) {
 		s.Check("left out: these sources have no history, of which the builds to upgrade from are made", func(*harness.Check) {})
 		return
 	}
+	runScripts(s)
 	for i, from := range releasesToTest(s.Tools) {
 		if from.hasBuckets() {
 			builds{from: from, old: s.Tools.EarlierServers[i], now: s.Options.Server}.checkBuckets(s)

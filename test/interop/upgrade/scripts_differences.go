@@ -1,0 +1,89 @@
+package upgrade
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// difference is a line of an old script that rightly gives another result today.
+type difference struct {
+	script   string
+	was, now string // how the line begins, and what takes the place of that beginning
+}
+
+// scriptDifferences returns the differences, by the last release that has the line. Each group says why it is right: a wrong result
+// was corrected, a hole was closed, or prose was reworded. Anything else is a break, and is fixed in the product.
+//
+// One difference has no line here. A destructive command refuses an empty CHRONIK_BROKERS, which could send it to another cluster.
+// Scripts empty it because they cannot unset it, so the test program unsets it for them.
+func scriptDifferences() map[string][]difference {
+	const devAtInfo = "exec sh run.sh --nodes 3 --kafka-port $PORT --log-level info\n"
+	return map[string][]difference{
+		"0.4": {
+			// Corrected: a cluster whose object store fails was called healthy.
+			{"chronik/examples_tiered", `eventually '^warning: node 1 cannot use`, `eventually '^  node 1 cannot use`},
+			{"chronik/examples_tiered", "chronik cluster health\n", "chronik cluster health --skip store\n"},
+			// Corrected: after a promotion, both registries gave the next id, 8, to different schemas.
+			{"chronik/schema_move", "chronik schema show 8 ", "chronik schema show own "},
+			// Reworded.
+			{"chronik/examples_restore", "stdout 'not tiered, and come back empty", "stdout 'not tiered, and are restored empty"},
+			{"chronik/examples_restore", "stderr 'another kind", "stderr 'different URL scheme"},
+		},
+		"0.3": {
+			// Prose: the log of dev has its nodes' routine lines only on request, as the scripts of 0.4 demand.
+			{"chronik-server/dev", `stderr '^node 2 \|`, devAtInfo + `stderr '^node 2 \|`},
+			// Prose: the doctor has more checks to count, and the setting has got a default for the whole cluster.
+			{"chronik/doctor", `eventually '^19 checks: 13 ok, 6 skipped`, `eventually '^\d+ checks: \d+ ok, \d+ skipped`},
+			{"chronik-server/settings", "stdout '^  default  false", "stdout '^  without  false"},
+			// Reworded.
+			{"chronik/access", "stdout 'wants its token", "stdout 'requires a token"},
+			{"chronik/doctor", `eventually '^WARNING node 3: down(?s:.*)^WARNING copies`,
+				`eventually '^WARNING node 3: down(?s:.*)^WARNING under-replicated: replicas`},
+			{"chronik/doctor", "eventually '^CRITICAL the metadata quorum has no leader", "eventually '^CRITICAL the metadata quorum is lost"},
+			{"chronik/doctor_host", "eventually '^host.latency .* median .* syncs", "eventually '^host.latency .* median .* fsyncs"},
+			{"chronik/examples_local", "eventually '^host.latency .* syncs", "eventually '^host.latency .* fsyncs"},
+			{"chronik/examples_nodes", "eventually 'give node 4 a vote", "eventually 'make node 4 a voter"},
+			{"chronik/examples_nodes", "eventually 'take the vote of node 4", "eventually 'remove node 4 from the voters"},
+			{"chronik/examples_nodes", "eventually 'take the vote of node 1", "eventually 'remove node 1 from the voters"},
+			{"chronik/examples_nodes", "eventually '^Node 4 has no vote", "eventually '^Node 4 is no longer a voter"},
+			{"chronik/examples_nodes", "eventually '^Node 4 is not of the cluster", "eventually '^Node 4 is no longer in the cluster"},
+			{"chronik/node", "stderr 'agree with --yes", "stderr 'confirm with --yes"},
+			{"chronik/node", "eventually 'take the vote of node 3", "eventually 'remove node 3 from the voters"},
+			{"chronik/node", "eventually '(?s)give node 5 a vote", "eventually '(?s)make node 5 a voter"},
+		},
+		"0.2": {
+			// Corrected: the setting was refused, because there was no tiered storage.
+			{"chronik-server/settings", "! exec chronik-server config describe remote.", "exec chronik-server config describe remote."},
+			{"chronik-server/settings", "stderr 'tiered storage is not served", "stdout 'remote.storage.enable"},
+			// A closed hole: the examples in the help opened ports without TLS to the network.
+			{"chronik-server/help", "stdout 'chronik-server --advertised-addr broker.example", "stdout 'SSL://broker.example"},
+			{"chronik-server/help", "stdout '--raft-addr 0.0.0.0:", "stdout '--raft-addr localhost:"},
+		},
+	}
+}
+
+// rewrite applies the differences to the text of a script. Each changed line comes with a check that the old one fails, so a
+// difference that is no longer one fails the script.
+func rewrite(script, text string, differences []difference) string {
+	awaited := regexp.MustCompile(`^eventually ('(?:[^']|'')*'|\S+)`)
+	var out strings.Builder
+	for line := range strings.Lines(text) {
+		i := slices.IndexFunc(differences, func(d difference) bool { return d.script == script && strings.HasPrefix(line, d.was) })
+		if i < 0 {
+			out.WriteString(line)
+			continue
+		}
+		changed := differences[i].now + strings.TrimPrefix(line, differences[i].was)
+		opposite, negated := strings.CutPrefix(line, "! ")
+		switch pattern := awaited.FindStringSubmatch(line); {
+		case pattern != nil: // waiting for the old output would take until the timeout
+			out.WriteString(changed + "! stdout " + pattern[1] + "\n")
+		case negated:
+			out.WriteString(opposite + changed)
+		default:
+			out.WriteString("! " + line + changed)
+		}
+	}
+	return out.String()
+}
