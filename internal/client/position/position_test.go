@@ -56,7 +56,9 @@ func TestOnlyWhatActsOnATimeRefusesAnUnlikelyOne(t *testing.T) {
 }
 
 func TestEarlyTimesAreValid(t *testing.T) {
-	for text, want := range map[string]int64{"2000": 2000, "179810460": 179810460, "946684800000": 946684800000, "1900-01-01": 0, "-7000w": 0} {
+	for text, want := range map[string]int64{
+		"2000": 2000, "179810460": 179810460, "946684800000": 946684800000, "1900-01-01": 0, "-7000w": 0,
+	} {
 		if got, err := ParsePast("@"+text, time.Now()); err != nil || got != At(time.UnixMilli(want)) {
 			t.Errorf("%q: %v, %v", text, got, err)
 		}

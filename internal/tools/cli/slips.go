@@ -85,7 +85,8 @@ func isFlag(set *pflag.FlagSet, word string) bool {
 // Connect compares the values of --brokers.
 func isRepeatable(f *pflag.Flag) bool {
 	_, isList := f.Value.(pflag.SliceValue)
-	return isList && !isAddressList(f) || f.Value.Type() == "stringToString" || slices.Contains([]string{"format", "timeout", "brokers"}, f.Name)
+	return isList && !isAddressList(f) || f.Value.Type() == "stringToString" ||
+		slices.Contains([]string{"format", "timeout", "brokers"}, f.Name)
 }
 
 // isAddressList reports whether a flag lists the brokers of one cluster. Two such lists may be of two clusters.
