@@ -70,6 +70,7 @@ func Run(s *harness.Suite) {
 		}
 		upgradeFrom(s, from, s.Tools.EarlierServers[i])
 	}
+	runLoads(s)
 }
 
 // upgradeFrom upgrades three nodes one by one under load, rolls them back, upgrades them again, and raises
