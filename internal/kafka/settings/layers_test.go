@@ -81,7 +81,7 @@ func TestTopicValuesAreTyped(t *testing.T) {
 		IndexIntervalBytes: 4096, Preallocate: true, FileDeleteDelay: time.Minute, RetentionBytes: -1,
 		RetentionAge: -time.Millisecond, FlushMessages: math.MaxInt64, FlushInterval: math.MaxInt64,
 		DeleteRetention: 24 * time.Hour, MaxCompactionLag: math.MaxInt64, MinCleanableDirtyRatio: 0.25,
-		DeleteGrace: time.Hour, ProducerIDExpiration: 24 * time.Hour, VerifyTransactions: true,
+		DeleteGrace: time.Hour, ProducerIDExpiration: 24 * time.Hour, ProducerIdleMin: 10 * time.Minute, VerifyTransactions: true,
 		Remote:     RemoteTopicValues{LocalRetentionBytes: -1, LocalRetentionAge: -time.Millisecond, CopyLagBytes: -1},
 		Validation: Validation{Key: FieldValidation{Strategy: TopicNameStrategy}, Value: FieldValidation{Strategy: TopicNameStrategy}},
 	}
