@@ -9,7 +9,7 @@ import (
 // difference is a line of an old script that rightly gives another result today.
 type difference struct {
 	script   string
-	was, now string // how the line begins, and what takes the place of that beginning
+	was, now string // how the line begins, and what takes the place of that beginning. Of several such lines it is the last.
 }
 
 // scriptDifferences returns the differences, by the last release that has the line. Each group says why it is right: a wrong result
@@ -63,27 +63,28 @@ func scriptDifferences() map[string][]difference {
 	}
 }
 
-// rewrite applies the differences to the text of a script. Each changed line comes with a check that the old one fails, so a
-// difference that is no longer one fails the script.
+// rewrite applies the differences to the text of a script.
 func rewrite(script, text string, differences []difference) string {
-	awaited := regexp.MustCompile(`^eventually ('(?:[^']|'')*'|\S+)`)
-	var out strings.Builder
-	for line := range strings.Lines(text) {
-		i := slices.IndexFunc(differences, func(d difference) bool { return d.script == script && strings.HasPrefix(line, d.was) })
-		if i < 0 {
-			out.WriteString(line)
-			continue
-		}
-		changed := differences[i].now + strings.TrimPrefix(line, differences[i].was)
-		opposite, negated := strings.CutPrefix(line, "! ")
-		switch pattern := awaited.FindStringSubmatch(line); {
-		case pattern != nil: // waiting for the old output would take until the timeout
-			out.WriteString(changed + "! stdout " + pattern[1] + "\n")
-		case negated:
-			out.WriteString(opposite + changed)
-		default:
-			out.WriteString("! " + line + changed)
+	lines := slices.Collect(strings.Lines(text))
+	for _, d := range differences {
+		for i, line := range slices.Backward(lines) {
+			if d.script == script && strings.HasPrefix(line, d.was) {
+				lines[i] = d.apply(line)
+				break
+			}
 		}
 	}
-	return out.String()
+	return strings.Join(lines, "")
+}
+
+// apply returns the changed line together with a check that the old one fails. So a difference that is no longer one fails the script.
+func (d difference) apply(line string) string {
+	changed := d.now + strings.TrimPrefix(line, d.was)
+	if awaited := regexp.MustCompile(`^eventually ('(?:[^']|'')*'|\S+)`).FindStringSubmatch(line); awaited != nil {
+		return changed + "! stdout " + awaited[1] + "\n" // waiting for the old output would take until the timeout
+	}
+	if opposite, negated := strings.CutPrefix(line, "! "); negated {
+		return opposite + changed
+	}
+	return "! " + line + changed
 }

@@ -11,7 +11,7 @@ func TestAChangedLineMustFailInItsOldForm(t *testing.T) {
 		"stdout 'old one'\n":             "! stdout 'old one'\nstdout 'new one'\n",
 		"! run a\n":                      "run a\nrun a\n",
 		"eventually 'it''s old' run a\n": "eventually 'it''s new' run a\n! stdout 'it''s old'\n",
-		"run b\n":                        "! run b\nrun c\n",
+		"run b\nrun b\n":                 "run b\n! run b\nrun c\n",
 		"run b --flag\n":                 "run b --flag\n",
 		"run d\n":                        "run d\n",
 	} {
