@@ -74,7 +74,9 @@ func TestConnectionsFollowTheMemory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const least, most = 3, 10
 		all := newConnections(least, slog.New(slog.DiscardHandler))
-		fit := func(usedMiB int64) { all.fit(headroom.Memory{LimitBytes: 100 << 20, UsedBytes: usedMiB << 20}, least, most) }
+		fit := func(usedMiB int64) {
+			all.fit(headroom.Memory{LimitBytes: 100 << 20, UsedBytes: usedMiB << 20}, least, most)
+		}
 		fit(10)
 		var conns []net.Conn
 		for i := range most + 1 {
