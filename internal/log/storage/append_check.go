@@ -73,7 +73,8 @@ func compress(b record.Batch, c *Config) (record.Batch, error) {
 		return nil, err
 	}
 	if len(out) > c.MaxMessageBytes {
-		return nil, fmt.Errorf("batch of %d bytes after compression, max.message.bytes is %d: %w", len(out), c.MaxMessageBytes, ErrMessageTooLarge)
+		return nil, fmt.Errorf("batch of %d bytes after compression, max.message.bytes is %d: %w",
+			len(out), c.MaxMessageBytes, ErrMessageTooLarge)
 	}
 	return out, nil
 }

@@ -36,6 +36,7 @@ import (
 	"github.com/chronik/chronik/internal/node/registry"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/node/timeline"
+	"github.com/chronik/chronik/internal/platform/headroom"
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -50,6 +51,7 @@ type Broker struct {
 	logger *slog.Logger
 	fs     vfs.FS // retries during shortages: see retryFileOperation
 	files  fileLimit
+	brake  headroom.Brake // of the listeners' reads
 
 	givenLogFiles int                                                         // Options.LogFilesMax
 	replicasMax   func() int32                                                // userReplicasMax, computed once

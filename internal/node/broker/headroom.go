@@ -19,8 +19,12 @@ func (b *Broker) fitConnections(ctx context.Context) error {
 			debug.SetMemoryLimit(max(goLimit-sockets, goLimit/2))
 		}
 		m := headroom.Memory{LimitBytes: memory.AvailableBytes, UsedBytes: tuning.NeededBytes(memory.AvailableBytes) + sockets}
-		b.server.FitConnections(m)
-		b.http.FitConnections(m)
+		kafka, http := b.server.FitConnections(m), b.http.FitConnections(m)
+		b.brake.Update(m, kafka || http)
+	}
+	b.brake.Measure = func() {
+		debug.FreeOSMemory()
+		measure()
 	}
 	measure()
 	defer tuning.AfterEachCollection(measure)()

@@ -44,7 +44,7 @@ func (b *Broker) buildHTTP(ctx context.Context) (err error) {
 	}
 	o := httpapi.Options{
 		Access: c.Access, Listeners: slices.Clone(b.httpListeners), TLS: secured, ConnectionsMax: b.files.http(),
-		Registry: b.registryFor, Records: records.New(gateway), Audit: b.audit, Logger: b.logger, Memory: b.httpMemory(),
+		Registry: b.registryFor, Records: records.New(gateway), Audit: b.audit, Logger: b.logger, Memory: b.httpMemory(), Brake: &b.brake,
 	}
 	if c.TakesLogins {
 		o.Authenticator = b.authenticators[c.Listener.Name]

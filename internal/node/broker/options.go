@@ -122,7 +122,7 @@ func (b *Broker) allocateProducerIDs(ctx context.Context) (controller.ProducerID
 
 func (b *Broker) serverOptions() server.Options {
 	limits := b.config.Limits
-	limits.MemoryBytes = b.config.Memory.AvailableBytes
+	limits.MemoryBytes, limits.Brake = b.config.Memory.AvailableBytes, &b.brake
 	limits.ThrottleConnection, limits.IsAdministrator = b.handler.ThrottleConnection, b.handler.IsAdministrator
 	limits.FilesAdvice = b.files.advice()
 	limits.ConnectionsForFiles = func() int { return b.sharedFiles().clients(b.disk.WriteFiles().Open()) }

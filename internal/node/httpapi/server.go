@@ -77,6 +77,8 @@ type Options struct {
 	// ConnectionsMax bounds the connections. Memory may allow fewer.
 	ConnectionsMax int
 	Memory         *memory.Budget
+	// Brake may be nil.
+	Brake *headroom.Brake
 	// Authenticator checks passwords and tokens. It is nil if none are taken.
 	Authenticator *sasl.Replaceable
 	// Registry returns the Schema Registry as a caller sees it.
@@ -108,7 +110,7 @@ func New(o Options) *Server {
 	s.http = httpserver.New(httpserver.Options{
 		Name: "http.addr", Listeners: o.Listeners, TLS: o.TLS, Handler: http.HandlerFunc(s.serve), Logger: o.Logger,
 		ConnectionsMax: s.connectionsMin(), HeaderBytesMax: headerBytesMax,
-		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, Grace: grace,
+		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, Grace: grace, Brake: o.Brake,
 	})
 	return s
 }
@@ -118,11 +120,13 @@ func (s *Server) connectionsMin() int {
 	return min(s.options.ConnectionsMax, s.options.Memory.Count(connectionBytes))
 }
 
-// FitConnections limits the connections by a measurement of the memory. It does nothing for a nil Server.
-func (s *Server) FitConnections(m headroom.Memory) {
+// FitConnections limits the connections by a measurement of the memory, and reports whether a later call could close any. A nil
+// Server has none.
+func (s *Server) FitConnections(m headroom.Memory) (hasSurplus bool) {
 	if s != nil {
 		s.http.FitConnections(m, s.connectionsMin(), s.options.ConnectionsMax)
 	}
+	return s != nil && s.http.Connections() > s.connectionsMin()
 }
 
 // Connections returns how many connections are open; 0 for a nil Server.

@@ -9,6 +9,8 @@ import (
 	"net"
 	"sync/atomic"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/headroom"
 )
 
 // headerLinesMax bounds the lines of a request's header, give or take one read. Parsed, a short line takes twenty times its bytes.
@@ -24,6 +26,7 @@ type listener struct {
 	net.Listener
 	config *tls.Config
 	logger *slog.Logger
+	brake  *headroom.Brake
 }
 
 // Accept implements net.Listener.
@@ -34,16 +37,30 @@ func (l listener) Accept() (net.Conn, error) {
 	}
 	limitUnsent(socket)
 	if l.config == nil {
-		return &conn{Conn: socket, socket: socket}, nil
+		return &conn{Conn: socket, socket: socket, ticket: l.brake.Ticket(false)}, nil
 	}
-	secured := tls.Server(socket, l.config)
+	secured := tls.Server(&brakedSocket{socket, l.brake.Ticket(true)}, l.config)
 	return &tlsConn{conn{Conn: secured, socket: socket}, secured, l.logger}, nil
+}
+
+// brakedSocket waits for the brake below TLS, which enlarges its buffer before it returns anything.
+type brakedSocket struct {
+	net.Conn
+	ticket headroom.Ticket
+}
+
+// Read implements net.Conn.
+func (s *brakedSocket) Read(p []byte) (int, error) {
+	n, err := s.Conn.Read(p)
+	s.ticket.AfterRead(n)
+	return n, err
 }
 
 // conn is a connection that counts the lines of headers, which package http does not limit.
 type conn struct {
 	net.Conn
-	socket net.Conn // below TLS
+	socket net.Conn        // below TLS
+	ticket headroom.Ticket // with TLS, brakedSocket has it
 	busy   atomic.Bool
 	lines  atomic.Int64 // that have been read while it was not busy
 	// refused is set once a header has had too many lines.
@@ -68,6 +85,7 @@ func (c *conn) Read(p []byte) (int, error) {
 		return 0, errHeaderLines
 	}
 	n, err := c.Conn.Read(p)
+	c.ticket.AfterRead(n)
 	if !c.busy.Load() {
 		c.lines.Add(int64(bytes.Count(p[:n], []byte("\n"))))
 	}

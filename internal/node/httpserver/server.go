@@ -35,6 +35,8 @@ type Options struct {
 	TLS     *tls.Config
 	Handler http.Handler
 	Logger  *slog.Logger
+	// Brake keeps connections from growing faster than the memory is measured. It may be nil.
+	Brake *headroom.Brake
 
 	ConnectionsMax, HeaderBytesMax int
 	// ReadTimeout bounds the arrival of a request, and WriteTimeout the time from its header to the end of the response.
@@ -106,7 +108,7 @@ func (s *Server) Run(ctx context.Context) error {
 	for i, l := range o.Listeners {
 		serving.Go(func() {
 			defer stop()
-			if err := server.Serve(listener{l, o.TLS, o.Logger}); !errors.Is(err, http.ErrServerClosed) {
+			if err := server.Serve(listener{l, o.TLS, o.Logger, o.Brake}); !errors.Is(err, http.ErrServerClosed) {
 				errs[i] = err
 			}
 		})

@@ -198,7 +198,8 @@ func errResponseTooLarge(bytesMax int) error {
 	if bytesMax < rest.ResponseBytesMax {
 		setting = " The limit follows http.max.bytes.per.user."
 	}
-	return rest.Errorf(rest.TooLarge, "The response would have more than %d MiB. Ask for a part, with offset and limit.%s", bytesMax>>20, setting)
+	return rest.Errorf(rest.TooLarge, "The response would have more than %d MiB. Ask for a part, with offset and limit.%s",
+		bytesMax>>20, setting)
 }
 
 // respond returns the response for what a route's handler has returned.

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/headroom"
 	"github.com/chronik/chronik/internal/platform/sendfile"
 )
 
@@ -63,11 +64,12 @@ type conn struct {
 	state          connState
 	login          login
 	info           *ConnInfo
-	prefix         [4]byte       // the length of the next frame
-	buffered       *bufio.Reader // over nc; nil until bufferAfterRequests, and after restAfter
-	admitted       *ConnInfo     // info as admitUser has last seen it
-	starting       *inflight     // during Handler.Start
-	clientID       string        // of the last request
+	prefix         [4]byte         // the length of the next frame
+	buffered       *bufio.Reader   // over nc; nil until bufferAfterRequests, and after restAfter
+	ticket         headroom.Ticket // with TLS, handshakeReader has it
+	admitted       *ConnInfo       // info as admitUser has last seen it
+	starting       *inflight       // during Handler.Start
+	clientID       string          // of the last request
 	lastRead       time.Time
 	lastFrameBytes int // the length of the last frame that was read while the connection was identified
 
@@ -141,7 +143,9 @@ func newConn(ctx context.Context, s *Server, l *listener, nc net.Conn, number in
 	c := &conn{server: s, listener: l, handler: s.handler, nc: nc, transport: nc, ip: ipOf(nc.RemoteAddr()), lastRead: time.Now()}
 	c.user.Store(&s.strangers)
 	if l.TLS != nil {
-		c.nc = tls.Server(&handshakeReader{Conn: nc, heard: &c.heard, left: handshakeBytesMax}, l.TLS)
+		c.nc = tls.Server(&handshakeReader{Conn: nc, heard: &c.heard, left: handshakeBytesMax, ticket: s.limits.Brake.Ticket(true)}, l.TLS)
+	} else {
+		c.ticket = s.limits.Brake.Ticket(false)
 	}
 	if l.Login != nil {
 		c.state, c.handler = stateAuthenticating, l.Login()

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/headroom"
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
@@ -23,18 +24,20 @@ var errLargeHandshake = fmt.Errorf("a TLS handshake of more than %d KiB", handsh
 // handshakeReader is the transport below TLS. It watches what arrives during the handshake.
 type handshakeReader struct {
 	net.Conn
-	heard *atomic.Bool // nil after the handshake
-	left  int
+	heard  *atomic.Bool // nil after the handshake
+	left   int
+	ticket headroom.Ticket // it is here because TLS enlarges its buffer before it returns anything
 }
 
-func (r *handshakeReader) Read(p []byte) (int, error) {
+func (r *handshakeReader) Read(p []byte) (n int, err error) {
+	defer func() { r.ticket.AfterRead(n) }()
 	if r.heard == nil {
 		return r.Conn.Read(p)
 	}
 	if r.left <= 0 {
 		return 0, errLargeHandshake
 	}
-	n, err := r.Conn.Read(p[:min(len(p), r.left)])
+	n, err = r.Conn.Read(p[:min(len(p), r.left)])
 	r.left -= n
 	if n > 0 {
 		r.heard.Store(true)

@@ -17,16 +17,22 @@ var errMemoryNeeded = errors.New("the node is short of memory, and this user has
 func (l *Limits) connectionsMin() int { return int(l.MemoryBytes / busyConnectionBytes) }
 
 // FitConnections limits the connections by a measurement of the memory. If that is short, it closes those that are too many.
-// Connections for which an operator has set a limit are exempt.
-func (s *Server) FitConnections(m headroom.Memory) {
+// Connections for which an operator has set a limit are exempt. It reports whether a later call could close any.
+func (s *Server) FitConnections(m headroom.Memory) (hasSurplus bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	n := s.countsLocked(scope{})
+	n, least := s.countsLocked(scope{}), s.limits.connectionsMin()
 	open := n.admitted + n.unknown
-	s.mu.connectionsForMemory = m.Connections(open, s.limits.connectionsMin())
-	excess := open - s.mu.connectionsForMemory
+	s.mu.connectionsForMemory = m.Connections(open, least)
+	surplus := -least
+	for in, n := range s.mu.scopes {
+		if in.listener != "" && !s.mu.gate.isLimitSet(in.listener) {
+			surplus += n.admitted + n.unknown
+		}
+	}
+	excess := min(open-s.mu.connectionsForMemory, surplus)
 	if excess <= 0 || !m.IsShort() {
-		return
+		return surplus > 0
 	}
 	var all []lastUse
 	for c := range s.mu.conns {
@@ -35,9 +41,9 @@ func (s *Server) FitConnections(m headroom.Memory) {
 		}
 	}
 	slices.SortFunc(all, func(a, b lastUse) int { return cmp.Compare(b.since, a.since) })
-	excess = min(excess, len(all)-s.limits.connectionsMin())
 	for _, c := range headroom.Surplus(all, excess, func(c lastUse) *user { return c.user.Load() }) {
 		s.uncountLocked(c.conn)
 		c.fail(&endError{RefusedMemory, errMemoryNeeded})
 	}
+	return surplus > excess
 }

@@ -36,8 +36,8 @@ func TestConnectionsAreTakenWhileTheMemoryHasRoom(t *testing.T) {
 			percent int64
 			want    int
 		}{{79, 25}, {90, 17}, {200, 7}} {
-			f.FitConnections(memoryUsed(step.percent))
-			if got := f.connectionsOf("alice"); got != step.want {
+			hasSurplus := f.FitConnections(memoryUsed(step.percent))
+			if got := f.connectionsOf("alice"); got != step.want || hasSurplus != (got > 7) {
 				t.Errorf("with %d%% in use, alice has %d connections, want %d", step.percent, got, step.want)
 			}
 		}

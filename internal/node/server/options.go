@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/headroom"
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
@@ -71,6 +72,8 @@ type Limits struct {
 	RequestMemoryBytesMax int64
 	// MemoryBytes is all the memory of the node, or 0 if that is unknown. It bounds the connections, and what one request may take.
 	MemoryBytes int64
+	// Brake keeps connections from growing faster than the memory is measured. It may be nil.
+	Brake *headroom.Brake
 	// RequestMemoryWaitMax is how long a frame may wait for memory before its connection is closed. It breaks the
 	// deadlock in which half-read frames wait for the memory of a request whose reply waits for one of them.
 	RequestMemoryWaitMax time.Duration

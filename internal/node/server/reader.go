@@ -264,6 +264,7 @@ func (c *conn) readSome(p []byte, deadline time.Time) (int, error) {
 		return 0, errDrain
 	}
 	n, err := from.Read(p)
+	c.ticket.AfterRead(n)
 	if n == 0 && err != nil && c.server.draining.Load() {
 		return 0, errDrain
 	}

@@ -31,3 +31,25 @@ func TestTheUsersWhoHaveTheMostLoseTheirLastConnections(t *testing.T) {
 		}
 	}
 }
+
+func TestTheMemoryIsMeasuredBeforeConnectionsCouldHaveFilledIt(t *testing.T) {
+	f := func(connections int, hasTLS, hasSurplus bool, want int) {
+		t.Helper()
+		measured := 0
+		b := Brake{Measure: func() { measured++ }}
+		b.Update(Memory{LimitBytes: 100 << 20, UsedBytes: 75 << 20}, hasSurplus) // room for 80 with TLS
+		for range connections {
+			ticket := b.Ticket(hasTLS)
+			for range 100 {
+				ticket.AfterRead(1)
+			}
+		}
+		if measured != want {
+			t.Errorf("%d measurements for %d connections, want %d", measured, connections, want)
+		}
+	}
+	f(80, true, true, 0)
+	f(200, true, true, 2)
+	f(200, false, true, 1)
+	f(200, true, false, 0)
+}

@@ -12,7 +12,8 @@ import (
 // not the other entries of its own layer.
 func layers() [][]string {
 	return slices.Concat(
-		folder("platform", "bounded errno fips headroom histogram jobs logging loopback plaintext pattern printable release retry sendfile tokens tuning turns units",
+		folder("platform", "bounded errno fips headroom histogram jobs logging loopback plaintext pattern printable release retry "+
+			"sendfile tokens tuning turns units",
 			"vfs", "host objstore properties"),
 		folder("kafka", "codec isr model", "history record settings wire", "extension"),
 		folder("schema"),
