@@ -92,7 +92,7 @@ func (f *Flags) Options() (Options, error) {
 	servers := SplitServers(f.servers)
 	switch {
 	case len(servers) == 0:
-		return Options{}, errors.New("--bootstrap-servers is empty; give it a value, or leave it out")
+		return Options{}, errors.New("--bootstrap-servers: give the brokers' addresses, such as localhost:9092,localhost:9093")
 	case f.commandConfig == "" && f.set.Changed("command-config") && !f.set.Changed("bootstrap-servers"):
 		return Options{}, errors.New("--command-config is empty, and no other flag names the cluster")
 	case f.commandConfig == "":
