@@ -79,6 +79,10 @@ func (o *flags) make(ctx context.Context, env *cli.Env, files []string) (*plan.T
 	}
 	t.Password, t.ResetPasswords, t.Throttle = o.passwords.read, o.resetPasswords, o.throttle
 	p, err := t.Make(ctx, declared)
+	progress.Done()
+	if err == nil && slices.ContainsFunc(p.KeptPasswords, o.passwords.hasSource) {
+		env.Notef("The passwords of users that exist are not compared, since they cannot be read back. If one has changed, give --reset-passwords.")
+	}
 	return t, p, unchanged(err)
 }
 
@@ -191,7 +195,7 @@ func (o *flags) apply(ctx context.Context, env *cli.Env, t *plan.Target, p *plan
 		return unchanged(problems.Err())
 	}
 	if slices.ContainsFunc(p.Steps, (*plan.Step).Removes) {
-		if err := env.Confirm("The plan removes or denies something. Apply it?"); err != nil {
+		if err := env.Confirm("The plan removes, weakens or denies something. Apply it?"); err != nil {
 			return err
 		}
 	}

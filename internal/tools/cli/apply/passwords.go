@@ -23,6 +23,11 @@ type passwords struct {
 // errToGenerate means that a user's file is missing, and may be generated.
 var errToGenerate = errors.New("the password is still to be generated")
 
+// hasSource reports whether the files or the flags say where a user's password is.
+func (p passwords) hasSource(user *manifest.Object) bool {
+	return user.Password != manifest.Password{} || p.directory != ""
+}
+
 // check fails unless read would find or generate a user's password.
 func (p passwords) check(user *manifest.Object) error {
 	if _, err := p.find(user); !errors.Is(err, errToGenerate) {

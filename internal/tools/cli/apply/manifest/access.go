@@ -97,10 +97,12 @@ func (n node) acls(principal string) (all []access.Binding) {
 		if f.get("pattern").oneOf("literal", "prefixed") == "prefixed" {
 			b.Pattern = kmsg.ACLResourcePatternTypePrefixed
 		}
+		f.get("host").checkDeniedHosts(b)
 		resources := 0
 		for b.Type = range resourceFields {
 			names := f.get(resourceFields[b.Type]).resources(b.Type)
 			resources += len(names)
+			f.get(resourceFields[b.Type]).checkDeniedNames(b)
 			if len(names) > 0 {
 				all = rule.combine(all, b, operations.operations(b.Type), names, f.get("host").names(false))
 			}
@@ -240,7 +242,9 @@ func (o *Object) readRates(rates node) {
 func (o *Object) checkRate(n node, name string) {
 	rate, err := strconv.ParseFloat(o.Settings[name], 64)
 	n.line = o.Lines[name]
-	if err != nil || !(rate > 0) || math.IsInf(rate, 0) {
+	if err == nil && rate == 0 { // Strimzi's CRD allows it, and its operator then fails
+		n.failf("%.100s is \"0\", which Apache Kafka refuses too; write a number above 0, or leave it out for no limit of its own", name)
+	} else if err != nil || !(rate > 0) || math.IsInf(rate, 0) {
 		n.failf("%.100s is %.100q; write a number above 0, or leave it out; only byte rates have units", name, o.Settings[name])
 	}
 	o.Settings[name] = FormatRate(rate)

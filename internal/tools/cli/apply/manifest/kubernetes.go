@@ -5,7 +5,9 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"path/filepath"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
@@ -20,7 +22,7 @@ func (r *reader) readResource(f, list fields, depth int) {
 	if kind == "" && depth > 0 {
 		kind, version = strings.TrimSuffix(list.get("kind").text(), "List"), list.get("apiVersion")
 	}
-	metadata, isList := f.get("metadata").fields(), f.get("items").given()
+	metadata, isList := f.get("metadata").fields(), slices.ContainsFunc(f.all, func(n node) bool { return n.name == "items" })
 	isStrimzi := strings.HasPrefix(version.text(), "kafka.strimzi.io/")
 	isApplied := strings.EqualFold(kind, "KafkaTopic") || strings.EqualFold(kind, "KafkaUser")
 	switch {
@@ -88,16 +90,26 @@ func separateJSON(text []byte) []byte {
 		if len(separated) > 0 {
 			lines = max(lines, 1)
 		}
-		separated = append(append(separated, strings.Repeat("\n", lines)+"--- "...), object[:decoder.InputOffset()]...)
+		separated = append(append(separated, strings.Repeat("\n", lines)+"--- "...),
+			jsonString.ReplaceAllFunc(object[:decoder.InputOffset()], requote)...)
 		rest = object[decoder.InputOffset():]
 	}
+}
+
+var jsonString = regexp.MustCompile(`"(?:[^"\\]|\\.)*"`)
+
+// requote gives a JSON string Go's escapes, which YAML has too. The YAML library refuses \/, surrogates and some characters.
+func requote(quoted []byte) []byte {
+	var text string
+	_ = json.Unmarshal(quoted, &text) // it is part of valid JSON
+	return strconv.AppendQuote(nil, text)
 }
 
 // home is where a resource belongs. Either part may be unknown.
 type home struct{ namespace, cluster string }
 
 func homeOf(metadata fields) home {
-	return home{metadata.optional("namespace").value(), metadata.get("labels").fields().optional(clusterLabel).value()}
+	return home{metadata.get("namespace").value(), metadata.get("labels").fields().get(clusterLabel).value()}
 }
 
 // secret is a Secret among the files.
@@ -115,8 +127,8 @@ func (all *secrets) add(f, metadata fields) {
 		all.byName, all.byUser = map[string][]secret{}, map[string][]secret{}
 	}
 	s, name := secret{fields: f, home: homeOf(metadata)}, metadata.need("name").text()
-	if labels := metadata.get("labels").fields(); labels.optional("strimzi.io/kind").value() == "KafkaUser" {
-		s.user = labels.optional("app.kubernetes.io/instance").value()
+	if labels := metadata.get("labels").fields(); labels.get("strimzi.io/kind").value() == "KafkaUser" {
+		s.user = labels.get("app.kubernetes.io/instance").value()
 	}
 	for _, item := range metadata.get("ownerReferences").items() { // a label has only the start of a long name
 		if owner := item.fields(); owner.get("kind").value() == "KafkaUser" {

@@ -132,3 +132,36 @@ func TestAUsersSecretIsFound(t *testing.T) {
 		t.Error("one of two Secrets is taken")
 	}
 }
+
+func TestNullsAreDropped(t *testing.T) {
+	all, err := read(resource("KafkaTopic", "name: t", "spec: {topicName: null, config: {retention.ms: null, segment.ms: 9}}") +
+		resource("KafkaUserList", "", "items: null") +
+		resource("KafkaUser", "name: u", "spec: {authorization: {type: simple, acls: [{operation: null, operations: [Read], host: null, "+
+			"resource: {type: topic, name: t, patternType: null}}]}}"))
+	require.NoError(t, err)
+	if got := summary(all); got["topic t"] != "0 0 map[segment.ms:9] []" || got["acls of User:u"] != "0 0 map[] [{User:u * ALLOW READ TOPIC t LITERAL}]" {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestEveryJSONStringIsRead(t *testing.T) {
+	all, err := read(`{"consumer_groups": {"a\/b \ud83d\ude00 \\/ \" \ud83d ` + "\x7f\u0085" + `": {}}}`)
+	if err != nil || all[Key{ConsumerGroup, "a/b \U0001f600 \\/ \" \ufffd \x7f\u0085"}] == nil {
+		t.Errorf("got %q, %v", summary(all), err)
+	}
+}
+
+func TestASkippedSubdirectoryIsNamed(t *testing.T) {
+	dir := t.TempDir()
+	for i, name := range []string{"a.yaml", "deep/er/b.yml", "named/c.yaml", "file/d.yaml", "schemas/e.avsc", "..data/f.yaml"} {
+		require.NoError(t, os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700))
+		require.NoError(t, os.WriteFile(filepath.Join(dir, name), fmt.Appendf(nil, "topics: {t%d: {}}", i), 0o600))
+	}
+	var notes []string
+	_, err := Read([]string{dir, dir + "/named/", dir + "/file/d.yaml"}, Options{Notef: func(format string, args ...any) {
+		notes = append(notes, fmt.Sprintf(format, args...))
+	}})
+	if err != nil || len(notes) != 1 || !strings.Contains(notes[0], "deep: the subdirectory is skipped") {
+		t.Errorf("got %q, %v", notes, err)
+	}
+}

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
 	"go.yaml.in/yaml/v3"
+
+	"github.com/chronik/chronik/internal/client/admin/access"
 )
 
 // A user, a group or an ACL's resource may have nearly any name, so the cluster accepts what a slip makes of one, and a denial
@@ -17,6 +20,10 @@ var (
 	firstAttribute = regexp.MustCompile(`^(?:User:)?([A-Za-z][A-Za-z0-9]*|[0-9]+(?:\.[0-9]+)+)=`)
 	// secondSubject matches where another distinguished name follows one: at an attribute that no comma precedes.
 	secondSubject = regexp.MustCompile(`[^,+ ] +(?:User:)?[A-Za-z]+=`)
+	// realHash matches a # that is no comment: in CN=#1403, Entra's a_x.com#EXT#@tenant.com, jo#1234, or a URL.
+	realHash = regexp.MustCompile(`=#|#\S*@\S+$|#[0-9]+$|://\S*$`)
+	// index matches the brackets of worker[0].
+	index = regexp.MustCompile(`\[[0-9]+\]`)
 )
 
 // quoted reports whether a scalar is in quotes.
@@ -43,18 +50,21 @@ func (n node) slip(spaces bool) string {
 		return "is a boolean in YAML"
 	case n.kubernetes && !n.isKubernetesString():
 		return "is a number or a boolean for kubectl"
-	case strings.HasPrefix(name, "-"):
+	case strings.Contains(name, "<no value>") || strings.Contains(name, "<nil>"):
+		return "has what a template prints for a missing value"
+	case !n.delimited && strings.HasPrefix(name, "-"):
 		return "begins with a dash, which needs a space after it in a list"
 	case strings.Contains(name, "\n") || strings.Contains(name, " ") && n.continues():
 		return "goes on over several lines, as a list does that lacks a dash or has a wrong indent"
 	case strings.ContainsFunc(name, func(r rune) bool { return !unicode.IsPrint(r) }):
 		return "has a tab or an invisible character"
-	case strings.Contains(strings.ReplaceAll(name, "=#", ""), "#"): // CN=#1403 is a value in hexadecimal
+	case !n.delimited && strings.Contains(realHash.ReplaceAllString(name, ""), "#"):
 		return "has a #, which begins a comment only after a space"
 	case isSubject && secondSubject.MatchString(name),
 		!isSubject && (strings.ContainsAny(name, ",;") || !spaces && strings.Contains(name, " ")):
 		return "is one name, and a list is written as [a, b]"
-	case !isSubject && strings.ContainsAny(name, "[]{}\"“”‘`"), strings.HasSuffix(name, "'"), strings.HasSuffix(name, ":"):
+	case !isSubject && strings.ContainsAny(index.ReplaceAllString(name, ""), "[]{}\"“”‘`"),
+		strings.HasSuffix(name, "'"), strings.HasSuffix(name, ":"):
 		return "has a stray bracket, quotation mark or colon"
 	}
 	return ""
@@ -114,7 +124,11 @@ func (n node) named() []node {
 	return entries
 }
 
-func (n node) keyNode() node { return n.child(n.name, n.line, n.key) }
+func (n node) keyNode() node {
+	key := n.child(n.name, n.line, n.key)
+	key.delimited = true
+	return key
+}
 
 // checkSplit refuses two neighbours within brackets that are one distinguished name, as in [CN=app,O=Example].
 func checkSplit(first, second node) {
@@ -122,5 +136,31 @@ func checkSplit(first, second node) {
 	if a != nil && b != nil && !strings.EqualFold(a[1], b[1]) && !first.quoted() && !second.quoted() {
 		second.failf("%.100q and %.100q are two names, since a comma ends a name within brackets; put the whole name in quotes: %.200q",
 			first.yaml.Value, second.yaml.Value, first.yaml.Value+","+second.yaml.Value)
+	}
+}
+
+// checkDeniedNames refuses the resources for which a rule like b, if it is a denial, can never match.
+func (n node) checkDeniedNames(b access.Binding) {
+	for _, item := range n.items() {
+		b.Name, b.Host = item.yaml.Value, "*"
+		item.checkDenial(b)
+	}
+}
+
+// checkDeniedHosts is checkDeniedNames for hosts.
+func (n node) checkDeniedHosts(b access.Binding) {
+	for _, item := range n.items() {
+		b.Type, b.Host = kmsg.ACLResourceTypeCluster, item.yaml.Value
+		item.checkDenial(b)
+	}
+}
+
+func (n node) checkDenial(b access.Binding) {
+	if b.Permission != kmsg.ACLPermissionTypeDeny || n.yaml.Value == "" || n.quoted() {
+		return
+	}
+	b.Principal, b.Operation = "User:*", kmsg.ACLOperationAll // only this node is in question
+	if why := access.Unmatchable(b.ACL()); why != "" {
+		n.failf("a denial for %.100q protects nothing. %s To have it anyway, put it in quotes", n.yaml.Value, why)
 	}
 }

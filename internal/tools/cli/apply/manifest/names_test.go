@@ -1,10 +1,14 @@
 package manifest
 
 import (
+	"bytes"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func TestASlipIsRefusedWithItsLine(t *testing.T) {
@@ -37,6 +41,20 @@ func TestASlipIsRefusedWithItsLine(t *testing.T) {
 	f(members+" [CN=app,O=Example]", 3, `"CN=app,O=Example"`)
 	f(members+" [CN=app, OU=a b]", 3, "are two names")
 	f("users: {CN=app,O=Example: {absent: true}}", 1, "are two names")
+	for _, name := range []string{"<no value>", "team-<nil>"} {
+		f(members+"\n      - "+name, 4, "a template")
+		f("users:\n  "+name+": {}", 2, "a template")
+	}
+	f("topics:\n  t:\n  settings:", 3, "needs more indent")
+	f("users:\n  u:\n  quotas:", 3, "needs more indent")
+	f(members+"\n      - a@x.com#old", 4, "begins a comment")
+	f(rule+"topic: [t, pay.*]", 4, "protects nothing")
+	f(rule+"group: pay*\n      pattern: prefixed", 4, "protects nothing")
+	f(rule+"cluster: true\n      host: app.example", 5, "protects nothing")
+	f(strimzi+"pay*\n        type: deny", 11, "protects nothing")
+	f(strimzi+"g\n        type: deny\n        host: app.svc", 13, "protects nothing")
+	f(strimzi+"g\n        operation: Read", 8, "Strimzi too refuses")
+	f(resource("KafkaUser", "name: u", "spec: {quotas: {consumerByteRate: 0}}"), 5, "Kafka refuses too")
 	f(members+" [a, ~]", 3, "has no value")
 	f("users:\n  null: {}", 2, "is no value")
 	f("topics:\n  ~: {}", 2, "is no value")
@@ -70,10 +88,30 @@ func TestRealNamesAreNoSlips(t *testing.T) {
 	for _, name := range []string{
 		"CN=Jo Doe,OU=R&D,O=Example Inc.,C=DE", "CN=a, OU=b, O=c", `CN=Doe\, Jo+UID=7`, "1.2.840.113549.1.9.1=#1603614062,CN=a", "CN=a - b", "Jo Doe",
 		"o'neil@example.com", "kafka/host@EXAMPLE.COM", "auth0|5f7c", "jürgen", "007", "1e3", "1.10", "no",
+		"a_x.com#EXT#@t.onmicrosoft.com", "live.com#jo@outlook.com", "jo#1234", "worker[0]",
 	} {
 		f("\n      - "+name+" # a comment", name)
 	}
 	f("CN=a,O=x", "CN=a,O=x")
 	f("[CN=a, CN=b, 'O=x', User:c]", "CN=a", "CN=b", "O=x", "c")
 	f(`["a, b", 'a b', "null", 'true', "-a", 'a#b']`, "-a", "a b", "a#b", "a, b", "null", "true")
+}
+
+func TestWhatOnlyResemblesASlipIsReadAndWritten(t *testing.T) {
+	for _, text := range []string{
+		"topics:\n  -a:\n  users:\n  'replicas':\n  settings: {partitions: 1}",
+		"acls:\n  User:x#y:\n    - {allow: [read], group: a#b, topic: -a}",
+		"acls:\n  a:\n    - allow: read\n      group: https://id.example/jo#me",
+		"acls: {a: [{allow: read, topic: pay.*, host: app.example}]}",
+		"acls: {a: [{deny: read, topic: ['pay.*', 'a/b']}, {deny: all, cluster: true, host: 'app.example'}]}",
+		"acls: {a: [{deny: [read, write], topic: t, group: g, user_principal: User:b, host: [10.0.0.0/8, 10.0.0.1]}]}",
+	} {
+		first, err := read(text)
+		require.NoError(t, err)
+		var written bytes.Buffer
+		require.NoError(t, Write(&written, first))
+		if second, err := read(written.String()); err != nil || !maps.Equal(summary(first), summary(second)) {
+			t.Errorf("%s: %v", &written, err)
+		}
+	}
 }

@@ -24,6 +24,7 @@ type node struct {
 	r          *reader
 	file       *file
 	kubernetes bool       // it is part of a Kubernetes resource
+	delimited  bool       // it is a key, or a value within braces
 	name       string     // its key, for errors
 	line       int        // of its key
 	key        *yaml.Node // nil unless it is an entry of a mapping
@@ -186,7 +187,7 @@ func (n node) merged(depth int) (all []node) {
 		} else if name != "" {
 			lines[name] = key.line
 			entry := n.child(name, key.line, n.yaml.Content[i+1])
-			entry.key = key.yaml
+			entry.key, entry.delimited = key.yaml, n.yaml.Style&yaml.FlowStyle != 0
 			all = append(all, entry)
 		}
 	}
@@ -221,28 +222,19 @@ func (n node) fields(known ...string) fields {
 	return f
 }
 
-// get returns a field, which may not be given.
+// get returns a field, which may not be given. Kubernetes drops a field that is null.
 func (f fields) get(name string) node {
-	if i := slices.IndexFunc(f.all, func(n node) bool { return n.name == name }); i >= 0 {
+	if i := slices.IndexFunc(f.all, func(n node) bool { return n.name == name && !(n.kubernetes && n.null()) }); i >= 0 {
 		return f.all[i]
 	}
 	return node{r: f.r, file: f.file, name: name, line: f.line}
 }
 
-// optional returns a field of a Kubernetes resource, where null is the same as leaving it out.
-func (f fields) optional(name string) node {
-	field := f.get(name)
-	if field.null() {
-		field.yaml = nil
-	}
-	return field
-}
-
-// need returns a field that must be given.
+// need returns a field that must be there, even if it is null.
 func (f fields) need(name string) node {
-	field := f.get(name)
-	if !field.given() {
-		field.failf("%s is missing", name)
+	if i := slices.IndexFunc(f.all, func(n node) bool { return n.name == name }); i >= 0 {
+		return f.all[i]
 	}
-	return field
+	f.failf("%s is missing", name)
+	return f.get(name)
 }

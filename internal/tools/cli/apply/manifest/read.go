@@ -48,7 +48,7 @@ type reader struct {
 // Read reads files, and the YAML files and JSON resources that are directly in directories. It fails if they declare nothing.
 func Read(paths []string, o Options) (Objects, error) {
 	r := &reader{Options: o, objects: Objects{}}
-	files, err := expand(paths)
+	files, err := r.expand(paths)
 	if err != nil {
 		return nil, err
 	}
@@ -85,9 +85,13 @@ func Read(paths []string, o Options) (Objects, error) {
 	return r.objects, nil
 }
 
+func isYAML(path string) bool {
+	return slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(path)))
+}
+
 func isJSON(path string) bool { return strings.EqualFold(filepath.Ext(path), ".json") }
 
-func expand(paths []string) (files []string, _ error) {
+func (r *reader) expand(paths []string) (files []string, _ error) {
 	for _, path := range paths {
 		if info, err := os.Stat(path); path == "-" || err != nil || !info.IsDir() {
 			files = append(files, filepath.Clean(path))
@@ -97,9 +101,13 @@ func expand(paths []string) (files []string, _ error) {
 		if err != nil {
 			return nil, err
 		}
-		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool {
-			return e.IsDir() || e.Name()[0] == '.' || !slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(e.Name())))
-		})
+		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.Name()[0] == '.' })
+		for _, e := range entries {
+			if sub := filepath.Join(path, e.Name()); e.IsDir() && hasOtherYAML(sub, paths) {
+				r.Notef("%s: the subdirectory is skipped; name it too, to apply its files.", sub)
+			}
+		}
+		entries = slices.DeleteFunc(entries, func(e fs.DirEntry) bool { return e.IsDir() || !isYAML(e.Name()) && !isJSON(e.Name()) })
 		if len(entries) == 0 {
 			return nil, fmt.Errorf("%s: the directory has no .yaml, .yml or .json file", path)
 		}
@@ -109,6 +117,21 @@ func expand(paths []string) (files []string, _ error) {
 	}
 	slices.Sort(files)
 	return slices.Compact(files), nil
+}
+
+// hasOtherYAML reports whether a directory has, at any depth, a YAML file that some paths do not lead to.
+func hasOtherYAML(directory string, paths []string) (found bool) {
+	isNamed := func(path string) bool {
+		return slices.ContainsFunc(paths, func(other string) bool { return filepath.Clean(other) == path })
+	}
+	_ = filepath.WalkDir(directory, func(path string, _ fs.DirEntry, _ error) error { // what cannot be read has no files
+		if found || isNamed(path) && !isYAML(path) {
+			return fs.SkipDir
+		}
+		found = isYAML(path) && !isNamed(path)
+		return nil
+	})
+	return found
 }
 
 func (r *reader) readText(path string) (text []byte, err error) {

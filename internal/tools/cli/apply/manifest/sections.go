@@ -3,6 +3,7 @@ package manifest
 import (
 	"math"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
@@ -36,6 +37,9 @@ func (r *reader) readSections(document node) {
 func (n node) object(kind Kind, known ...string) (*Object, fields) {
 	f := n.fields(append(known, "absent")...)
 	o := &Object{Key: Key{kind, n.name}, Absent: f.get("absent").flag()}
+	if n.null() && !n.keyNode().quoted() && (n.name == "absent" || slices.Contains(known, n.name)) {
+		n.failf("%s is a field, and needs more indent; if it is the name of a %s, put it in quotes", n.name, kind)
+	}
 	if o.Absent && len(f.all) > 1 {
 		n.failf("%s is absent, and so can have no other field", o.Key)
 	}
@@ -49,11 +53,7 @@ func (r *reader) readTopic(n node) {
 }
 
 func (o *Object) readTopic(f fields, settings string) {
-	size := f.get
-	if f.kubernetes {
-		size = f.optional
-	}
-	o.Partitions, o.Replicas = int32(size("partitions").number(math.MaxInt32)), int16(size("replicas").number(math.MaxInt16))
+	o.Partitions, o.Replicas = int32(f.get("partitions").number(math.MaxInt32)), int16(f.get("replicas").number(math.MaxInt16))
 	o.readSettings(f.get(settings))
 }
 
@@ -82,7 +82,9 @@ func (o *Object) readSettings(settings node) {
 		for _, item := range n.items() {
 			items = append(items, item.settingText(o.Kind))
 		}
-		if n.null() {
+		if n.null() && n.kubernetes {
+			continue
+		} else if n.null() {
 			n.failf("%.100s has no value; leave it out to get the default", n.name)
 		}
 		value, err := units.Remove(n.name, strings.Join(items, ","))

@@ -34,7 +34,7 @@ type scramUser struct {
 
 // selects reports whether a resource is for this cluster, and Strimzi would act on it.
 func (r *reader) selects(metadata fields) bool {
-	annotations, label := metadata.get("annotations").fields(), metadata.get("labels").fields().optional(clusterLabel)
+	annotations, label := metadata.get("annotations").fields(), metadata.get("labels").fields().get(clusterLabel)
 	cluster := label.value()
 	r.strimzi.matched = r.strimzi.matched || cluster == r.StrimziCluster
 	switch {
@@ -74,7 +74,7 @@ func (r *reader) readKafkaUser(f, metadata fields) {
 		r.imply(f.node, user)
 	} else {
 		r.readAuthentication(login.fields("type", "password", "validityDays", "renewalDays"),
-			scramUser{Object: user, home: homeOf(metadata), generated: f.get("status").fields().optional("secret").value()})
+			scramUser{Object: user, home: homeOf(metadata), generated: f.get("status").fields().get("secret").value()})
 	}
 	acls := &Object{Key: Key{ACLs, "User:" + user.Name}}
 	if given := spec.get("authorization"); !given.null() {
@@ -115,7 +115,7 @@ func (r *reader) readAuthentication(f fields, user scramUser) {
 	default:
 		user.Login = ByPassword
 		user.set(f.get("type"), "SCRAM-SHA-512", "")
-		if password := f.optional("password"); password.given() {
+		if password := f.get("password"); password.given() {
 			ref := password.fields("valueFrom").need("valueFrom").fields("secretKeyRef").need("secretKeyRef").fields("name", "key", "optional")
 			user.secret, user.key = ref.need("name").text(), ref.need("key").text()
 		}
@@ -140,10 +140,12 @@ func (n node) strimziACLs(all []access.Binding, principal string) []access.Bindi
 		b.Pattern = kmsg.ACLResourcePatternTypeLiteral // Strimzi ignores its name and pattern
 	} else {
 		names = resource.need("name").names(false)
+		resource.get("name").checkDeniedNames(b)
 	}
+	f.get("host").checkDeniedHosts(b)
 	operations := f.get("operation") // the older of the two fields
 	if operations.given() == f.get("operations").given() {
-		n.failf("a rule needs either operations or operation")
+		n.failf("a rule needs either operations or operation; Strimzi too refuses one with both")
 		return all
 	} else if !operations.given() {
 		operations = f.get("operations")

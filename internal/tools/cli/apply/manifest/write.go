@@ -113,7 +113,10 @@ func (r rule) MarshalYAML() (any, error) {
 	for _, b := range r {
 		operations.Content = append(operations.Content, str(strings.ToLower(b.ACL().Operation.String())))
 	}
-	name := str(b.Name)
+	name, host := str(b.Name), str(b.Host)
+	if b.Permission == kmsg.ACLPermissionTypeDeny && access.Unmatchable(b.ACL()) != "" { // Read takes it only in quotes
+		name.Style, host.Style = cmp.Or(name.Style, yaml.SingleQuotedStyle), cmp.Or(host.Style, yaml.SingleQuotedStyle)
+	}
 	if b.Type == kmsg.ACLResourceTypeCluster {
 		name = &yaml.Node{Kind: yaml.ScalarNode, Value: "true"}
 	}
@@ -122,7 +125,7 @@ func (r rule) MarshalYAML() (any, error) {
 		content = append(content, str("pattern"), str("prefixed"))
 	}
 	if b.Host != "*" {
-		content = append(content, str("host"), str(b.Host))
+		content = append(content, str("host"), host)
 	}
 	return &yaml.Node{Kind: yaml.MappingNode, Style: yaml.FlowStyle, Content: content}, nil
 }

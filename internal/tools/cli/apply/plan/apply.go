@@ -62,6 +62,7 @@ func (t *Target) Make(ctx context.Context, declared manifest.Objects) (*Plan, er
 		return nil, err
 	}
 	p.warnOfUsers(resolved, ids.superUsers)
+	p.warnOfCertificates(resolved, ids)
 	p.Warnings = append(p.Warnings, ids.mappedAway(declared)...)
 	for _, o := range declared.Of(manifest.Topic) {
 		if topic := observed.topics[o.Name]; topic != nil && topic.throttled && !topic.moving {
@@ -77,6 +78,7 @@ func (t *Target) Make(ctx context.Context, declared manifest.Objects) (*Plan, er
 	if err := t.checkDeadLetters(ctx, p, declared); err != nil {
 		return nil, err
 	}
+	t.markWeakerLevels(ctx, p)
 	return p, t.addConsequences(ctx, p)
 }
 

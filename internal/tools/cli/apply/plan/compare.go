@@ -231,6 +231,8 @@ func (c *comparison) user(want *manifest.Object) {
 	c.add(deleteCredentials, want, only("password for", have, mechanisms, false)...)
 	if c.resetPasswords {
 		have = nil
+	} else if len(have) > 0 && len(mechanisms) > 0 {
+		c.KeptPasswords = append(c.KeptPasswords, want)
 	}
 	c.add(setPasswords, want, only("password for", mechanisms, have, true)...)
 }

@@ -98,6 +98,10 @@ func (t *Target) settingsExposures(ctx context.Context, p *Plan) (all []*exposur
 			partitions = []kmsg.MetadataResponseTopicPartition{{Replicas: make([]int32, s.want.Replicas), ISR: make([]int32, s.want.Replicas)}}
 		}
 		s.CheckTopic(before, after, partitions)
+		if validatesLess(before.Validation, after.Validation) {
+			s.restricts = true
+			s.Warn("Records that the validation of schemas refuses now will be accepted.")
+		}
 		if !s.Deletes {
 			return
 		}

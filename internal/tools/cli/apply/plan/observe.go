@@ -73,13 +73,25 @@ func (t *Target) observe(ctx context.Context, node kmsg.Requestor, declared mani
 		} else {
 			err = o.read(ctx, kind, names[kind])
 		}
-		if failed, ok := errors.AsType[*objectError](err); ok && declared[failed.Key] != nil {
+		if errors.Is(err, kerr.GroupAuthorizationFailed) && kind == manifest.ConsumerGroup {
+			return nil, cmp.Or(o.hiddenGroups(ctx, declared).Err(), err)
+		} else if failed, ok := errors.AsType[*objectError](err); ok && declared[failed.Key] != nil {
 			return nil, manifest.Problems{declared[failed.Key].Problemf("%v", failed.err)}
 		} else if err != nil {
 			return nil, err
 		}
 	}
 	return o.state, nil
+}
+
+// hiddenGroups returns a problem for each declared consumer group whose settings the client may not read.
+func (o observer) hiddenGroups(ctx context.Context, declared manifest.Objects) (problems manifest.Problems) {
+	for _, group := range declared.Of(manifest.ConsumerGroup) {
+		if errors.Is(o.read(ctx, group.Kind, []string{group.Name}), kerr.GroupAuthorizationFailed) {
+			problems = append(problems, group.Problemf("this user may not see it; that needs the permission DESCRIBE_CONFIGS on it"))
+		}
+	}
+	return problems
 }
 
 // objectError is the failure to read one object.

@@ -82,6 +82,8 @@ type Plan struct {
 	Warnings []string `json:"warnings"`
 	// Declared counts the objects that were compared.
 	Declared int `json:"declared"`
+	// KeptPasswords has the declared users whose passwords exist, and may differ from the declared ones.
+	KeptPasswords []*manifest.Object `json:"-"`
 
 	observed *state
 }
@@ -102,7 +104,7 @@ type Step struct {
 	// want is the declared object, and have the observed one, which is empty if it does not exist.
 	want, have *manifest.Object
 	bindings   []access.Binding // the ACLs to add or remove
-	restricts  bool             // what it adds takes a right from somebody
+	restricts  bool             // what it adds or changes takes a right from somebody, or weakens a rule
 	err        error            // of the last request
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -29,8 +30,15 @@ func (t *Target) compareUsers(ctx context.Context, declared manifest.Objects, ob
 	if err != nil {
 		return nil, err
 	}
-	losing := slices.DeleteFunc(users, func(u *manifest.Object) bool { return !endsLogin(u, !p.have(u).Absent) })
-	if len(losing) == 0 {
+	var losing, withoutLogin []*manifest.Object
+	for _, u := range users {
+		if endsLogin(u, !p.have(u).Absent) {
+			losing = append(losing, u)
+		} else if u.KafkaUser != "" && u.Login == manifest.WithoutPassword {
+			withoutLogin = append(withoutLogin, u)
+		}
+	}
+	if len(losing)+len(withoutLogin) == 0 {
 		return p, nil
 	}
 	tokens, err := t.readTokens(ctx)
@@ -38,6 +46,12 @@ func (t *Target) compareUsers(ctx context.Context, declared manifest.Objects, ob
 		return nil, fmt.Errorf("read the cluster's delegation tokens: %w", err)
 	}
 	p.addRevocations(losing, tokens)
+	for _, u := range withoutLogin { // its tokens may be those of an earlier certificate, or of a present login such as OAuth
+		if len(tokens[u.Name]) > 0 {
+			p.Warnings = append(p.Warnings, fmt.Sprintf("%s: user %s has no authentication, but its delegation tokens %.300q still log in. "+
+				"To end them, first apply users: {%[2]q: {absent: true}}.", u.At, u.Name, tokens[u.Name]))
+		}
+	}
 	return p, nil
 }
 
@@ -140,5 +154,41 @@ func (p *Plan) warnOfUsers(declared manifest.Objects, superUsers []string) {
 	if len(unstated) > 0 {
 		p.Warnings = append(p.Warnings, fmt.Sprintf("The users %.100q keep passwords that the files do not mention; mechanisms: [] removes them.",
 			unstated))
+	}
+}
+
+// warnOfCertificates names the certificates that keep rights although their user is absent, or gets a password instead.
+func (p *Plan) warnOfCertificates(declared manifest.Objects, ids identities) {
+	known := map[string]bool{} // the users that have ACLs, quotas or groups
+	for _, o := range p.observed.objects.Of(manifest.ACLs, manifest.Quota, manifest.Group) {
+		for _, name := range o.Users() {
+			known[name] = true
+		}
+		if owner := o.Owner(); owner.Kind == manifest.User {
+			known[owner.Name] = true
+		}
+	}
+	for _, s := range p.in(setPasswords) {
+		if s.want.KafkaUser != "" && s.have.Absent && known[s.Name] && slices.Contains(ids.usersOf("CN="+s.Name), s.Name) {
+			s.Warn(fmt.Sprintf("If this user has had a certificate, that still logs in as User:%s until it expires.", s.Name))
+		}
+	}
+	byAttribute := map[string][]string{}
+	for name := range known {
+		for attribute := range strings.SplitSeq(name, ",") {
+			byAttribute[attribute] = append(byAttribute[attribute], name)
+		}
+	}
+	for _, u := range declared.Of(manifest.User) {
+		if !u.Absent {
+			continue
+		}
+		names := append(ids.usersOf("CN="+u.Name), byAttribute["CN="+u.Name]...)
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+			if known[name] && declared[manifest.Key{Kind: manifest.ACLs, Name: "User:" + name}] == nil {
+				p.Warnings = append(p.Warnings, fmt.Sprintf("%s: user %s is absent, but a certificate of that name keeps its rights as User:%s. "+
+					"To remove them, write users: {%[3]q: {absent: true}}.", u.At, u.Name, name))
+			}
+		}
 	}
 }

@@ -85,6 +85,37 @@ func TestACertificateDoesNotTakeOverAnotherUser(t *testing.T) {
 	}
 }
 
+func TestACertificateThatKeepsRightsIsNamed(t *testing.T) {
+	f := func(rules, have, text, want string) {
+		t.Helper()
+		ids := newIdentities(map[string]string{mappingSetting: rules})
+		resolved, err := ids.resolve(parse(t, text))
+		require.NoError(t, err)
+		p, err := compare(resolved, &state{objects: parse(t, have)}, false)
+		require.NoError(t, err)
+		p.warnOfCertificates(resolved, ids)
+		for _, s := range p.Steps {
+			p.Warnings = append(p.Warnings, s.Warnings...)
+		}
+		if got := strings.Join(p.Warnings, " "); !strings.Contains(got, want) || want == "" && got != "" {
+			t.Errorf("%s: got %q, want %q", text, got, want)
+		}
+	}
+	rights := func(user string) string { return fmt.Sprintf("acls: {%q: [{allow: read, topic: t}]}", user) }
+	const short, absent = "RULE:^CN=(.*)$/$1/", "users: {ext: {absent: true}}"
+	f("DEFAULT", rights("CN=ext"), absent, `write users: {"CN=ext": {absent: true}}`)
+	f("DEFAULT", "groups: {g: {members: ['CN=ext,O=x']}}", absent, "as User:CN=ext,O=x.")
+	f(short+"U", rights("EXT"), absent, "as User:EXT.")
+	f("DEFAULT", rights("CN=extra"), absent, "")
+	f("DEFAULT", rights("CN=ext"), absent+"\n"+rights("CN=ext"), "")
+	f(short, rights("ext"), absent, "")
+	scram := kafkaUser("ext", "scram-sha-512")
+	f(short, rights("ext"), scram, "still logs in as User:ext")
+	f(short, rights("other"), scram, "")
+	f(short, scram, scram, "")
+	f("DEFAULT", rights("CN=ext"), scram, "")
+}
+
 func TestAUserKeepsNothingOfItsOldLogin(t *testing.T) {
 	t.Parallel()
 	b := brokertest.Start(t, t.TempDir(), withACLs[0], "super.users=User:root", "listeners=SASL_PLAINTEXT://127.0.0.1:0",
@@ -140,6 +171,9 @@ func TestAUserKeepsNothingOfItsOldLogin(t *testing.T) {
 	apply(kafkaUser("app", ""))
 	has("acls of User:app, group g, other, quota of user=app")
 	furnish("app")
+	if p, err := target.Make(t.Context(), parse(t, kafkaUser("app", ""))); err != nil || !strings.Contains(fmt.Sprint(p.Warnings), "still log in") {
+		t.Errorf("with a token and no authentication: %v, %+v", err, p)
+	}
 	apply(kafkaUser("app", "scram-sha-512"))
 	has("acls of User:app, group g, app, other, quota of user=app, quota of user=app,client-id=c, user app")
 	apply("users: {app: {mechanisms: []}}")
