@@ -299,7 +299,7 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Doc: "The maximum number of one user's incremental fetch sessions. All users together get twice as many."},
 	{Name: "max.replicas.per.user", Type: Int, Default: "-1", rule: replicasPerUser(),
 		Doc: "How many replicas the topics that one user has created may have on this node. All users together get twice as many. " +
-			"-1 means one for each 24 KiB of memory, 256 KiB of disk and 64 inodes, from 1,000 to 100,000."},
+			"-1 means one for each 48 KiB of memory (24 without TLS or SASL), 256 KiB of disk and 64 inodes, from 1,000 to 100,000."},
 	{Name: "max.request.partition.size.limit", Type: Int, Default: "2000", rule: atLeast(1),
 		Doc: "The maximum number of partitions in one DescribeTopicPartitions response."},
 	{Name: "message.max.bytes", Type: Int, Update: ClusterWide, Since: 29, Default: "1048588", rule: atLeast(0)},

@@ -1,8 +1,14 @@
 package broker
 
+import (
+	"slices"
+
+	"github.com/chronik/chronik/internal/node/config"
+)
+
 const (
-	// What an idle replica takes, without garbage. It is a directory of up to seven small files.
-	replicaMemoryBytes = 6 << 10
+	// What an idle replica takes. It is a directory of up to seven small files.
+	replicaMemoryBytes = 12 << 10
 	replicaInodes      = 8
 	blockBytes         = 4 << 10
 	// By default one user's replicas may take a quarter of the memory and an eighth of the disks. All users get twice that, and
@@ -31,7 +37,16 @@ func (b *Broker) userReplicasMax() int32 {
 	for _, dir := range b.dirs.Logs {
 		files += b.smallFilesIn(dir.Path)
 	}
-	return defaultUserReplicas(b.config.Memory.AvailableBytes, files)
+	return defaultUserReplicas(b.sharesOfOneUser()*b.config.Memory.AvailableBytes, files)
+}
+
+// sharesOfOneUser returns how many of the two halves of a pool of memory one user gets by default. On a node without logins there is
+// no other user to keep room for.
+func (b *Broker) sharesOfOneUser() int64 {
+	if slices.ContainsFunc(b.config.Listeners, func(l config.Listener) bool { return l.TLS != nil || l.SASL != nil }) {
+		return 1
+	}
+	return 2
 }
 
 // defaultUserReplicas returns the default of max.replicas.per.user. A memory of 0 is unknown.

@@ -46,9 +46,9 @@ func TestTheDefaultNumberOfReplicasFollowsTheMachine(t *testing.T) {
 			t.Errorf("with %d bytes and room for %d files: %d, want %d", memoryBytes, smallFiles, got, want)
 		}
 	}
-	f(512<<20, 1<<30, 21_845)
+	f(512<<20, 1<<30, 10_922)
 	f(64<<30, 655_360, 10_240)
 	f(64<<30, 1<<30, userReplicasMax)
 	f(0, 1<<30, userReplicasMax)
-	f(16<<20, 1000, userReplicasMin)
+	f(32<<20, 1000, userReplicasMin)
 }

@@ -5,13 +5,11 @@ import (
 	"encoding/json"
 	"math"
 	"runtime/debug"
-	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
-	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -36,10 +34,7 @@ func (b *Broker) producerUserBytesMax() int64 {
 	if memory == math.MaxInt64 {
 		return ifUnknown
 	}
-	if !slices.ContainsFunc(b.config.Listeners, func(l config.Listener) bool { return l.TLS != nil || l.SASL != nil }) {
-		return 2 * max(memory/share, least) // there is no other user to keep room for
-	}
-	return max(memory/share, least)
+	return b.sharesOfOneUser() * max(memory/share, least)
 }
 
 // replicasOf returns the nodes of a partition, or nil if it does not exist.
