@@ -26,6 +26,7 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 	given := batches
 	batches, err := l.validate(batches, c, a)
 	if err != nil {
+		l.logIfTooLarge(err, a.Now)
 		return Appended{}, fmt.Errorf("append to %s: %w", l.tp, err)
 	}
 

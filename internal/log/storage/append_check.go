@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"time"
 
@@ -60,6 +61,18 @@ func (l *Log) validate(batches []byte, c *Config, a Append) ([]byte, error) {
 		return nil, fmt.Errorf("%d bytes, segment.bytes is %d: %w", len(out), c.SegmentBytes, ErrRecordListTooLarge)
 	}
 	return out, nil
+}
+
+// logIfTooLarge logs, once a minute for all logs of the disk, that a batch is too large to decompress. Most clients drop the
+// response's text, and blame max.message.bytes.
+func (l *Log) logIfTooLarge(err error, now model.Timestamp) {
+	if !errors.Is(err, record.ErrTooLarge) {
+		return
+	}
+	minute := now.Time().Unix() / 60
+	if before := l.disk.tooLargeLogged.Swap(minute); before != minute {
+		l.logger.Warn("Refused a compressed batch", "tp", l.tp.String(), "error", err)
+	}
 }
 
 // compress converts a batch to the topic's codec, if it has one. Control batches stay as they

@@ -83,8 +83,9 @@ type Disk struct {
 	logger *slog.Logger
 	failed func(error)
 
-	largeSearch sync.Mutex // see segment.Log
-	onFull      func()     // DiskOptions.OnFull
+	tooLargeLogged atomic.Int64 // the minute in which a refused compressed batch was last logged
+	largeSearch    sync.Mutex   // see segment.Log
+	onFull         func()       // DiskOptions.OnFull
 
 	fence              atomic.Pointer[error]
 	fenced             chan struct{}   // closed with the fence

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"strings"
 	"sync"
 	"time"
 
@@ -80,7 +81,7 @@ func (d *delivery) pump(ctx context.Context, producer *kgo.Client, next source) 
 			defer answers.Done()
 			switch {
 			case errors.Is(err, kerr.MessageTooLarge):
-				d.end(fmt.Errorf("record %d is larger than the topic's max.message.bytes", n))
+				d.end(d.tooLarge(n, r.Partition))
 			case err != nil:
 				d.fail(n, r.Partition, err)
 			default:
@@ -89,6 +90,14 @@ func (d *delivery) pump(ctx context.Context, producer *kgo.Client, next source) 
 		})
 	}
 	return ctx.Err()
+}
+
+// tooLarge returns the error for a record that the broker, or kgo for it, has refused for its size.
+func (d *delivery) tooLarge(n int, partition int32) error {
+	if refused, _ := d.refusals.Of(partition); strings.Contains(refused.Text, "max.decompressed.message.bytes") {
+		return fmt.Errorf("record %d: %s", n, refused.Text)
+	}
+	return fmt.Errorf("record %d is larger than the topic's max.message.bytes", n)
 }
 
 // fail handles the failure of record n. A refused batch fails all its records in order, so the delivery ends with the one at fault.
