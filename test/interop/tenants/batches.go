@@ -63,21 +63,21 @@ func decompressMuch(t *trial) {
 	t.produceAtOnce(15, t.createTopic("checked", 1, "value.schema.validation=id"), large, kerr.InvalidRecord)
 }
 
-// compactMuch sends a batch of half the node's memory to a compacted topic, and to one that is compacted later.
+// compactMuch has a compacted topic, and one that has got a batch of half the node's memory before it is compacted.
 func compactMuch(t *trial) {
 	often := []string{"segment.ms=1", "min.cleanable.dirty.ratio=0"}
 	later, compacted := t.createTopic("later", 1, often...), t.createTopic("compacted", 1, append(often, "cleanup.policy=compact")...)
 	value := make([]byte, 1<<20)
 	huge := newBatch(record.CodecZstd, 250, value)
 	t.produceAtOnce(1, later, huge, nil)
-	t.produceAtOnce(1, compacted, huge, nil)
+	t.produceAtOnce(1, compacted, newBatch(record.CodecZstd, 70, value), nil) // more than a piece may have
 	for _, topic := range []string{later, compacted, later, compacted} {
 		t.produceAtOnce(1, topic, newBatch(record.CodecNone, 1, []byte("newer")), nil)
 	}
 	altered, err := kadm.NewClient(t.client(careless)).AlterTopicConfigs(t.Ctx, []kadm.AlterConfig{{Name: "cleanup.policy", Value: new("compact")}}, later)
 	t.NoError(err)
 	t.NoError(altered[0].Err)
-	for topic, want := range map[string]int32{later: 249, compacted: 249} {
+	for topic, want := range map[string]int32{later: 249, compacted: 69} {
 		t.Eventually(func() error {
 			batches := t.askAtOnce(1, fetchRequest(topic, 1))[0].(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
 			n := record.Batch(batches).Count()
