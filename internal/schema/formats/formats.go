@@ -4,6 +4,7 @@ package formats
 import (
 	"context"
 	"fmt"
+	"strings"
 
 	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/avro"
@@ -27,6 +28,20 @@ func Parse(ctx context.Context, s schema.Source) (schema.Schema, error) {
 		return protobuf.Parse(ctx, s)
 	}
 	return nil, fmt.Errorf("the schema type %.50q is not one of %s, %s and %s", s.Format, schema.Avro, schema.Protobuf, schema.JSON)
+}
+
+// Warning says what whoever registers a text should know of it, or is "". It needs no imports, and leaves errors to Parse.
+func Warning(format schema.Format, text string) string {
+	if format != schema.Protobuf || len(text) > schema.TextBytesMax {
+		return ""
+	}
+	names := protobuf.BesideMaps(text)
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("serializers number the messages that are nested beside a map in different ways, so a record of one may be read as "+
+		"another: %.500s. If you produce these, and not only use them in fields, declare them at the top level, or let the producer "+
+		"register the schema (auto.register.schemas=true).", strings.Join(names, ", "))
 }
 
 func checkSize(s schema.Source) error {

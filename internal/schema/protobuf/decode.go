@@ -112,29 +112,33 @@ type value struct {
 	many bool
 }
 
+// cutValue splits off the first value of a valid payload.
+func (m *message) cutValue(data []byte) (v value, rest []byte) {
+	number, wire, tag := protowire.ConsumeTag(data)
+	var n int
+	switch wire {
+	case protowire.BytesType:
+		v.bytes, n = protowire.ConsumeBytes(data[tag:])
+	case protowire.StartGroupType:
+		v.bytes, n = protowire.ConsumeGroup(number, data[tag:])
+	default:
+		v.bits, n = consumeNumber(data[tag:], wire)
+	}
+	v.field = m.field(number)
+	if v.field == nil {
+		return value{field: unknownField, bytes: data[:tag+n]}, data[tag+n:]
+	}
+	v.many = wire != v.field.wire
+	return v, data[tag+n:]
+}
+
 // valuesOf returns the values of a message, which may come in parts, by field. Of a oneof only the last member counts.
 func (d *decoder) valuesOf(m *message, parts []value) []value {
 	values := make([]value, 0, min(len(m.fields), 16))
 	for _, part := range parts {
 		for data := part.bytes; len(data) > 0 && !d.full(); d.values++ {
-			whole := data
-			number, wire, n := protowire.ConsumeTag(data)
-			data = data[n:]
-			v := value{field: m.field(number)}
-			switch wire {
-			case protowire.BytesType:
-				v.bytes, n = protowire.ConsumeBytes(data)
-			case protowire.StartGroupType:
-				v.bytes, n = protowire.ConsumeGroup(number, data)
-			default:
-				v.bits, n = consumeNumber(data, wire)
-			}
-			data = data[n:]
-			if v.field == nil {
-				v = value{field: unknownField, bytes: whole[:len(whole)-len(data)]}
-			} else {
-				v.many = wire != v.field.wire
-			}
+			var v value
+			v, data = m.cutValue(data)
 			values = append(values, v)
 		}
 	}

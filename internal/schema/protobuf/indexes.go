@@ -53,6 +53,31 @@ func (p *parsed) TypeOf(indexes []int, payload []byte) (schema.Type, error) {
 	return found[:min(len(found), readingsMax)].withBestFirst(payload), nil
 }
 
+// BesideMaps returns the nested messages of a text whose indexes are in doubt: those below a map, and those above one that have a
+// sibling, since the stored text does not say where the map was. It returns none for what is not a valid text.
+func BesideMaps(text string) (names []string) {
+	defer recoverAs(new(error))
+	u, err := parseText("default", text)
+	if err != nil {
+		return nil
+	}
+	isMap := func(m *messageProto) bool { return m.GetOptions().GetMapEntry() && !u.entries[m] }
+	for _, e := range u.elements {
+		parent, ok := e.proto.(*messageProto)
+		if !ok || !slices.ContainsFunc(parent.NestedType, isMap) {
+			continue
+		}
+		nested := slices.DeleteFunc(slices.Clone(parent.NestedType), func(m *messageProto) bool { return m.GetOptions().GetMapEntry() })
+		if len(nested) == 1 && nested[0] == parent.NestedType[0] {
+			continue
+		}
+		for _, m := range nested {
+			names = append(names, realNames(e.name[1:]+"."+m.GetName()))
+		}
+	}
+	return names
+}
+
 // rank says how likely it is that an index means a message. Less is likelier. A path has the highest rank of its indexes.
 type rank int
 
@@ -100,7 +125,7 @@ func (p *parsed) appendReadings(found readings, scope protoreflect.FullName, lev
 		if len(indexes) > 1 {
 			found = p.appendReadings(found, d.FullName(), d.Messages(), indexes[1:], max(r, outer))
 		} else {
-			found = append(found, reading{p.types.messages[d.FullName()], max(r, outer)})
+			found = append(found, reading{message: p.types.messages[d.FullName()], rank: max(r, outer)})
 		}
 	}
 	return found
@@ -110,6 +135,8 @@ func (p *parsed) appendReadings(found readings, scope protoreflect.FullName, lev
 type reading struct {
 	*message
 	rank rank
+	// preferred says that a subject of the schema is named after it.
+	preferred bool
 }
 
 func (r reading) contradictsText() bool { return r.rank >= withoutEntries }
@@ -140,6 +167,7 @@ func (r readings) Preferring(names []string, payload []byte) schema.Type {
 	var named, others readings
 	for _, one := range r {
 		if slices.Contains(names, one.Name()) {
+			one.preferred = true
 			named = append(named, one)
 		} else {
 			others = append(others, one)
@@ -197,6 +225,8 @@ func (r readings) fitting(payload []byte) readings {
 			partial = append(partial, one)
 		}
 	}
+	complete.sortByEvidence(payload)
+	partial.sortByEvidence(payload)
 	switch {
 	case len(complete) > 0 && complete[0].contradictsText():
 		return append(complete, partial...)

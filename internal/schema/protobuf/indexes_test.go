@@ -50,7 +50,7 @@ func TestPythonsRecordsAreShownWithEachStoredForm(t *testing.T) {
 	}
 	f("\x08\x05", `O.A{"a":5}`, `O.B{"b":5,"@or":{"O.A":{"a":5}}}`, 0, 1)
 	f("\x18\x05", `O.G{"g":5}`, "", 0, 2)
-	f("\x08\x05", `O.G.H{"h":5}`, `O.C.D{"d":true,"@or":{"O.G.H":{"h":5}}}`, 0, 2, 0)
+	f("\x08\x05", `O.G.H{"h":5}`, `O.G.H{"h":5,"@or":{"O.C.D":{"d":true}}}`, 0, 2, 0)
 	f("\x08\x05", `O.B{"b":5}`, "", 0, 4)
 	f("\x0a\x01x", `O.C{"c":"x","k":{}}`, "", 0, 5)
 	f("\x08\x01", `O.C.D{"d":true}`, "", 0, 5, 1)

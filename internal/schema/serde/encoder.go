@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -142,18 +143,55 @@ func (e *Encoder) withMessage(t schema.Type) *Encoder {
 // Append appends the schema's id and the payload for a value in JSON. A value that does not fit is a *schema.FieldError.
 func (e *Encoder) Append(dst, json []byte) ([]byte, error) {
 	if e.named || e.parsed.Format() != schema.Protobuf {
-		return e.typ.AppendPayload(append(dst, e.prefix...), json)
+		return e.appendAsType(dst, json)
 	}
 	if name := messageOf(json); name != "" {
 		if own, err := e.For(name); err == nil {
-			return own.typ.AppendPayload(append(dst, own.prefix...), json)
+			return own.appendAsType(dst, json)
 		}
 	}
-	dst, err := e.typ.AppendPayload(append(dst, e.prefix...), json)
+	dst, err := e.appendAsType(dst, json)
 	if err != nil && hasSeveralMessages(e.parsed) {
 		err = fmt.Errorf("%w (%.200s is the schema's first message; name another if that is meant)", err, e.typ.Name())
 	}
 	return dst, err
+}
+
+// appendAsType encodes a value as the encoder's type. One that Decode has shown as several messages gets the indexes of the
+// last of them in the text, if they are read as this type again. Those are its record's if the text's own count fits, so
+// a copy does not turn Decode's guess into a fact.
+func (e *Encoder) appendAsType(dst, json []byte) ([]byte, error) {
+	out, err := e.typ.AppendPayload(append(dst, e.prefix...), json)
+	chooser, ok := e.parsed.(typeChooser)
+	if err != nil || !ok || !bytes.Contains(json, []byte(`"`+schema.OtherKey+`"`)) {
+		return out, err
+	}
+	payload := out[len(dst)+len(e.prefix):]
+	last := e.lastMessageOf(json)
+	if read, err := chooser.TypeOf(last.Indexes(), payload); err == nil && read.Name() == e.typ.Name() {
+		out = slices.Replace(out, len(dst), len(dst)+len(e.prefix), prefix(e.Schema.ID, schema.Protobuf, last)...)
+	}
+	return out, nil
+}
+
+// lastMessageOf returns the message with the highest indexes, of the encoder's own and those under a value's schema.OtherKey.
+func (e *Encoder) lastMessageOf(json []byte) schema.Type {
+	last := e.typ
+	_ = jsondoc.Read(json, func(root jsondoc.Value) error { // it has been read before
+		if !root.Is(jsondoc.Object) || !root.Member(schema.OtherKey).Is(jsondoc.Object) {
+			return nil
+		}
+		for name := range root.Member(schema.OtherKey).Members() {
+			t, err := e.parsed.TypeNamed(string(name.Content()))
+			if err != nil || t.Name() != string(name.Content()) {
+				break // the value is from another schema
+			} else if slices.Compare(t.Indexes(), last.Indexes()) > 0 {
+				last = t
+			}
+		}
+		return nil
+	})
+	return last
 }
 
 // Recognize returns the encoder for the Protobuf message that Decode would print as exactly this JSON, or nil if there is

@@ -128,6 +128,34 @@ func TestTheSubjectsOfASchemaSayWhichMessageIsLikelier(t *testing.T) {
 	})
 }
 
+func TestACopyOfARecordThatFitsSeveralMessagesKeepsItsBytes(t *testing.T) {
+	const messages = `message Deposit { int64 cents = 1; } message Withdrawal { int64 cents = 1; string atm = 2; } }`
+	r := New((&registry{answers: map[string]rest.Schema{
+		"/schemas/ids/1": {ID: 1, Type: schema.Protobuf, Text: `syntax = "proto3"; message E { map<string, string> labels = 1; ` + messages},
+		"/schemas/ids/2": {ID: 2, Type: schema.Protobuf, Text: `syntax = "proto3"; message E { ` + messages},
+	}}).do)
+	f := func(record, message string, id int32, want string) {
+		t.Helper()
+		d, err := r.Decode(t.Context(), nil, field(t, record, ""))
+		require.NoError(t, err)
+		for _, named := range []string{"", d.Message} {
+			e, err := r.Encoder(t.Context(), Choice{ID: id, Message: named})
+			require.NoError(t, err)
+			if named == "" && !strings.Contains(string(d.JSON), "@type") {
+				continue
+			}
+			if got, err := e.Append(nil, d.JSON); err != nil || d.Message != message || hex.EncodeToString(got) != want {
+				t.Errorf("%s%s: %x, %v; want %s", d.Message, d.JSON, got, err, want)
+			}
+		}
+	}
+	// This is Python's Deposit, and chronik's Withdrawal without an atm.
+	f("00000000010400020805", "E.Deposit", 1, "00000000010400020805")
+	f("00000000010400020805", "E.Deposit", 2, "00000000020400000805")
+	f("00000000010400020805120178", "E.Withdrawal", 1, "00000000010400020805120178")
+	f("00000000010400000805", "E.Deposit", 1, "00000000010400000805")
+}
+
 func TestAnEncoderWritesTheIDAndTheIndexes(t *testing.T) {
 	r := New(newRegistry().do)
 	for _, c := range []struct {

@@ -83,6 +83,9 @@ func (o *flags) make(ctx context.Context, env *cli.Env, files []string) (*plan.T
 	if err == nil && slices.ContainsFunc(p.KeptPasswords, o.passwords.hasSource) {
 		env.Notef("The passwords of users that exist are not compared, since they cannot be read back. If one has changed, give --reset-passwords.")
 	}
+	if err == nil {
+		warnOfSchemas(env, p)
+	}
 	return t, p, unchanged(err)
 }
 

@@ -54,6 +54,9 @@ func (o *fileFlags) read(ctx context.Context, env *cli.Env, registry rest.Transp
 		return s, fmt.Errorf("%s: %w", path, err)
 	}
 	s.Text = string(text)
+	if warning := formats.Warning(s.Type, s.Text); warning != "" {
+		env.Notef("Warning: %s: %s", path, warning)
+	}
 	for _, given := range o.references {
 		name, target, hasTarget := strings.Cut(given, "=")
 		to, err := parseSubject(cmp.Or(target, name))
