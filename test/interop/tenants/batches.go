@@ -78,7 +78,7 @@ func compactMuch(t *trial) {
 	t.NoError(err)
 	t.NoError(altered[0].Err)
 	for topic, want := range map[string]int32{later: 249, compacted: 69} {
-		t.Eventually(func() error {
+		t.Await(func() error {
 			batches := t.askAtOnce(1, fetchRequest(topic, 1))[0].(*kmsg.FetchResponse).Topics[0].Partitions[0].RecordBatches
 			n := record.Batch(batches).Count()
 			return harness.ErrorUnless(n == want, "the first batch of %s has %d records", topic, n)
