@@ -22,11 +22,6 @@ func (l Layers) CheckGroupBounds(before map[string]string) error {
 			return &ValueError{Name: heartbeat, Problem: problem}
 		}
 	}
-	// Each of the two may pass the other by itself, since scripts change them one after the other.
-	if first, longest := l.number(backoffFirst), l.backoffMax(); first > longest && changed(backoffFirst) && changed(backoffLongest) {
-		return &ValueError{Name: backoffFirst, Problem: fmt.Sprintf("%d is above %s, which is %d; lower the first, or raise the second",
-			first, backoffLongest, longest)}
-	}
 	return nil
 }
 

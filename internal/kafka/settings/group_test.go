@@ -197,18 +197,16 @@ func TestAFirstWaitIsNeverShortenedUnasked(t *testing.T) {
 	if shown, _ := l.GroupSetting(backoffLongest); l.GroupValues().Share.Backoff.After(2) != time.Hour || shown.Value != "3600000" {
 		t.Errorf("%+v is used, and %s shown", l.GroupValues().Share.Backoff, shown.Value)
 	}
-	f := func(before, after string, refused bool) {
-		t.Helper()
-		if err := (Layers{Group: pairs(after)}).CheckGroupBounds(pairs(before)); (err != nil) != refused {
-			t.Errorf("from %q to %q: %v", before, after, err)
+}
+
+func TestTheLongestWaitCapsTheFirstInAnyOrderOfSetting(t *testing.T) {
+	const first, longest = " share.retry.backoff.ms=6", " share.retry.backoff.max.ms=5"
+	l := Layers{Group: pairs(first + longest)}
+	for _, before := range []string{"", first, longest} {
+		if err, wait := l.CheckGroupBounds(pairs(before)), l.GroupValues().Share.Backoff.After(1); err != nil || wait != 5*time.Millisecond {
+			t.Errorf("after %q: it waits %v: %v", before, wait, err)
 		}
 	}
-	const first, longest = " share.retry.backoff.ms=", " share.retry.backoff.max.ms="
-	f("", first+"3600000", false)
-	f("", first+"5"+longest+"5", false)
-	f("", first+"6"+longest+"5", true)
-	f(longest+"5", first+"6"+longest+"5", false) // the script's next line raises the other
-	f(first+"6"+longest+"9", first+"3600000", false)
 }
 
 func TestWrongGroupSettingsAreNamed(t *testing.T) {

@@ -49,7 +49,8 @@ type ShareValues struct {
 	Delay         time.Duration // the age below which no record is delivered
 }
 
-// Backoff says how long a share group's records wait between deliveries. They do not wait if First is 0.
+// Backoff says how long a share group's records wait between deliveries. They do not wait if First is 0. A Max below
+// First is valid, and shortens every wait: release 0.5 has stored such pairs, and scripts change one value after the other.
 type Backoff struct{ First, Max time.Duration }
 
 const (
