@@ -97,15 +97,21 @@ func (c call) deadLetterProblems(q *nodeinfo.DeadLetterQuery) (found []nodeinfo.
 			!c.hasRight(acl.Describe, acl.Group, group) && !c.hasRight(acl.DescribeConfigs, acl.Group, group) {
 			continue
 		}
-		if q.Topic != nil {
-			view = view.Planned(rules.Topic, q.Topic.Settings)
+		if change, ok := q.Topics[rules.Topic]; ok {
+			if q.Group == "" && view.Check(rules) != nil {
+				continue
+			}
+			view = view.Planned(rules.Topic, c.settingsAfter(rules.Topic, change))
 		}
 		problem := view.Check(rules)
 		if problem == nil && c.image.Topics.ByName(rules.Topic) == nil && creations < creationChecksMax {
 			problem, creations = view.CheckCreation(rules), creations+1
 		}
 		if problem != nil {
-			found = append(found, nodeinfo.DeadLetterProblem{Group: group, Reason: problem.Reason, Mirrored: problem.Cause == deadletter.Mirrored})
+			found = append(found, nodeinfo.DeadLetterProblem{
+				Group: group, Topic: rules.Topic, Reason: problem.Reason,
+				Mirrored: problem.Cause == deadletter.Mirrored, Refused: view.Refusal(rules) != nil,
+			})
 		}
 		if len(found) == nodeinfo.DeadLetterProblemsMax {
 			break
@@ -114,16 +120,36 @@ func (c call) deadLetterProblems(q *nodeinfo.DeadLetterQuery) (found []nodeinfo.
 	return found
 }
 
+// settingsAfter returns a topic's own settings after a change, or nil if that deletes it.
+func (c call) settingsAfter(name string, change nodeinfo.TopicChange) map[string]string {
+	if change.Deleted {
+		return nil
+	}
+	own := map[string]string{}
+	if topic := c.image.Topics.ByName(name); topic != nil {
+		maps.Copy(own, c.image.TopicLayers(topic, c.h.Node, c.h.Static).Topic)
+	}
+	for setting, value := range change.Set {
+		if value == nil {
+			delete(own, setting)
+		} else {
+			own[setting] = *value
+		}
+	}
+	return own
+}
+
 // deadLetterGroups returns the groups that a query is about, sorted.
 func (c call) deadLetterGroups(q *nodeinfo.DeadLetterQuery) (groups []string) {
 	if q.Group != "" {
 		return []string{q.Group}
 	}
-	if !c.hasRight(acl.Describe, acl.Cluster, acl.ClusterName) {
+	if len(q.Topics) == 0 && !c.hasRight(acl.Describe, acl.Cluster, acl.ClusterName) {
 		return nil
 	}
 	for resource, values := range c.image.Configs.All() {
-		if resource.Type == meta.GroupResource && values[settings.DeadLetterTopic] != "" {
+		topic := strings.TrimSpace(values[settings.DeadLetterTopic])
+		if _, changes := q.Topics[topic]; resource.Type == meta.GroupResource && topic != "" && (changes || len(q.Topics) == 0) {
 			groups = append(groups, resource.Name)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -102,6 +103,13 @@ func (o alterFlags) run(ctx context.Context, env *cli.Env, names []string) error
 		}
 		outcomes[i] = outcomeOf(name, "valid", nil)
 		noteUnchecked(ctx, env, c, name, o.settings)
+	}
+	if len(o.changes) > 0 {
+		set := map[string]*string{}
+		for _, change := range o.changes {
+			set[change.Name] = change.Value
+		}
+		noteLostDeadLetters(ctx, env, c, names, nodeinfo.TopicChange{Set: set})
 	}
 	if o.replicas > 0 {
 		return o.setReplicas(ctx, env, c, topics)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -63,6 +64,7 @@ func deleteTopics(ctx context.Context, env *cli.Env, names []string, ifExists, i
 			question = fmt.Sprintf("Without %s, %s. %s", name, loss, question)
 		}
 	}
+	noteLostDeadLetters(ctx, env, c, names, nodeinfo.TopicChange{Deleted: true})
 	noteKeptInStore(ctx, env, c, "after delete.topic.grace.ms", names...)
 	if err := env.Confirm(question); err != nil {
 		return err

@@ -79,6 +79,7 @@ func (t *Target) Make(ctx context.Context, declared manifest.Objects) (*Plan, er
 		return nil, err
 	}
 	t.markWeakerLevels(ctx, p)
+	t.addDeadLetterLosses(ctx, p, declared)
 	return p, t.addConsequences(ctx, p)
 }
 

@@ -104,7 +104,7 @@ type Step struct {
 	// want is the declared object, and have the observed one, which is empty if it does not exist.
 	want, have *manifest.Object
 	bindings   []access.Binding // the ACLs to add or remove
-	restricts  bool             // what it adds or changes takes a right from somebody, or weakens a rule
+	restricts  bool             // it takes a right or dead letters from somebody, or weakens a rule
 	err        error            // of the last request
 }
 
