@@ -34,7 +34,7 @@ that a file lacks. Subjects come with their versions and ids.
 What the file leaves out, such as passwords and the settings of brokers, is named on standard error,
 with the command that copies it. It never has records, groups' offsets, the nodes' own configuration,
 or which node holds a replica. It is no backup: see "chronik backup".`,
-		Example: "  chronik export\n  chronik export topics schemas --prefix payments.",
+		Example: "  chronik export\n  chronik export topics consumer_groups schemas --prefix payments.",
 		Args:    cobra.OnlyValidArgs, ValidArgs: sections,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return export(cmd, env, args, prefix)
@@ -69,6 +69,10 @@ func export(cmd *cobra.Command, env *cli.Env, sections []string, prefix string) 
 		} else if kind != manifest.ACLs { // a cluster without an authorizer is an ordinary one
 			env.Notef("There are no %s: %v.", kind.Section(), exported.Unsupported[kind])
 		}
+	}
+	if prefix != "" && len(exported.Objects.Of(manifest.User, manifest.Group, manifest.ACLs, manifest.Quota)) > 0 {
+		env.Notef("Warning: --prefix does not select users, groups, acls and quotas, so the file has those of the whole cluster. "+
+			"For a team's own file: %s", env.Suggest("chronik export topics consumer_groups schemas --prefix "+prefix))
 	}
 	var text bytes.Buffer
 	for _, omission := range exported.Omissions {

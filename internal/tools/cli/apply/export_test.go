@@ -375,6 +375,37 @@ func TestExportNamesTokensPoliciesAndWhatAUserMayNotSee(t *testing.T) {
 	}
 }
 
+func TestGroupsWithSettingsThatDoNotWorkApplyOrAreNamed(t *testing.T) {
+	t.Parallel()
+	source, target := newSite(t), newSite(t)
+	for _, topic := range []string{"sound", "deleted", "disabled", "dlq.compacted"} {
+		brokertest.CreateTopic(t, source.admin, topic, 1, 1, "errors.deadletterqueue.group.enable=true")
+	}
+	for _, topic := range []string{"sound", "deleted", "disabled", "dlq.compacted", "dlq.later"} {
+		source.set(kmsg.ConfigResourceTypeGroupConfig, "of-"+topic, settings.DeadLetterTopic, topic)
+	}
+	source.set(kmsg.ConfigResourceTypeGroupConfig, "capped", "share.retry.backoff.max.ms", "60000")
+	source.set(kmsg.ConfigResourceTypeGroupConfig, "capped", "share.retry.backoff.ms", "1200000")
+	source.set(kmsg.ConfigResourceTypeTopic, "disabled", "errors.deadletterqueue.group.enable", "false")
+	source.set(kmsg.ConfigResourceTypeTopic, "dlq.compacted", "cleanup.policy", "compact")
+	_, err := source.admin.DeleteTopic(t.Context(), "deleted")
+	require.NoError(t, err)
+
+	file, stderr := source.run(0, "", "export")
+	source.run(0, file, "plan", "-")
+	target.apply(file)
+	differing := map[string]bool{}
+	for _, fact := range source.facts().Differences(target.facts()) {
+		differing[fact.Name] = strings.Contains(stderr, fact.Name)
+	}
+	if want := map[string]bool{"of-deleted": true, "of-disabled": true, "of-dlq.compacted": true}; !reflect.DeepEqual(differing, want) {
+		t.Errorf("these differ, and are named or not: %v\n%s", differing, stderr)
+	}
+	if _, stderr := source.run(0, "", "export", "consumer_groups"); !strings.Contains(stderr, `their groups: sound for "of-sound".`) {
+		t.Error(stderr)
+	}
+}
+
 func TestARegistryThatHasGivenTheIDsGetsTheSameReferences(t *testing.T) {
 	t.Parallel()
 	source, target := newSite(t), newSite(t)

@@ -77,12 +77,8 @@ func (e *exporter) omit(what, remedy string, names ...string) *Omission {
 // groups with their ACLs, since a file that names them owns those.
 func (t *Target) Export(ctx context.Context, selection Selection) (*Exported, error) {
 	e := &exporter{observer: t.observer(t.Cluster), Selection: selection}
-	for _, kind := range manifest.Kinds() {
-		if e.Has(kind) || (kind == manifest.ACLs || kind == manifest.Quota) && e.Has(manifest.User) || kind == manifest.ACLs && e.Has(manifest.Group) {
-			if err := e.read(ctx, kind, nil); err != nil {
-				return nil, err
-			}
-		}
+	if err := e.readSelected(ctx); err != nil {
+		return nil, err
 	}
 	maps.DeleteFunc(e.objects, func(key manifest.Key, o *manifest.Object) bool {
 		switch key.Kind {

@@ -17,7 +17,9 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
 	"github.com/chronik/chronik/internal/tools/cli/apply/manifest"
 )
@@ -37,6 +39,7 @@ func (e *exporter) surveys() []survey {
 		{"deleted topics", topics, e.findDeletedTopics},
 		{"the placement of replicas", topics, e.findPlacements},
 		{"topics that are older than their policies", topics && len(e.objects.Of(manifest.Policy)) > 0, e.findViolations},
+		{"dead-letter topics", e.Has(manifest.ConsumerGroup), e.findDeadLetterTopics},
 		{"passwords", users, e.findPasswords},
 		{"dynamic settings of brokers, and delegation tokens", topics || users || e.Has(manifest.ConsumerGroup), e.findBrokerSettings},
 		{"subscriptions to client metrics", len(e.Kinds) == 0, e.findSubscriptions},
@@ -75,7 +78,7 @@ func (e *exporter) findHiddenTopics(ctx context.Context) error {
 		return e.topics[name] != nil || topicpolicy.Exempt(name) || !strings.HasPrefix(name, e.Prefix)
 	})
 	if len(names) > 0 {
-		e.omit(fmt.Sprintf("topics that this user may not describe, %d in all", len(names)), "Export as an administrator.")
+		e.omit(fmt.Sprintf("topics that this user may not describe, %d in all", len(names)), asAdministrator)
 	}
 	return err
 }
@@ -147,6 +150,32 @@ func (e *exporter) findViolations(ctx context.Context) error {
 					`Apply the result of "chronik export topics" first.`, fmt.Sprintf("%s (policy %s)", t.Name, o.Name))
 			}
 			used += int(t.Partitions)
+		}
+	}
+	return nil
+}
+
+// findDeadLetterTopics leaves out the groups whose dead-letter settings a cluster would refuse. A group goes as a whole, since a
+// file that lacked only those settings would remove them here. It also names the topics that must exist before the file's groups.
+func (e *exporter) findDeadLetterTopics(ctx context.Context) error {
+	rules := settings.Layers{}.GroupValues().Share.DeadLetter // of an empty cluster
+	for _, group := range e.objects.Of(manifest.ConsumerGroup) {
+		rules.Topic = deadLetterTopic(group)
+		if rules.Topic == "" {
+			continue
+		}
+		problems, err := nodeinfo.DeadLetterQuery{Group: group.Name}.Ask(ctx, e.node)
+		switch {
+		case err != nil:
+			return err
+		case len(problems) > 0 && problems[0].Refused:
+			delete(e.objects, group.Key)
+			e.omit("consumer groups whose dead-letter topic apply would refuse",
+				`Mend that and export again, or copy the other settings with "chronik group config".`,
+				fmt.Sprintf("%q (%s)", group.Name, problems[0].Reason))
+		case !rules.HasPrefix() && e.objects[manifest.Key{Kind: manifest.Topic, Name: rules.Topic}] == nil:
+			e.omit("dead-letter topics without which apply refuses their groups", "Apply an export of them first.",
+				fmt.Sprintf("%s for %q", rules.Topic, group.Name))
 		}
 	}
 	return nil

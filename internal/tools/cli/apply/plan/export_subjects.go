@@ -32,7 +32,7 @@ func (e *exporter) exportSubjects(ctx context.Context) error {
 		return err
 	}
 	for _, note := range registry.Notes {
-		e.omit("a part of the registry", "Export as an administrator.", note)
+		e.omit("a part of the registry", asAdministrator, note)
 	}
 	versions, highest := map[string][]rest.Schema{}, map[string]int32{}
 	for _, entry := range registry.Entries {
