@@ -13,36 +13,20 @@ import (
 func (h *host) valuesOf(image *meta.Image, topic *meta.Topic) (settings.TopicValues, error) {
 	layers := image.TopicLayers(topic, h.node, h.options.Static)
 	values, err := layers.TopicValues()
-	values.HeldBytesMax = heldBytesMax(h.options.HeldBytesMax, layers, &values)
+	values.HeldBytesMax = heldBytesMax(h.options.HeldBytesMax, layers)
 	return values, err
 }
 
-// heldBytesMax returns how much of a topic's batch may be in memory in one piece. derived is what the node's memory allows
-// for each of several pieces, or 0 for no limit.
-//
-// A topic that only checks a batch as a stream holds one piece, which may be twice as large. A size that somebody has set raises
-// the limit: that of a node to any value, and that of a topic as far as for one piece, since a tenant may have set it.
-func heldBytesMax(derived int64, layers settings.Layers, v *settings.TopicValues) int64 {
-	if derived == 0 {
-		return 0
-	}
-	most, onePiece := derived, 2*derived
-	if !v.Compact && !v.Validation.Enabled() && v.CompressionType == "producer" {
-		most = onePiece
-	}
-	for _, name := range [...]string{"max.decompressed.message.bytes", "max.message.bytes"} {
-		setting, _ := layers.TopicSetting(name)
-		for _, given := range setting.Synonyms {
-			size, _ := strconv.ParseInt(given.Value, 10, 64) // it was checked when it was set
-			if given.Source == settings.FromTopic {
-				size = min(size, onePiece)
-			}
-			if given.Source != settings.FromDefault {
-				most = max(most, size)
-			}
+// heldBytesMax returns how much of a batch may be in memory in one piece. derived is what the node's memory allows, or 0 for no limit.
+// A larger size that is set for the node replaces it. That of a topic does not, since a tenant may have set it.
+func heldBytesMax(derived int64, layers settings.Layers) int64 {
+	for _, name := range [...]string{"max.decompressed.message.bytes", "message.max.bytes"} {
+		if setting, _ := layers.BrokerSetting(name); derived > 0 && setting.Source != settings.FromDefault {
+			size, _ := strconv.ParseInt(setting.Value, 10, 64) // it was checked when it was set
+			derived = max(derived, size)
 		}
 	}
-	return most
+	return derived
 }
 
 // logConfig returns the settings of a topic's logs.

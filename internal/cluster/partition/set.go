@@ -34,7 +34,7 @@ type Options struct {
 	// if one is the data directory, that is its disk.
 	Directories []Directory
 	Logger      *slog.Logger
-	// HeldBytesMax is what the node's memory allows as record.Limits.HeldBytesMax. A topic's settings may raise it.
+	// HeldBytesMax is what the node's memory allows as record.Limits.HeldBytesMax. The node's settings may raise it.
 	HeldBytesMax int64
 	// Static has the broker settings from startup, which are the defaults for topics.
 	Static      map[string]string

@@ -105,7 +105,7 @@ func (u *uncleanable) retain(held map[*Partition]bool) {
 func compactionHelp(err error) string {
 	switch {
 	case errors.Is(err, record.ErrTooLarge):
-		return "raise max.decompressed.message.bytes: of the topic, or of the node for more than a quarter of its memory"
+		return "raise max.decompressed.message.bytes of the topic, or of the node if the error says so"
 	case errors.Is(err, errRemoteOnly):
 		return "set cleanup.policy=delete for the topic, or delete its records below the local start"
 	case isDamage(err):

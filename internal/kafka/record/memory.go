@@ -23,7 +23,7 @@ type heldError int64
 
 func (e heldError) Error() string {
 	return fmt.Sprintf("%v: this node has the memory for %d MiB of a batch in one piece; send less, or set "+
-		"max.decompressed.message.bytes: that of a topic allows up to a quarter of the memory, and that of the node any size",
+		"max.decompressed.message.bytes for the node",
 		ErrTooLarge, int64(e)>>20)
 }
 

@@ -54,9 +54,9 @@ func (m Memory) forRequests() int64 {
 }
 
 // ForBatch returns how much of a compressed batch may be in memory in one piece, or 0 if the memory is unknown. Compaction
-// holds up to three such pieces, and so may a producer at the same time.
+// holds up to three such pieces.
 func (m Memory) ForBatch() int64 {
-	const share, least = 8, 16 << 20
+	const share, least = 4, 16 << 20
 	if m.AvailableBytes <= 0 {
 		return 0
 	}
