@@ -62,7 +62,7 @@ var topicTable = inScope(TopicScope, []Definition{
 		Doc:       "The maximum time that a record stays uncompacted, regardless of the dirty ratio."},
 	{Name: "max.decompressed.message.bytes", Type: Int, Since: 31, Default: "268435456", rule: atLeast(1),
 		Fallbacks: []string{"max.decompressed.message.bytes"},
-		Doc: "The maximum size of a batch's records after decompression. A larger batch is rejected as too large."},
+		Doc:       "The maximum size of a batch's records after decompression. A larger batch is rejected as too large."},
 	{Name: "max.message.bytes", Type: Int, Since: 29, Default: "1048588", rule: atLeast(0), Fallbacks: []string{"message.max.bytes"},
 		Doc: "The maximum size of a record batch, as compressed by its producer."},
 	{Name: "message.timestamp.after.max.ms", Type: Long, Since: 29, Default: "3600000", rule: atLeast(0),
