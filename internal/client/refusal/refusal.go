@@ -122,7 +122,7 @@ func refusalOf(p *kmsg.ProduceResponseTopicPartition) (Refusal, bool) {
 	}
 	// kgo recovers from the errors of sequences and producer ids, so they must not hide a later refusal.
 	switch p.ErrorCode {
-	case kerr.InvalidRecord.Code, kerr.PolicyViolation.Code, kerr.InvalidTimestamp.Code:
+	case kerr.InvalidRecord.Code, kerr.PolicyViolation.Code, kerr.InvalidTimestamp.Code, kerr.MessageTooLarge.Code:
 		return r, r.Text != ""
 	}
 	return r, false
