@@ -61,21 +61,18 @@ func runLoads(s *harness.Suite) {
 	}
 }
 
-// isTakenByARelease runs the load on every release, and prints those that refuse it.
+// isTakenByARelease runs the load on the releases, the newest first, until one takes it. It prints those that refuse it.
 func (l load) isTakenByARelease(c *harness.Check, name string, memoryMiB int) {
-	taken := false
-	for i, from := range releasesToTest(c.Tools) {
+	for i, from := range slices.Backward(releasesToTest(c.Tools)) {
 		if l.usesHTTP && !from.hasBuckets() {
 			continue
 		}
 		err := l.runOn(c, c.Tools.EarlierServers[i], memoryMiB)
-		if err != nil {
-			reason, _, _ := strings.Cut(err.Error(), "\n")
-			fmt.Printf("     %s: release %s does not take it: %.300s\n", name, from.release, reason)
+		if err == nil {
+			return
 		}
-		taken = taken || err == nil
+		reason, _, _ := strings.Cut(err.Error(), "\n")
+		fmt.Printf("     %s: release %s does not take it: %.300s\n", name, from.release, reason)
 	}
-	if !taken {
-		c.Failf("no release takes this load, so it tests no promise: make it smaller")
-	}
+	c.Failf("no release takes this load, so it tests no promise: make it smaller")
 }
