@@ -51,26 +51,40 @@ func (a *answers) take() map[int32]error {
 	return taken
 }
 
+// arrivals notes in each record's context when the client got it. A record may then wait for seconds while acknowledgements for
+// another broker fail, and lose its lock meanwhile.
+type arrivals struct{}
+
+// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
+func (a arrivals) OnFetchRecordBuffered(r *kgo.Record) {
+	r.Context = context.WithValue(context.Background(), a, history.Now())
+}
+
+// acceptance is what one poll has accepted of a partition.
+type acceptance struct {
+	records []history.Record
+	arrived time.Duration // the first of them
+}
+
 // runOnce is one membership.
 func (s *shareConsumer) runOnce(ctx context.Context) error {
 	created, answered := history.Now(), &answers{byPartition: map[int32]error{}}
 	client, err := s.o.client(kgo.ShareGroup(s.o.Group), kgo.ConsumeTopics(s.o.Topic),
-		kgo.FetchMaxWait(500*time.Millisecond), kgo.ShareAckCallback(answered.add))
+		kgo.FetchMaxWait(500*time.Millisecond), kgo.ShareAckCallback(answered.add), kgo.WithHooks(arrivals{}))
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 	for late := false; ctx.Err() == nil && !late; { // a late answer would be taken for the next poll's
 		accepted := s.poll(ctx, client)
-		polled := history.Now()
 		flush, cancel := context.WithTimeout(context.WithoutCancel(ctx), commitMax)
 		late = client.FlushAcks(flush) != nil
 		cancel()
 		outcomes := answered.take()
-		for partition, records := range accepted {
+		for partition, a := range accepted {
 			op := history.Op{Began: created, Ended: history.Now(), Client: shareConsumerName,
 				Kind: history.Accept, Group: history.Share, Partition: partition,
-				Polled: polled, Records: records, Outcome: history.Unknown}
+				Polled: a.arrived, Records: a.records, Outcome: history.Unknown}
 			if err, told := outcomes[partition]; err != nil {
 				op.Note = err.Error()
 			} else if told && !late {
@@ -83,7 +97,7 @@ func (s *shareConsumer) runOnce(ctx context.Context) error {
 }
 
 // poll acknowledges what one poll brings, and returns the records that it has accepted.
-func (s *shareConsumer) poll(ctx context.Context, client *kgo.Client) map[int32][]history.Record {
+func (s *shareConsumer) poll(ctx context.Context, client *kgo.Client) map[int32]acceptance {
 	fetches := client.PollFetches(ctx)
 	fetches.EachError(func(_ string, partition int32, err error) {
 		if ctx.Err() == nil {
@@ -91,14 +105,19 @@ func (s *shareConsumer) poll(ctx context.Context, client *kgo.Client) map[int32]
 			_ = retry.Sleep(ctx, 200*time.Millisecond)
 		}
 	})
-	accepted := map[int32][]history.Record{}
+	accepted := map[int32]acceptance{}
 	fetches.EachRecord(func(r *kgo.Record) {
 		if r.DeliveryCount() == 1 && rand.N(releaseOneIn) == 0 {
 			r.Ack(kgo.AckRelease)
 			return
 		}
 		r.Ack(kgo.AckAccept)
-		accepted[r.Partition] = append(accepted[r.Partition], history.Record{Offset: r.Offset, Value: Parse(r.Value)})
+		a, known := accepted[r.Partition]
+		if !known {
+			a.arrived = r.Context.Value(arrivals{}).(time.Duration)
+		}
+		a.records = append(a.records, history.Record{Offset: r.Offset, Value: Parse(r.Value)})
+		accepted[r.Partition] = a
 	})
 	return accepted
 }
