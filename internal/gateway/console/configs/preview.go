@@ -45,12 +45,12 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 		return nil, endpoint.NotFound("No node that answers has the setting %s.", ch.Setting)
 	}
 	e := &effect{Steps: []step{}, Effect: configs.Effect{Warnings: []string{}}}
+	e.Note(ch.scopeNote(d))
 	if ch.Kind == configs.Node && d.Name == uncleanSetting {
 		e.Warn("A value for one node applies only while that node is the active controller. Set it for the cluster or for a topic.")
 		e.CheckSetting(d.Name, all[0].Value, ch.Value)
 		return e, nil
 	}
-	e.Note(ch.scopeNote(d))
 	for _, node := range silent {
 		e.Note(fmt.Sprintf("Node %d did not answer, so the effect there is unknown. It gets the change when it is back.", node))
 	}
