@@ -58,9 +58,9 @@ func TestNeededMemoryIsReportedAfterCollections(t *testing.T) {
 			runtime.GC()
 		}
 	}
-	sink = make([]byte, 100*mib)
+	held := make([]byte, 100*mib)
 	await(func(n int64) bool { return n > 100*mib })
-	sink = nil
+	runtime.KeepAlive(held)
 	await(func(n int64) bool { return n < 50*mib })
 }
 

@@ -49,7 +49,7 @@ type trial struct {
 func runTrial(c *harness.Check, l load) {
 	group, err := cgroup.NewMemory(cmp.Or(l.memoryMiB, defaultMemoryMiB) << 20)
 	c.NoError(err)
-	defer group.Remove() //nolint:errcheck // an empty cgroup that stays harms nothing
+	defer group.Remove() // an empty cgroup that stays harms nothing
 	programs, err := cluster.Bare()
 	c.NoError(err)
 	defer programs.Close(c.Options.Keep)
