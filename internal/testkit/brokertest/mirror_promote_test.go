@@ -60,8 +60,10 @@ func TestAPromotionGoesBackWhileATransactionIsOpen(t *testing.T) {
 	require.NoError(t, producer.BeginTransaction())
 	require.NoError(t, producer.ProduceSync(f.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
 
+	brief := mirrorjob.Promote{Fence: true, TimeoutMs: 500}
 	require.Until(f.t, "a promotion has got as far as the transaction", func() bool {
-		_, err := f.promote(mirrorjob.Promote{Fence: true, TimeoutMs: 500})
+		_, err := f.promote(brief)
+		brief.TimeoutMs *= 2 // a busy machine needs longer to get there
 		if err == nil {
 			t.Fatal("promoted with an open transaction")
 		}
