@@ -254,6 +254,7 @@ func TestDecodedRequestsAreCountedAndBounded(t *testing.T) {
 		}), func(o *Options) { o.Limits.MemoryBytes, o.Limits.RequestMemoryBytesMax = 40*mebibyte, 10*mebibyte })
 		small, large, beyond := f.dial(t), f.dial(t), f.dial(t)
 		mustWrite(t, small, frame(testVersion, 1, nil))
+		synctest.Wait() // after the large one, it would wait for room
 		mustWrite(t, large, frame(testVersion, 10, make([]byte, 5000)))
 		mustWrite(t, beyond, frame(testVersion, 11, nil))
 		awaitClose(t, beyond)
