@@ -1,11 +1,5 @@
 package broker
 
-import (
-	"slices"
-
-	"github.com/chronik/chronik/internal/node/config"
-)
-
 const (
 	// What an idle replica takes. It is a directory of up to seven small files.
 	replicaMemoryBytes = 12 << 10
@@ -40,10 +34,10 @@ func (b *Broker) userReplicasMax() int32 {
 	return defaultUserReplicas(b.sharesOfOneUser()*b.config.Memory.AvailableBytes, files)
 }
 
-// sharesOfOneUser returns how many of the two halves of a pool of memory one user gets by default. On a node without logins there is
-// no other user to keep room for.
+// sharesOfOneUser returns the factor for a user's default limits of replicas and producers. A node without logins has no other user
+// to keep room for, so its user gets twice as much.
 func (b *Broker) sharesOfOneUser() int64 {
-	if slices.ContainsFunc(b.config.Listeners, func(l config.Listener) bool { return l.TLS != nil || l.SASL != nil }) {
+	if b.config.HasSecureListener() {
 		return 1
 	}
 	return 2

@@ -17,7 +17,7 @@ func (Secret) String() string { return "(secret)" }
 func (c *Config) HasSecrets() bool {
 	return c.Remote.hasSecrets() || c.MirrorSecretKey != "" ||
 		c.Tokens.Enabled() || c.Admin.TLS != nil || c.Admin.TokenFile != "" || c.Cluster != nil && c.Cluster.TLS != nil ||
-		slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.TLS != nil || l.SASL != nil })
+		c.HasSecureListener()
 }
 
 // secretFile is a file that other users must not read.
@@ -109,4 +109,9 @@ func knownName(text string) string {
 		return d.Name
 	}
 	return "..."
+}
+
+// HasSecureListener reports whether a listener has TLS or SASL. Without one, all clients are the same user.
+func (c *Config) HasSecureListener() bool {
+	return slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.TLS != nil || l.SASL != nil })
 }
