@@ -31,24 +31,13 @@ func Run(ctx context.Context, options Options) error {
 		return err
 	}
 	defer o.close()
-	s, err := o.gather(ctx)
+	s, plan, err := o.propose(ctx)
 	if err != nil {
 		return err
 	}
-	propose := balance.Propose
-	if o.OnlyEmpty {
-		propose = balance.Vacate
-	} else if o.Resize {
-		propose = balance.Resize
-	}
-	plan := propose(&s.cluster, balance.DefaultOptions())
-	if o.Resize && len(plan.Remarks) > 0 {
-		return fmt.Errorf("%s; nothing is changed", plan.Remarks[0])
-	}
-	plan.Remarks = slices.Concat(s.remarks, plan.Remarks)
-	o.printPlan(s, &plan)
+	o.printPlan(s, plan)
 	if o.Planned != nil {
-		if err := o.Planned(&plan); err != nil {
+		if err := o.Planned(plan); err != nil {
 			return err
 		}
 	}
@@ -273,11 +262,7 @@ func (e *execution) startMoves(ctx context.Context) error {
 		if m.Bytes == 0 {
 			orders++
 		}
-		replicas := make([]int32, len(m.To))
-		for i, n := range m.To {
-			replicas[i] = int32(n)
-		}
-		ask.Assign(m.Partition.Topic, int32(m.Partition.Partition), replicas)
+		assign(&ask, m)
 		asked[m.Partition] = m
 		return true
 	})
@@ -308,6 +293,15 @@ func (e *execution) startMoves(ctx context.Context) error {
 	return nil
 }
 
+// assign adds a move to a request.
+func assign(ask *kadm.AlterPartitionAssignmentsReq, m *balance.Move) {
+	replicas := make([]int32, len(m.To))
+	for i, n := range m.To {
+		replicas[i] = int32(n)
+	}
+	ask.Assign(m.Partition.Topic, int32(m.Partition.Partition), replicas)
+}
+
 // elections runs preferred leader elections for the moves whose replicas are in place, and so in sync.
 func (e *execution) elections(ctx context.Context) error {
 	if len(e.elect) == 0 {
@@ -334,12 +328,12 @@ func (e *execution) elections(ctx context.Context) error {
 	return nil
 }
 
-func (e *execution) electFirst(ctx context.Context, moves []*balance.Move) (kadm.ElectLeadersResults, error) {
+func (o *session) electFirst(ctx context.Context, moves []*balance.Move) (kadm.ElectLeadersResults, error) {
 	set := kadm.TopicsSet{}
 	for _, m := range moves {
 		set.Add(m.Partition.Topic, int32(m.Partition.Partition))
 	}
-	answers, err := e.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, set)
+	answers, err := o.admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, set)
 	if err != nil {
 		return nil, fmt.Errorf("ask for elections: %w", err)
 	}

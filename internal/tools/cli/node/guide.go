@@ -4,10 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/nodeplan"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/metadata/balance"
@@ -27,15 +27,7 @@ type guide struct {
 	throttle int64
 
 	cluster *client.Cluster
-	plan    *plan
-}
-
-// find returns the first step with one of the actions, or nil.
-func (p *plan) find(actions ...action) *step {
-	if i := slices.IndexFunc(p.Steps, func(s step) bool { return slices.Contains(actions, s.Action) }); i >= 0 {
-		return &p.Steps[i]
-	}
-	return nil
+	plan    *nodeplan.Plan
 }
 
 // check calls fill to make the plan, and fails if the plan cannot work. It changes nothing in the cluster.
@@ -49,38 +41,32 @@ func (g *guide) check(ctx context.Context, fill func(*survey.State) error) (err 
 	if err := g.await(ctx, func(now *survey.State) (bool, error) { s = now; return true, fill(s) }); err != nil {
 		return err
 	}
-	if g.plan.find(addVote, removeVote, unregister) != nil {
+	if g.plan.Find(nodeplan.AddVote, nodeplan.RemoveVote, nodeplan.Unregister) != nil {
 		if err := cluster.NeedChronik(ctx, g.cluster); err != nil {
 			return err
 		}
 	}
-	if st := g.plan.find(cordon); st != nil {
-		if err := g.checkCordon(ctx, st); err != nil {
-			if !g.plan.cordonOptional {
-				return err
-			}
-			g.plan.note("node %d will still get new partitions: %v", st.Node, err)
-			g.plan.Steps = slices.DeleteFunc(g.plan.Steps, func(s step) bool { return s.Action == cordon })
-		}
+	if err := g.plan.CheckCordon(ctx, g.cluster); err != nil {
+		return err
 	}
-	if leaves := g.plan.find(unregister); leaves != nil {
+	if leaves := g.plan.Find(nodeplan.Unregister); leaves != nil {
 		g.noteDeleted(ctx, leaves.Node)
 	}
 	if g.throttle > 0 {
-		if g.plan.find(awaitSync) != nil {
+		if g.plan.Find(nodeplan.AwaitSync) != nil {
 			return cli.Usagef("--throttle limits moves, and a node that comes back under its own id needs none")
 		}
-		g.plan.add(endThrottle, noNode, "remove all replication throttles, also those of an interrupted run")
+		g.plan.Add(nodeplan.EndThrottle, nodeplan.NoNode, "remove all replication throttles, also those of an interrupted run")
 	}
-	move := g.plan.find(drain, rebalanceAll)
-	if move == nil || g.plan.find(awaitNode) != nil || moving(s, move) > 0 {
+	move := g.plan.Find(nodeplan.Drain, nodeplan.Balance)
+	if move == nil || g.plan.Find(nodeplan.AwaitNode) != nil || moving(s, move) > 0 {
 		return nil // disk space is then checked before the first move
 	}
-	o := g.options(move)
+	o := g.plan.MoveOptions(g.cluster, move, g.throttle)
 	o.DryRun, o.Planned = true, func(p *balance.Plan) error {
-		g.plan.note("%d partitions change, and %s are copied", len(p.Moves), printable.Bytes(p.Bytes()))
+		g.plan.Note("%d partitions change, and %s are copied", len(p.Moves), printable.Bytes(p.Bytes()))
 		g.plan.Notes = append(g.plan.Notes, p.Remarks...)
-		return checkEmptied(p, move.Node)
+		return rebalance.CheckEmptied(p, move.Node)
 	}
 	return rebalance.Run(ctx, o)
 }
@@ -93,7 +79,7 @@ func (g *guide) noteDeleted(ctx context.Context, id int32) {
 		names = append(names, t.Name)
 	}
 	if len(names) > 0 {
-		g.plan.note("soft-deleted topics cannot be undeleted afterwards if they had a replica on node %d; "+
+		g.plan.Note("soft-deleted topics cannot be undeleted afterwards if they had a replica on node %d; "+
 			"run chronik topic undelete first for any that you need: %s", id, survey.Some(names))
 	}
 }
@@ -101,14 +87,14 @@ func (g *guide) noteDeleted(ctx context.Context, id int32) {
 // run shows the plan, asks, and executes the steps. JSON and YAML output comes last, and says which steps are done.
 func (g *guide) run(ctx context.Context) error {
 	page := func(p *cli.Page) {
-		for _, line := range g.plan.lines() {
+		for _, line := range lines(g.plan) {
 			p.Line("%s", line)
 		}
 	}
 	if g.dryRun || len(g.plan.Steps) == 0 {
 		return g.env.Print(g.plan, page)
 	}
-	g.env.Notef("%s", strings.Join(g.plan.lines(), "\n"))
+	g.env.Notef("%s", strings.Join(lines(g.plan), "\n"))
 	if err := g.env.Confirm("Take these steps?"); err != nil {
 		return err
 	}
@@ -127,7 +113,7 @@ func (g *guide) run(ctx context.Context) error {
 	return g.env.Print(g.plan, func(p *cli.Page) { p.Line("%s", cli.Good("Done.")) })
 }
 
-func (p *plan) lines() []string {
+func lines(p *nodeplan.Plan) []string {
 	lines := []string{"Steps:"}
 	if len(p.Steps) == 0 {
 		lines[0] = "Nothing is to be done."

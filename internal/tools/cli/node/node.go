@@ -1,6 +1,6 @@
 // Package node implements "chronik node": it lists nodes, and guides the operator in adding, draining and removing them.
 //
-// Each guided command surveys the cluster and makes a plan or refuses (plan.go, which is pure). It then shows the plan,
+// Each guided command surveys the cluster and makes a plan or refuses (package nodeplan). It then shows the plan,
 // asks, and executes the steps (guide.go, steps.go). It starts no process: the operator does that.
 package node
 
@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronik/chronik/internal/client/admin/nodeplan"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/cluster"
@@ -70,11 +71,11 @@ func joinCommand(env *cli.Env) *cobra.Command {
 	}
 	vote := c.Flags().Bool("vote", false, "whether they become voters of the metadata quorum (default: until there are three)")
 	stay := c.Flags().Bool("no-balance", false, "move no partitions")
-	return guidedCommand(env, c, func(p *plan, s *survey.State, ids []int32) error {
+	return guidedCommand(env, c, func(p *nodeplan.Plan, s *survey.State, ids []int32) error {
 		if !c.Flags().Changed("vote") {
 			vote = nil
 		}
-		p.join(s, ids, vote, !*stay)
+		p.Join(s, ids, vote, !*stay)
 		return nil
 	})
 }
@@ -83,7 +84,7 @@ func drainCommand(env *cli.Env) *cobra.Command {
 	return guidedCommand(env, &cobra.Command{
 		Use: "drain ID", Short: "Move all replicas off a node", Long: drainDescription,
 		Example: "  # throttled to 20 MiB/s on each node\n  chronik node drain 4 --throttle 20971520 --yes", Args: cobra.ExactArgs(1),
-	}, func(p *plan, s *survey.State, ids []int32) error { return p.drain(s, ids[0]) })
+	}, func(p *nodeplan.Plan, s *survey.State, ids []int32) error { return p.Drain(s, ids[0]) })
 }
 
 func removeCommand(env *cli.Env) *cobra.Command {
@@ -92,7 +93,7 @@ func removeCommand(env *cli.Env) *cobra.Command {
 		Example: "  chronik node remove 4 --dry-run", Args: cobra.ExactArgs(1),
 	}
 	fewer := c.Flags().Bool("fewer-voters", false, "add no voter in its place, even if the quorum then tolerates fewer failures")
-	return guidedCommand(env, c, func(p *plan, s *survey.State, ids []int32) error { return p.remove(s, ids[0], *fewer) })
+	return guidedCommand(env, c, func(p *nodeplan.Plan, s *survey.State, ids []int32) error { return p.Remove(s, ids[0], *fewer) })
 }
 
 func replaceCommand(env *cli.Env) *cobra.Command {
@@ -101,17 +102,17 @@ func replaceCommand(env *cli.Env) *cobra.Command {
 		Example: "  # node 4 takes the place of node 1\n  chronik node replace 1 4 --dry-run\n\n  # node 1 has lost its disk\n  " +
 			"chronik node replace 1 --dry-run",
 		Args: cobra.RangeArgs(1, 2),
-	}, func(p *plan, s *survey.State, ids []int32) error {
+	}, func(p *nodeplan.Plan, s *survey.State, ids []int32) error {
 		if len(ids) == 1 {
-			return p.renew(s, ids[0])
+			return p.Renew(s, ids[0])
 		}
-		return p.replace(s, ids[0], ids[1])
+		return p.Replace(s, ids[0], ids[1])
 	})
 }
 
 // guidedCommand completes a command whose arguments are node ids: it adds the common flags, and runs the plan that fill makes.
-func guidedCommand(env *cli.Env, c *cobra.Command, fill func(*plan, *survey.State, []int32) error) *cobra.Command {
-	g := &guide{env: env, plan: newPlan()}
+func guidedCommand(env *cli.Env, c *cobra.Command, fill func(*nodeplan.Plan, *survey.State, []int32) error) *cobra.Command {
+	g := &guide{env: env, plan: nodeplan.New()}
 	c.Long += guided
 	c.ValidArgsFunction = cluster.CompleteNodes(env)
 	c.Flags().BoolVar(&g.dryRun, "dry-run", false, "check and show the steps, and change nothing")

@@ -4,12 +4,12 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"io"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/admin/nodeplan"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -22,36 +22,36 @@ import (
 const lateEffectTimeout = 2 * time.Second
 
 // execute runs one step, and returns when the cluster shows its effect.
-func (g *guide) execute(ctx context.Context, st *step) error {
+func (g *guide) execute(ctx context.Context, st *nodeplan.Step) error {
 	progress := g.env.Progress(strings.ReplaceAll(string(st.Action), "_", " "), 0)
 	defer progress.Done()
 	id := model.NodeID(st.Node)
 	switch st.Action {
-	case awaitNode:
+	case nodeplan.AwaitNode:
 		g.env.Notef(startHint, id)
 		return g.awaitNode(ctx, st.Node, survey.Node.Serves)
-	case awaitSync:
+	case nodeplan.AwaitSync:
 		return g.awaitNode(ctx, st.Node, func(n survey.Node) bool {
 			progress.Set(int64(n.Replicas-n.OutOfSync), int64(n.Replicas))
 			return n.Serves() && n.OutOfSync == 0 && !g.unready(ctx, n.ID)
 		})
-	case addVote:
+	case nodeplan.AddVote:
 		return g.awaitEffect(ctx, g.cluster.AddVoter(ctx, id), st.Node, survey.Node.Votes)
-	case removeVote:
+	case nodeplan.RemoveVote:
 		return g.awaitEffect(ctx, g.cluster.RemoveVoter(ctx, id), st.Node, func(n survey.Node) bool { return !n.Votes() })
-	case cordon, uncordon:
-		shows := func(n survey.Node) bool { return n.Cordoned == (st.Action == cordon) }
-		return g.awaitEffect(ctx, g.setCordon(ctx, st, false), st.Node, shows)
-	case drain, rebalanceAll:
+	case nodeplan.Cordon, nodeplan.Uncordon:
+		shows := func(n survey.Node) bool { return n.Cordoned == (st.Action == nodeplan.Cordon) }
+		return g.awaitEffect(ctx, st.SetCordon(ctx, g.cluster), st.Node, shows)
+	case nodeplan.Drain, nodeplan.Balance:
 		return g.move(ctx, st, progress)
-	case unregister:
+	case nodeplan.Unregister:
 		// Topics may have been created since the drain.
-		if err := g.move(ctx, &step{Action: drain, Node: st.Node}, progress); err != nil {
+		if err := g.move(ctx, &nodeplan.Step{Action: nodeplan.Drain, Node: st.Node}, progress); err != nil {
 			return err
 		}
 		return g.awaitEffect(ctx, g.cluster.Unregister(ctx, id), st.Node, func(n survey.Node) bool { return n.State == "" })
-	case endThrottle:
-		return rebalance.EndThrottle(ctx, g.options(st))
+	case nodeplan.EndThrottle:
+		return rebalance.EndThrottle(ctx, g.plan.MoveOptions(g.cluster, st, g.throttle))
 	}
 	panic("node: BUG: unknown action " + st.Action)
 }
@@ -62,7 +62,7 @@ func (g *guide) await(ctx context.Context, try func(*survey.State) (bool, error)
 	return cluster.Await(ctx, func() (bool, error) {
 		s, err := survey.Take(ctx, g.cluster, g.env.Timeout())
 		if err == nil {
-			err = checkChangeable(s)
+			err = nodeplan.CheckChangeable(s)
 		}
 		switch {
 		case err == nil:
@@ -99,10 +99,10 @@ func (g *guide) awaitEffect(ctx context.Context, failure error, id int32, done f
 var errStale = errors.New("the plan lacks a node")
 
 // move drains or balances. It first waits for the reassignments of an earlier run, and repeats a drain until the node is empty.
-func (g *guide) move(ctx context.Context, st *step, progress *cli.Progress) error {
+func (g *guide) move(ctx context.Context, st *nodeplan.Step, progress *cli.Progress) error {
 	earlier := 0
 	return g.await(ctx, func(s *survey.State) (bool, error) {
-		if st.Action == drain && s.Node(st.Node).Replicas == 0 {
+		if st.Action == nodeplan.Drain && s.Node(st.Node).Replicas == 0 {
 			return true, nil
 		}
 		if n := moving(s, st); n > 0 {
@@ -114,7 +114,7 @@ func (g *guide) move(ctx context.Context, st *step, progress *cli.Progress) erro
 			progress.Set(int64(earlier-n), int64(earlier))
 			return false, nil
 		}
-		o := g.options(st)
+		o := g.plan.MoveOptions(g.cluster, st, g.throttle)
 		o.Progress = func(done, all int) { progress.Set(int64(done), int64(all)) }
 		o.Planned = func(p *balance.Plan) error {
 			for _, id := range s.IDs(survey.Node.Serves) {
@@ -122,36 +122,20 @@ func (g *guide) move(ctx context.Context, st *step, progress *cli.Progress) erro
 					return errStale
 				}
 			}
-			return checkEmptied(p, st.Node)
+			return rebalance.CheckEmptied(p, st.Node)
 		}
 		if err := rebalance.Run(ctx, o); !errors.Is(err, errStale) {
-			return st.Action == rebalanceAll, err
+			return st.Action == nodeplan.Balance, err
 		}
 		return false, nil
 	})
 }
 
 // moving counts the running reassignments that a step has to wait for.
-func moving(s *survey.State, st *step) int {
+func moving(s *survey.State, st *nodeplan.Step) int {
 	return len(s.Names(func(p *survey.Partition) bool {
-		return p.Moving && (st.Action == rebalanceAll || slices.Contains(p.Replicas, st.Node))
+		return p.Moving && (st.Action == nodeplan.Balance || slices.Contains(p.Replicas, st.Node))
 	}))
-}
-
-func (g *guide) options(st *step) rebalance.Options {
-	o := rebalance.Options{Cluster: g.cluster, Out: io.Discard, BytesPerSecond: g.throttle}
-	if st.Action == drain {
-		o.OnlyEmpty, o.Empty, o.Successors = true, []model.NodeID{model.NodeID(st.Node)}, []model.NodeID{model.NodeID(g.plan.successor)}
-	}
-	return o
-}
-
-// checkEmptied fails if a balance plan leaves replicas on the node.
-func checkEmptied(p *balance.Plan, id int32) error {
-	if slices.ContainsFunc(p.After, func(x balance.Share) bool { return x.Broker == model.NodeID(id) && x.Replicas > 0 }) {
-		return errors.New(strings.Join(p.Remarks, "; "))
-	}
-	return nil
 }
 
 // unready reports whether the node's /readyz says that it is not ready; it is false if the admin listener is

@@ -1,4 +1,4 @@
-package node
+package nodeplan
 
 import (
 	"cmp"
@@ -43,41 +43,41 @@ func state(nodes string, partitions ...[]int32) *survey.State {
 }
 
 // apply does to a state what a step does to a cluster.
-func apply(s *survey.State, st step) {
+func apply(s *survey.State, st Step) {
 	if s.Node(st.Node).State == "" {
 		s.Nodes = append(s.Nodes, survey.Node{ID: st.Node, Address: "host"})
 	}
 	i := slices.IndexFunc(s.Nodes, func(n survey.Node) bool { return n.ID == st.Node })
 	switch n := &s.Nodes[i]; st.Action {
-	case awaitNode:
+	case AwaitNode:
 		n.State = survey.Up
-	case awaitSync:
+	case AwaitSync:
 		n.OutOfSync = 0
-	case addVote:
+	case AddVote:
 		n.Role = client.RoleVoter
-	case removeVote:
+	case RemoveVote:
 		n.Role = client.RoleLearner
-	case cordon, uncordon:
-		n.Cordoned = st.Action == cordon
-	case drain:
+	case Cordon, Uncordon:
+		n.Cordoned = st.Action == Cordon
+	case Drain:
 		n.Replicas = 0
 	default:
 		s.Nodes = slices.Delete(s.Nodes, i, i+1)
 	}
 }
 
-type planner func(*plan, *survey.State) error
+type planner func(*Plan, *survey.State) error
 
 func removing(id int32, fewer bool) planner {
-	return func(p *plan, s *survey.State) error { return p.remove(s, id, fewer) }
+	return func(p *Plan, s *survey.State) error { return p.Remove(s, id, fewer) }
 }
 
 func replacing(old, successor int32) planner {
-	return func(p *plan, s *survey.State) error { return p.replace(s, old, successor) }
+	return func(p *Plan, s *survey.State) error { return p.Replace(s, old, successor) }
 }
 
 func draining(id int32) planner {
-	return func(p *plan, s *survey.State) error { return p.drain(s, id) }
+	return func(p *Plan, s *survey.State) error { return p.Drain(s, id) }
 }
 
 func cordoned(s *survey.State, id int32) *survey.State {
@@ -86,11 +86,11 @@ func cordoned(s *survey.State, id int32) *survey.State {
 }
 
 func renewing(id int32) planner {
-	return func(p *plan, s *survey.State) error { return p.renew(s, id) }
+	return func(p *Plan, s *survey.State) error { return p.Renew(s, id) }
 }
 
 func joining(vote *bool, ids ...int32) planner {
-	return func(p *plan, s *survey.State) error { p.join(s, ids, vote, true); return nil }
+	return func(p *Plan, s *survey.State) error { p.Join(s, ids, vote, true); return nil }
 }
 
 // Each plan is interrupted after each step. It must keep the quorum, and go on with the rest.
@@ -98,8 +98,8 @@ func TestPlansResumeAfterEveryStep(t *testing.T) {
 	f := func(s *survey.State, fill planner, steps string) {
 		t.Helper()
 		for want := strings.Fields(steps); ; want = want[1:] {
-			p := newPlan()
-			err := cmp.Or(checkChangeable(s), fill(p, s))
+			p := New()
+			err := cmp.Or(CheckChangeable(s), fill(p, s))
 			var got []string
 			for _, st := range p.Steps {
 				got = append(got, strings.TrimSuffix(fmt.Sprintf("%s:%d", st.Action, st.Node), ":-1"))
@@ -108,7 +108,7 @@ func TestPlansResumeAfterEveryStep(t *testing.T) {
 				t.Errorf("planned %v, %v; want %v", got, err, want)
 				return
 			}
-			if len(want) == 0 || p.Steps[0].Action == rebalanceAll {
+			if len(want) == 0 || p.Steps[0].Action == Balance {
 				return
 			}
 			apply(s, p.Steps[0])
@@ -137,7 +137,7 @@ func TestPlansResumeAfterEveryStep(t *testing.T) {
 func TestPlansRefuseToLoseDataOrTheQuorum(t *testing.T) {
 	f := func(s *survey.State, fill planner, want string) {
 		t.Helper()
-		if err := cmp.Or(checkChangeable(s), fill(newPlan(), s)); err == nil || !strings.Contains(err.Error(), want) {
+		if err := cmp.Or(CheckChangeable(s), fill(New(), s)); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v; want %q", err, want)
 		}
 	}

@@ -1,4 +1,9 @@
-package node
+// Package nodeplan plans how nodes are added, cordoned, drained, removed and replaced, for "chronik node" and the console.
+//
+// A plan follows from the cluster's state alone, and nothing is remembered between runs. So every planner keeps this
+// invariant: after any of its steps, planning again yields exactly the remaining steps. Only the functions that take a
+// context send requests.
+package nodeplan
 
 import (
 	"errors"
@@ -8,71 +13,82 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/survey"
 )
 
-// A plan follows from the cluster's state alone, and nothing is remembered between runs. So every planner keeps this
-// invariant: after any of its steps, planning again yields exactly the remaining steps.
+// Action is the kind of a step. The names are part of the JSON output.
+type Action string
 
-// action is the kind of a step. The names are part of the JSON output.
-type action string
-
+// The actions.
 const (
-	awaitNode    action = "await_node"
-	awaitSync    action = "await_sync"
-	addVote      action = "add_vote"
-	removeVote   action = "remove_vote"
-	cordon       action = "cordon"
-	uncordon     action = "uncordon"
-	drain        action = "drain"
-	rebalanceAll action = "balance"
-	unregister   action = "unregister"
-	endThrottle  action = "end_throttle"
+	AwaitNode   Action = "await_node"
+	AwaitSync   Action = "await_sync"
+	AddVote     Action = "add_vote"
+	RemoveVote  Action = "remove_vote"
+	Cordon      Action = "cordon"
+	Uncordon    Action = "uncordon"
+	Drain       Action = "drain"
+	Balance     Action = "balance"
+	Unregister  Action = "unregister"
+	EndThrottle Action = "end_throttle"
 )
 
 const (
-	noNode = -1
+	// NoNode is the node of a step that concerns the whole cluster.
+	NoNode = -1
 	// safeVoters is the smallest quorum that survives the loss of a node.
 	safeVoters = 3
 )
 
-type step struct {
-	Action      action `json:"action"`
+// Step is one change of the cluster, or a wait.
+type Step struct {
+	Action      Action `json:"action"`
 	Node        int32  `json:"node"`
 	Description string `json:"description"`
 	Done        bool   `json:"done"`
 }
 
-// plan is the list of steps of a guided command, and also its output.
-type plan struct {
-	Steps     []step   `json:"steps"`
+// Plan is the list of steps of a guided command, and also its output.
+type Plan struct {
+	Steps     []Step   `json:"steps"`
 	Notes     []string `json:"notes"`
-	successor int32    // the preferred target of a drain, or noNode
+	successor int32    // the preferred target of a drain, or NoNode
 	// cordonOptional says that the other steps are taken even if the cluster cannot cordon, or the user may not.
 	cordonOptional bool
 }
 
-func newPlan() *plan { return &plan{Steps: []step{}, Notes: []string{}, successor: noNode} }
+// New returns a plan without steps.
+func New() *Plan { return &Plan{Steps: []Step{}, Notes: []string{}, successor: NoNode} }
 
-func (p *plan) add(a action, node int32, format string, args ...any) {
-	p.Steps = append(p.Steps, step{Action: a, Node: node, Description: fmt.Sprintf(format, args...)})
+// Find returns the first step with one of the actions, or nil.
+func (p *Plan) Find(actions ...Action) *Step {
+	if i := slices.IndexFunc(p.Steps, func(s Step) bool { return slices.Contains(actions, s.Action) }); i >= 0 {
+		return &p.Steps[i]
+	}
+	return nil
 }
 
-func (p *plan) note(format string, args ...any) {
+// Add appends a step.
+func (p *Plan) Add(a Action, node int32, format string, args ...any) {
+	p.Steps = append(p.Steps, Step{Action: a, Node: node, Description: fmt.Sprintf(format, args...)})
+}
+
+// Note adds something that the operator should know.
+func (p *Plan) Note(format string, args ...any) {
 	p.Notes = append(p.Notes, fmt.Sprintf(format, args...))
 }
 
-func (p *plan) addVoter(id int32) {
-	p.add(addVote, id, "make node %d a voter of the metadata quorum", id)
+func (p *Plan) addVoter(id int32) {
+	p.Add(AddVote, id, "make node %d a voter of the metadata quorum", id)
 }
-func (p *plan) removeVoter(id int32) { p.add(removeVote, id, "remove node %d from the voters", id) }
+func (p *Plan) removeVoter(id int32) { p.Add(RemoveVote, id, "remove node %d from the voters", id) }
 
 // await adds a step that waits for a node to be started, unless it is up.
-func (p *plan) await(s *survey.State, id int32) {
+func (p *Plan) await(s *survey.State, id int32) {
 	if !s.Node(id).Serves() {
-		p.add(awaitNode, id, "wait for you to start node %d", id)
+		p.Add(AwaitNode, id, "wait for you to start node %d", id)
 	}
 }
 
-// checkChangeable fails if the metadata cannot change, or if the cluster's state is too uncertain for any plan.
-func checkChangeable(s *survey.State) error {
+// CheckChangeable fails if the metadata cannot change, or if the cluster's state is too uncertain for any plan.
+func CheckChangeable(s *survey.State) error {
 	if s.QuorumErr != nil {
 		return fmt.Errorf("describe the metadata quorum: %w", s.QuorumErr)
 	}
@@ -90,11 +106,11 @@ func checkChangeable(s *survey.State) error {
 // spare reports whether a node could become a voter.
 func spare(n survey.Node) bool { return n.Serves() && !n.Votes() }
 
-// join plans the addition of new nodes. If vote is nil, nodes become voters only to reach safeVoters.
-func (p *plan) join(s *survey.State, ids []int32, vote *bool, balance bool) {
+// Join plans the addition of new nodes. If vote is nil, nodes become voters only to reach safeVoters.
+func (p *Plan) Join(s *survey.State, ids []int32, vote *bool, balance bool) {
 	for _, id := range ids {
 		p.await(s, id)
-		p.uncordon(s, id)
+		p.admit(s, id)
 	}
 	others := func(keep func(survey.Node) bool) []int32 {
 		return s.IDs(func(n survey.Node) bool { return keep(n) && !slices.Contains(ids, n.ID) })
@@ -113,51 +129,67 @@ func (p *plan) join(s *survey.State, ids []int32, vote *bool, balance bool) {
 	}
 	voters += len(chosen)
 	if voters%2 == 0 {
-		p.note("%d voters survive no more failures than %d", voters, voters-1)
+		p.Note("%d voters survive no more failures than %d", voters, voters-1)
 	}
 	switch {
 	case !balance:
 	case len(ids)+len(others(func(n survey.Node) bool { return n.Address != "" })) == 2:
-		p.note("partitions stay where they are, since two nodes are no safer than one: join a third, or run chronik cluster balance")
+		p.Note("partitions stay where they are, since two nodes are no safer than one: join a third, or run chronik cluster balance")
 	default:
-		p.add(rebalanceAll, noNode, "rebalance the partitions, and add the replicas that default.replication.factor asks for")
+		p.Add(Balance, NoNode, "rebalance the partitions, and add the replicas that default.replication.factor asks for")
 	}
 }
 
-// cordon plans to keep new replicas off a node. It returns why that is impossible.
-func (p *plan) cordon(s *survey.State, id int32) error {
+// Cordon plans to keep new replicas off a node. It returns why that is impossible.
+func (p *Plan) Cordon(s *survey.State, id int32) error {
 	switch n := s.Node(id); {
 	case n.State == "":
 		return unknownNode(s, id)
 	case !n.Serves():
 		return fmt.Errorf("node %d cannot be cordoned while it is down: run chronik node cordon %[1]d when it is back", id)
 	case !n.Cordoned:
-		p.add(cordon, id, "cordon node %d, so that it gets no new partitions", id)
+		p.Add(Cordon, id, "cordon node %d, so that it gets no new partitions", id)
 	}
 	return nil
 }
 
-func (p *plan) uncordon(s *survey.State, id int32) {
+// Uncordon plans to let a node get new replicas again. It returns why that is impossible.
+func (p *Plan) Uncordon(s *survey.State, id int32) error {
+	switch n := s.Node(id); {
+	case n.State == "":
+		return unknownNode(s, id)
+	case !n.Serves():
+		return fmt.Errorf("node %d is down: start it first", id)
+	}
+	p.admit(s, id)
+	return nil
+}
+
+// admit adds a step that uncordons a node, if it is cordoned.
+func (p *Plan) admit(s *survey.State, id int32) {
 	if s.Node(id).Cordoned {
-		p.add(uncordon, id, "uncordon node %d, so that it gets new partitions again", id)
+		p.Add(Uncordon, id, "uncordon node %d, so that it gets new partitions again", id)
 	}
 }
 
-// drain plans to cordon a node, and to move all its replicas to others.
-func (p *plan) drain(s *survey.State, id int32) error {
+// Drain plans to cordon a node, and to move all its replicas to others.
+func (p *Plan) Drain(s *survey.State, id int32) error {
 	if s.Node(id).State == "" {
 		return unknownNode(s, id)
 	}
 	p.cordonOptional = true
-	if err := p.cordon(s, id); err != nil {
-		p.note("%v", err)
+	if err := p.Cordon(s, id); err != nil {
+		p.Note("%v", err)
 	}
 	return p.empty(s, id)
 }
 
 // empty plans to move all replicas off a node.
-func (p *plan) empty(s *survey.State, id int32) error {
+func (p *Plan) empty(s *survey.State, id int32) error {
 	n := s.Node(id)
+	if s.Hidden > 0 {
+		p.Note("the replicas of topics that you may not describe (%d) are not moved", s.Hidden)
+	}
 	if n.Replicas == 0 {
 		return nil
 	}
@@ -165,7 +197,7 @@ func (p *plan) empty(s *survey.State, id int32) error {
 		return err
 	}
 	targets, to := s.IDs(func(n survey.Node) bool { return n.Serves() && !n.Cordoned }), "the other nodes"
-	if p.successor != noNode {
+	if p.successor != NoNode {
 		targets, to = append(targets, p.successor), fmt.Sprintf("node %d, or to others where that cannot take them", p.successor)
 	}
 	stuck := s.Names(func(x *survey.Partition) bool {
@@ -176,7 +208,7 @@ func (p *plan) empty(s *survey.State, id int32) error {
 		return fmt.Errorf("no node that is up and not cordoned can take the replicas of %s from node %d: "+
 			"bring a new one, with chronik node replace %[2]d NEW", survey.Some(stuck), id)
 	}
-	p.add(drain, id, "move the replicas of node %d (%d) to %s", id, n.Replicas, to)
+	p.Add(Drain, id, "move the replicas of node %d (%d) to %s", id, n.Replicas, to)
 	return nil
 }
 
@@ -199,14 +231,14 @@ func checkLeaders(s *survey.State, id int32) error {
 		survey.Some(offline))
 }
 
-// remove plans the removal of a node. fewer allows a quorum that tolerates fewer failures than before.
-func (p *plan) remove(s *survey.State, id int32, fewer bool) error {
+// Remove plans the removal of a node. fewer allows a quorum that tolerates fewer failures than before.
+func (p *Plan) Remove(s *survey.State, id int32, fewer bool) error {
 	n := s.Node(id)
 	if n.State == "" {
-		p.note("%v", unknownNode(s, id))
+		p.Note("%v", unknownNode(s, id))
 		return nil
 	}
-	if len(s.Nodes) == 1 && p.successor == noNode {
+	if len(s.Nodes) == 1 && p.successor == NoNode {
 		return errors.New("the cluster's only node cannot be removed")
 	}
 	if err := p.empty(s, id); err != nil {
@@ -217,17 +249,17 @@ func (p *plan) remove(s *survey.State, id int32, fewer bool) error {
 			return err
 		}
 	}
-	p.add(unregister, id, "remove node %d from the cluster; if it runs, it stops", id)
+	p.Add(Unregister, id, "remove node %d from the cluster; if it runs, it stops", id)
 	return nil
 }
 
 // replaceVoter plans to remove a voter. Its successor is added first, so that a run interrupted in between leaves an
 // even number of voters, for which the next run needs no successor.
-func (p *plan) replaceVoter(s *survey.State, id int32, fewer bool) error {
+func (p *Plan) replaceVoter(s *survey.State, id int32, fewer bool) error {
 	left := len(s.IDs(survey.Node.Votes)) - 1
 	up := len(s.IDs(func(n survey.Node) bool { return n.Votes() && n.ID != id && n.State == survey.Up }))
 	switch spares := s.IDs(spare); {
-	case p.successor != noNode && !s.Node(p.successor).Votes():
+	case p.successor != NoNode && !s.Node(p.successor).Votes():
 		p.addVoter(p.successor)
 		left, up = left+1, up+1
 	case left%2 == 1 || fewer:
@@ -246,21 +278,21 @@ func (p *plan) replaceVoter(s *survey.State, id int32, fewer bool) error {
 	return nil
 }
 
-// replace plans for another node to take over a node's replicas and voter role.
-func (p *plan) replace(s *survey.State, old, successor int32) error {
+// Replace plans for another node to take over a node's replicas and voter role.
+func (p *Plan) Replace(s *survey.State, old, successor int32) error {
 	if s.Node(old).State == "" && s.Node(successor).State == "" {
 		return unknownNode(s, old)
 	}
 	p.successor = successor
 	p.await(s, successor)
-	p.uncordon(s, successor)
-	return p.remove(s, old, false)
+	p.admit(s, successor)
+	return p.Remove(s, old, false)
 }
 
-// renew plans for a node to return under its own id with an empty directory. It is removed from the voters first,
+// Renew plans for a node to return under its own id with an empty directory. It is removed from the voters first,
 // because its Raft state is lost with the disk. An even number of voters tells a later run that it still has to be added
 // back.
-func (p *plan) renew(s *survey.State, id int32) error {
+func (p *Plan) Renew(s *survey.State, id int32) error {
 	n := s.Node(id)
 	if n.State == "" {
 		return unknownNode(s, id)
@@ -279,10 +311,10 @@ func (p *plan) renew(s *survey.State, id int32) error {
 		p.addVoter(id)
 	}
 	if down && n.Replicas > 0 || n.OutOfSync > 0 {
-		p.add(awaitSync, id, "wait until the replicas of node %d (%d) are in sync", id, n.Replicas)
+		p.Add(AwaitSync, id, "wait until the replicas of node %d (%d) are in sync", id, n.Replicas)
 	}
 	if len(p.Steps) == 0 {
-		p.note("node %d is up and in sync; to give it an empty directory, stop it and run this again", id)
+		p.Note("node %d is up and in sync; to give it an empty directory, stop it and run this again", id)
 	}
 	return nil
 }
