@@ -12,8 +12,9 @@ import (
 )
 
 const initDescription = `init writes everything that a secured cluster needs into one directory: its own certificate
-authorities (CAs), a certificate and a server.properties for each node, and a certificate and
-a client.properties for the administrator. It starts nothing and overwrites nothing.
+authorities (CAs), a certificate and a server.properties for each node, a certificate and
+settings for Java and librdkafka for the administrator, and a configuration for Prometheus.
+It starts nothing and overwrites nothing.
 
 Clients authenticate with a certificate (mTLS, port 9092) or a password (SCRAM, port 9292),
 and are authorized by ACLs. Nodes authenticate each other with certificates (port 9192).
@@ -68,7 +69,7 @@ func newInitCommand() *cobra.Command {
 	f.StringSliceVar(&i.plan.Hosts, "hosts", nil, "`host,...` with one node each, by the names that clients and other nodes use")
 	f.IntVar(&i.plan.KafkaPort, "kafka-port", 9092, "`port` for clients with a certificate; all other ports move with it")
 	c.AddCommand(
-		i.withDays(i.change("user NAME", "Create a certificate and a client.properties for a new user", oneArgument, i.addUser)),
+		i.withDays(i.change("user NAME", "Create a certificate and client settings for a new user", oneArgument, i.addUser)),
 		i.withDays(i.change("node HOST", "Create the files of a new node, which joins the cluster", oneArgument, i.addNode)),
 		i.withDays(i.change("renew", "Replace the keys and certificates of all nodes and users", noArguments, i.renew)),
 		i.change("new-ca", "Start a CA rotation: create new CAs, trusted in addition to the old ones", noArguments, addAuthority),

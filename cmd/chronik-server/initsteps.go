@@ -15,7 +15,7 @@ const (
 	serviceExample = setup.ServiceSettings + "/secure"
 
 	handOut = `
-Copy the .pem files to the nodes and clients on other machines, those with passwords too.
+Copy the .pem files to the nodes and clients on other machines, those with passwords and Prometheus too.
 Nodes use them within two seconds, and most clients once they are restarted.
 `
 	afterNewCA = "New CAs are trusted beside the old ones.\n" + handOut +
@@ -33,7 +33,8 @@ Each node writes an audit log to audit.log in its data directory.
 
 {start}
 The administrator's file for --command-config is {client}:
-{client text}
+{client text}kcat -F and other programs with librdkafka take {librdkafka} instead.
+
 Create a first user with a password, and let her use a topic:
   chronik user create alice {as administrator}
   chronik acl create {as administrator} \
@@ -45,7 +46,8 @@ The console is at {console} and its certificate is signed by {ca}.
 People log in there with their passwords. To give the administrator one:
   chronik user create ` + setup.Administrator + ` {as administrator}
 
-Metrics:
+Metrics, for Prometheus and by hand:
+  prometheus --config.file {prometheus}
   sed 's/^/Authorization: Bearer /' {token} | curl -H @- --cacert {ca} {metrics}
 `
 
@@ -68,6 +70,8 @@ func firstSteps(plan setup.Plan, nodes []setup.Holder, administrator setup.Holde
 	return strings.NewReplacer(
 		"{expiries}", expiries(nodes...)+expiries(administrator), "{start}", start,
 		"{authority}", shellPath(filepath.Join(filepath.Dir(nodes[0].Dir), setup.AuthorityFile)),
+		"{prometheus}", shellPath(filepath.Join(filepath.Dir(nodes[0].Dir), setup.PrometheusFile)),
+		"{librdkafka}", shellPath(administrator.File(setup.LibrdkafkaFile)),
 		"{client}", client, "{client text}", indent(administrator.ClientProperties()),
 		"{as administrator}", "--brokers "+certificate.ShellWord(plan.Address(1, setup.SSLPort))+" --command-config "+client,
 		"{sasl}", plan.Address(1, setup.SASLPort), "{password text}", indent(administrator.PasswordProperties("alice", "PASSWORD")),
@@ -78,8 +82,9 @@ func firstSteps(plan setup.Plan, nodes []setup.Holder, administrator setup.Holde
 }
 
 func userSteps(h setup.Holder) string {
-	return fmt.Sprintf("%s\nUser:%s may do what ACLs allow. The file for --command-config is %s:\n%s",
-		expiries(h), h.Name, shellPath(h.File(setup.ClientFile)), indent(h.ClientProperties()))
+	return fmt.Sprintf("%s\nUser:%s may do what ACLs allow. The file for --command-config is %s:\n%s"+
+		"kcat -F and other programs with librdkafka take %s instead.\n",
+		expiries(h), h.Name, shellPath(h.File(setup.ClientFile)), indent(h.ClientProperties()), shellPath(h.File(setup.LibrdkafkaFile)))
 }
 
 func nodeSteps(h setup.Holder) string {

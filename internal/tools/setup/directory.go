@@ -59,7 +59,7 @@ func Create(path string, plan Plan, days int) (nodes []Holder, administrator Hol
 		return nil, Holder{}, err
 	}
 	d.service = serviceOf(d.path)
-	if err := errors.Join(d.save(), d.service.admit(d.path)); err != nil {
+	if err := errors.Join(d.save(), d.service.admit(d.path), d.addPrometheus()); err != nil {
 		return nil, Holder{}, err
 	}
 	nodes = make([]Holder, len(plan.Hosts))
@@ -150,13 +150,13 @@ func (d *Directory) save() error {
 	return writeFile(filepath.Join(d.path, AuthorityFile), string(text)+"\n")
 }
 
-// AddUser creates the certificate and client.properties of a new user.
+// AddUser creates the certificate and the clients' settings of a new user.
 func (d *Directory) AddUser(name string, days int) (Holder, error) {
 	if err := checkUser(name); err != nil {
 		return Holder{}, err
 	}
 	h := d.user(name)
-	return d.add(h, days, map[string]string{ClientFile: h.ClientProperties()})
+	return d.add(h, days, map[string]string{ClientFile: h.ClientProperties(), LibrdkafkaFile: d.librdkafkaProperties(h)})
 }
 
 // AddNode creates the files of a node with the next id, which will join the existing cluster.
@@ -175,7 +175,14 @@ func (d *Directory) AddNode(host string, days int) (Holder, error) {
 }
 
 func (d *Directory) addNode(id int, bootstraps bool, days int) (Holder, error) {
-	return d.add(d.node(id), days, map[string]string{ServerFile: d.serverProperties(id, bootstraps), TokenFile: d.state.AdminToken + "\n"})
+	h, err := d.add(d.node(id), days, map[string]string{ServerFile: d.serverProperties(id, bootstraps), TokenFile: d.state.AdminToken + "\n"})
+	if err != nil {
+		return h, err
+	}
+	if err := d.addTarget(id); err != nil {
+		return h, errors.Join(err, os.RemoveAll(h.Dir))
+	}
+	return h, nil
 }
 
 // writeFile replaces a file atomically. Only its owner can read it.

@@ -220,3 +220,31 @@ func TestNoCertificateOutlastsItsAuthority(t *testing.T) {
 		must(d.AddUser("later", 30))
 	})
 }
+
+func TestPrometheusFollowsNewNodesAndAuthorities(t *testing.T) {
+	d := create(t, "a.example")
+	must(d.AddNode("2001:db8::1", 30))
+	must(d.AddAuthority())
+	files := privateFiles(t, d)
+	for name, want := range map[string]string{
+		"node1.yml": "- targets: [\"a.example:19092\"]\n", "node2.yml": "- targets: [\"[2001:db8::1]:19092\"]\n",
+		NodesCAFile: files[d.node(1).File(NodesCAFile)], TokenFile: files[d.node(1).File(TokenFile)],
+	} {
+		if got := files[filepath.Join(d.path, prometheusDir, name)]; got != want || got == "" {
+			t.Errorf("%s has %q, want %q", name, got, want)
+		}
+	}
+}
+
+func TestADirectoryWithoutAFolderForPrometheusCanBeChanged(t *testing.T) {
+	d := create(t, "localhost")
+	folder := filepath.Join(d.path, prometheusDir)
+	if err := os.RemoveAll(folder); err != nil {
+		t.Fatal(err)
+	}
+	must(d.AddNode("localhost", 30))
+	must(d.AddAuthority())
+	if _, err := os.Stat(folder); err == nil {
+		t.Error("the folder is back, without its configuration")
+	}
+}

@@ -3,7 +3,8 @@
 //
 //	authority.json   the certificate authorities (CAs) with their keys, the hosts, and the secrets that nodes share
 //	nodeN/           server.properties, keystore.pem, nodes-ca.pem, users-ca.pem, admin.token
-//	users/NAME/      client.properties, keystore.pem, nodes-ca.pem
+//	users/NAME/      client.properties, librdkafka.properties, keystore.pem, nodes-ca.pem
+//	prometheus/      prometheus.yml, a file of targets for each node, nodes-ca.pem, admin.token
 //
 // Nodes and users have separate CAs. The cluster port accepts any certificate of its CA, so a shared CA would give every
 // user the privileges of a node.

@@ -11,12 +11,13 @@ import (
 
 // The files in the directory of a node or a user.
 const (
-	ServerFile   = "server.properties"
-	ClientFile   = "client.properties"
-	KeystoreFile = "keystore.pem"
-	NodesCAFile  = "nodes-ca.pem"
-	UsersCAFile  = "users-ca.pem"
-	TokenFile    = "admin.token"
+	ServerFile     = "server.properties"
+	ClientFile     = "client.properties"
+	LibrdkafkaFile = "librdkafka.properties"
+	KeystoreFile   = "keystore.pem"
+	NodesCAFile    = "nodes-ca.pem"
+	UsersCAFile    = "users-ca.pem"
+	TokenFile      = "admin.token"
 )
 
 // Holder is a node or a user that holds a certificate. Its directory has all the files that it needs.
@@ -112,12 +113,17 @@ func (d *Directory) certify(h *Holder, days int) error {
 	return writeFile(h.File(KeystoreFile), issued.Key+issued.Certificate)
 }
 
-// writeTrust writes a holder's truststores, with the certificates of all trusted CAs.
-func (d *Directory) writeTrust(h Holder) error {
-	var nodes, users string
+// trusted returns the certificates of all trusted CAs.
+func (d *Directory) trusted() (nodes, users string) {
 	for _, g := range d.state.Generations {
 		nodes, users = nodes+g.Nodes.Certificate, users+g.Users.Certificate
 	}
+	return nodes, users
+}
+
+// writeTrust writes a holder's truststores.
+func (d *Directory) writeTrust(h Holder) error {
+	nodes, users := d.trusted()
 	if err := writeFile(h.File(NodesCAFile), nodes); err != nil || !h.isNode() {
 		return err
 	}

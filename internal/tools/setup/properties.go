@@ -89,6 +89,17 @@ func (h Holder) ClientProperties() string {
 		escaped(h.File(KeystoreFile)), h.trustProperties())
 }
 
+// librdkafkaProperties returns the same for librdkafka, which has other names for the settings and no escapes.
+func (d *Directory) librdkafkaProperties(h Holder) string {
+	brokers := make([]string, len(d.state.Plan.Hosts))
+	for i := range brokers {
+		brokers[i] = d.state.Plan.Address(i+1, SSLPort)
+	}
+	return fmt.Sprintf("bootstrap.servers=%s\nsecurity.protocol=ssl\n"+
+		"ssl.certificate.location=%s\nssl.key.location=%[2]s\nssl.ca.location=%s\n",
+		strings.Join(brokers, ","), h.File(KeystoreFile), h.File(NodesCAFile))
+}
+
 // PasswordProperties returns the settings of a client that authenticates with SCRAM and uses the holder's truststore.
 // Neither user nor password may need quoting.
 func (h Holder) PasswordProperties(user, password string) string {

@@ -1,6 +1,7 @@
 package setup
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -57,7 +58,7 @@ func (d *Directory) checkRenewed(h Holder) error {
 	return err
 }
 
-// publish saves the CAs, and then rewrites the truststores of all holders.
+// publish saves the CAs, and then rewrites the truststores of all holders and of Prometheus.
 func (d *Directory) publish() error {
 	if err := d.save(); err != nil {
 		return err
@@ -66,5 +67,5 @@ func (d *Directory) publish() error {
 	for i := 0; err == nil && i < len(all); i++ {
 		err = d.writeTrust(all[i])
 	}
-	return err
+	return errors.Join(err, d.writePrometheusTrust())
 }
