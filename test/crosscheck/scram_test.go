@@ -85,5 +85,6 @@ func TestSCRAMAgreesWithAnotherImplementation(t *testing.T) {
 		users.expectLogin(t, m, "bob", "other", "", "wrong password")
 		users.expectLogin(t, m, "IX", scramPassword, "", "unknown user")
 	}
-	scramUsers{[]string{"alice"}, credential.SHA256}.expectLogin(t, credential.SHA512, "alice", scramPassword, "", "unknown user")
+	scramUsers{[]string{"alice"}, credential.SHA256}.expectLogin(t, credential.SHA512, "alice", scramPassword, "",
+		"no password for this mechanism")
 }

@@ -121,5 +121,23 @@ func (a *Authenticator) Begin(mechanism string) (Exchange, bool) {
 	if !ok {
 		return nil, false
 	}
-	return &exchange{mechanism: strings.Clone(mechanism), reauthMax: a.config.ReauthMax[mechanism], next: first}, true
+	return &exchange{of: a, mechanism: strings.Clone(mechanism), next: first}, true
+}
+
+// explain corrects the reason of a failure whose user is unknown to its mechanism, but has a password for another one. It does the
+// same work for every failure, so that its duration reveals no user.
+func (a *Authenticator) explain(f *Failure) {
+	const noneHere = "no password for this mechanism; the user has one for "
+	_, plain := a.config.Plain[f.User]
+	_, sha256 := a.credentials.SCRAM(f.User, credential.SHA256)
+	_, sha512 := a.credentials.SCRAM(f.User, credential.SHA512)
+	switch {
+	case f.Reason != unknownUser:
+	case sha512:
+		f.Reason = noneHere + "SCRAM-SHA-512"
+	case sha256:
+		f.Reason = noneHere + "SCRAM-SHA-256"
+	case plain:
+		f.Reason = noneHere + Plain
+	}
 }

@@ -175,6 +175,22 @@ func TestPlain(t *testing.T) {
 	f("|alice|"+strings.Repeat("x", messageBytesMax), "the message has more than")
 }
 
+func TestAUserOfAnotherMechanismIsNotCalledUnknown(t *testing.T) {
+	const other = "no password for this mechanism; the user has one for "
+	c := newCluster(t)
+	c.add("shop", password, credential.SHA512, 4096)
+	c.guess(scram256, "shop").expect(t, other+scram512)
+	c.guess(Plain, "shop").expect(t, other+scram512)
+	c.guess(scram256, "open").expect(t, other+Plain)
+	c.guess(scram256, "nobody").expect(t, unknownUser)
+
+	// The console and HTTP try only the mechanisms that are enabled.
+	c = newCluster(t, func(o *Options) { o.Config = Config{Mechanisms: []string{scram512}} })
+	if got := c.CheckPassword(t.Context(), "alice", password).Failure; got == nil || got.Reason != other+scram256 {
+		t.Errorf("%#v", got)
+	}
+}
+
 func TestOAuthBearer(t *testing.T) {
 	p := startProvider(t)
 	c, token := newCluster(t, trusting(p, oauthtest.Scope)), p.Token("a,b", time.Hour)

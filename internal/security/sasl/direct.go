@@ -63,6 +63,9 @@ func (a *Authenticator) CheckPassword(ctx context.Context, user, password string
 			v.Failure.Reason = wrongPassword
 		}
 	}
+	if v.Failure != nil {
+		a.explain(v.Failure)
+	}
 	v.Holds = func() bool {
 		for i, m := range enabled {
 			if keys, _ := a.credentials.SCRAM(principal.Name, m); !bytes.Equal(keys.StoredKey, stored[i]) {

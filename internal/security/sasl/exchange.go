@@ -60,8 +60,8 @@ type progress struct {
 
 // exchange does what all mechanisms have in common.
 type exchange struct {
+	of        *Authenticator
 	mechanism string
-	reauthMax time.Duration
 	next      step // nil once it has ended
 }
 
@@ -69,6 +69,7 @@ func (e *exchange) Step(ctx context.Context, message []byte) ([]byte, *Identity,
 	p, failure := e.take(ctx, message)
 	e.next = p.next
 	if failure != nil {
+		e.of.explain(failure)
 		failure.User = strings.Clone(failure.User[:min(len(failure.User), claimedBytesMax)])
 		if failure.Message == "" {
 			failure.Message = "Authentication failed during authentication due to invalid credentials with SASL mechanism " + e.mechanism
@@ -76,7 +77,7 @@ func (e *exchange) Step(ctx context.Context, message []byte) ([]byte, *Identity,
 		return nil, nil, failure
 	}
 	if p.identity != nil {
-		p.identity.Expires = sessionEnd(time.Now(), p.identity.Expires, e.reauthMax)
+		p.identity.Expires = sessionEnd(time.Now(), p.identity.Expires, e.of.config.ReauthMax[e.mechanism])
 	}
 	return []byte(p.reply), p.identity, nil
 }
