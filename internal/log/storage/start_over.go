@@ -2,7 +2,9 @@ package storage
 
 import (
 	"bytes"
+	"context"
 	"fmt"
+	"log/slog"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -44,6 +46,10 @@ func (l *Log) StartOver(start model.Offset, producers []byte) (changed bool, err
 func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	if err := l.needActiveFile(); err != nil {
 		return err
+	}
+	level := slog.LevelInfo
+	if l.end == l.segments[0].base { // an empty log loses nothing
+		level = slog.LevelDebug
 	}
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
@@ -107,7 +113,7 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	l.write.ahead.filledTo, l.write.reservedTo = 0, 0
 	l.committedTo.Store(0)
 	l.noteTransactions()
-	l.logger.Info("log started over", "tp", l.tp.String(), "start", start)
+	l.logger.Log(context.Background(), level, "log started over", "tp", l.tp.String(), "start", start)
 	return nil
 }
 

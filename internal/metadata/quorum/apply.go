@@ -112,8 +112,13 @@ func (m *Machine) applyCommands(e *raftpb.Entry) error {
 	if err != nil {
 		return err
 	}
+	// Each command is worth one line in the cluster. On the other nodes it would bury what they have to say themselves.
+	level := slog.LevelDebug
+	if m.Leads() {
+		level = m.applyLevel()
+	}
 	for _, name := range commands {
-		m.logger.Log(context.Background(), m.applyLevel(), "Applying command", "type", name, "index", e.GetIndex())
+		m.logger.Log(context.Background(), level, "Applying command", "type", name, "index", e.GetIndex())
 	}
 	m.image = next
 	return nil

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -52,6 +54,7 @@ func (w *network) deliver(from model.NodeID, m *raftpb.Message) {
 
 // voters is a cluster of three in one bubble.
 type voters struct {
+	log    logtest.Buffer // of all nodes
 	t      *testing.T
 	w      *network
 	fs     map[model.NodeID]*vfs.Mem
@@ -72,6 +75,7 @@ func (v *voters) start(id model.NodeID) {
 	v.t.Helper()
 	v.w.set(id, mustStart(v.t, nodeOptions{
 		id: id, voters: []model.NodeID{0, 1, 2}, fs: v.fs[id], transport: port{v.w, id}, limits: &v.limits,
+		logger: v.log.Logger(slog.LevelInfo),
 	}))
 }
 
@@ -349,4 +353,16 @@ func (v *voters) stopAll(crash bool) {
 	for id := range model.NodeID(3) {
 		v.stop(id, crash)
 	}
+}
+
+func TestACommandIsLoggedOnceInTheCluster(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		v := startVoters(t)
+		v.leader().register()
+		v.leader().mustCreate("a")
+		v.awaitSameImage()
+		if v.log.Count("type=CreateTopics") != 1 {
+			t.Error(v.log.String())
+		}
+	})
 }
