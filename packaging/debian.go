@@ -35,7 +35,7 @@ func (r *release) openDebian(dir string) (debian, error) {
 	for _, f := range all {
 		if !strings.Contains(string(pinned), checksumLine(f.name, f.data)) {
 			return "", fmt.Errorf("%s is not pinned in packaging/image/debian.sha256: "+
-				"put the pinned files into %s, or update the pins before you tag (docs/deploy/install.md)", f.name, dir)
+				"put the pinned files into %s, or update the pins before you tag (docs/internals/packages.md)", f.name, dir)
 		}
 	}
 	return debian(dir), err
