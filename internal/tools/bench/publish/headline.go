@@ -3,18 +3,29 @@ package publish
 import (
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/saved"
+	"github.com/chronik/chronik/internal/tools/bench/stats"
 )
 
-// headlineFigures returns the README's rows: for the name of a load, a part of its figure's name.
-func headlineFigures() map[string]string {
-	return map[string]string{
-		"round-robin": ": acknowledged", "full": ": acknowledged", "single-round-robin": ": acknowledged", "tail-3": ": end-to-end p99",
-		comparison.Failover: ": p50", comparison.Start: "memory",
+// headlineRow is a row of the README.
+type headlineRow struct {
+	load, figure string // the name of a load, and a part of its figure's name
+	label        string
+}
+
+func headlineRows() []headlineRow {
+	return []headlineRow{
+		{comparison.Failover, ": p50", "Pause in writes after `kill -9` of a leader"},
+		{comparison.Start, "memory", "Memory of an idle node"},
+		{"round-robin", ": acknowledged", "Three nodes, 128 senders that wait for each acknowledgement"},
+		{"full", ": acknowledged", "Three nodes, 1 KiB records at full speed"},
+		{"tail-3", ": end-to-end p99", "One node, from producer to consumer, p99"},
+		{"single-round-robin", ": acknowledged", "One node, 128 senders that wait for each acknowledgement"},
 	}
 }
 
@@ -23,21 +34,52 @@ func headline(all []saved.Measurement, whole report.Comparison) string {
 	if !hasRatios(whole.Systems) {
 		return ""
 	}
-	chosen := map[string]bool{}
-	for _, m := range all {
-		part, wanted := headlineFigures()[m.Load]
-		for _, f := range m.Figures {
-			chosen[f.What] = wanted && strings.Contains(f.What, part)
+	baseline := whole.Systems[0].Name
+	table := [][]string{{"", whole.Systems[1].Name, baseline}}
+	add := func(label string, r report.Row) { table = append(table, []string{label, roughly(r, 1), roughly(r, 0)}) }
+	var best *report.Row
+	for i, r := range whole.Rows {
+		if lead := baselineLead(r); lead > 1 && !explains(all, r) && (best == nil || lead > baselineLead(*best)) {
+			best = &whole.Rows[i]
 		}
 	}
-	best, most := "", 1.0
-	for _, r := range whole.Rows {
-		if lead := baselineLead(r); lead > most && !explains(all, r) {
-			best, most = r.What, lead
+	for _, h := range headlineRows() {
+		i := slices.IndexFunc(whole.Rows, func(r report.Row) bool { return h.shows(all, r) })
+		if i < 0 {
+			continue
+		}
+		add(h.label, whole.Rows[i])
+		if best == &whole.Rows[i] {
+			best = nil
 		}
 	}
-	chosen[best] = true
-	return figures(whole.Systems[:2], slices.DeleteFunc(slices.Clone(whole.Rows), func(r report.Row) bool { return !chosen[r.What] }))
+	if best != nil {
+		add(baseline+"'s largest lead: "+strings.Replace(best.What, ": ", ", ", 1), *best)
+	}
+	return markdown(1, table)
+}
+
+// shows reports whether r is the row of the comparison that h stands for.
+func (h headlineRow) shows(all []saved.Measurement, r report.Row) bool {
+	return strings.Contains(r.What, h.figure) && slices.ContainsFunc(all, func(m saved.Measurement) bool {
+		return m.Load == h.load && slices.ContainsFunc(m.Figures, func(f saved.Figure) bool { return f.What == r.What })
+	})
+}
+
+// roughly returns a system's median with two digits and its unit, such as "21 ms" or "7,300 records/s", and its note.
+func roughly(r report.Row, system int) string {
+	value, unit := stats.Median(r.Values[system]), r.Unit
+	if math.IsNaN(value) {
+		return r.Cell(system)
+	}
+	if unit == "s" && value < 1 {
+		value, unit = value*1000, "ms"
+	}
+	text := strconv.FormatFloat(value, 'g', 2, 64)
+	if rounded, _ := strconv.ParseFloat(text, 64); rounded >= 100 { // it was just formatted
+		text = report.Number(rounded)
+	}
+	return strings.TrimSuffix(text+" "+unit+", "+r.Note(system), ", ")
 }
 
 // explains reports whether a row only explains others.

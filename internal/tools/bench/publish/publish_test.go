@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/tools/bench/comparison"
 	"github.com/chronik/chronik/internal/tools/bench/report"
 	"github.com/chronik/chronik/internal/tools/bench/saved"
 	"github.com/chronik/chronik/internal/tools/bench/warmup"
@@ -68,7 +69,7 @@ func TestResultsOfSeveralRunsAreWritten(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, page)
 		}
 	}
-	if readme := read(t, root, readmePage); !strings.Contains(readme, "--:|\n"+kafkaWins+"\n") {
+	if readme := read(t, root, readmePage); !strings.Contains(readme, "--:|\n| Kafka's largest lead: at 20, p99 | 6 ms | 3 ms |\n\n") {
 		t.Error(readme)
 	}
 	svg := read(t, root, "docs/reference/"+plotFile)
@@ -92,5 +93,23 @@ func TestMixedResultsAreRefused(t *testing.T) {
 		if err == nil || !strings.Contains(err.Error(), want) || read(t, root, performancePage) != before {
 			t.Errorf("%s: %v", want, err)
 		}
+	}
+}
+
+func TestTheHeadlineReadsAtAGlance(t *testing.T) {
+	var all []saved.Measurement
+	for i, s := range []report.System{{Name: "Kafka", Role: report.Baseline}, {Name: "chronik"}} {
+		all = append(all,
+			saved.Measurement{Load: "single-round-robin", System: s, Figures: []saved.Figure{
+				{What: "one node: acknowledged", Unit: "records/s", Better: report.More, Values: []float64{72841, 33816}[i : i+1]}}},
+			saved.Measurement{Load: comparison.Failover, Position: 1, System: s, Figures: []saved.Figure{
+				{What: "kill: p50", Unit: "s", Better: report.Less, Values: []float64{9.11, 0.0209}[i : i+1]}}})
+	}
+	whole, err := saved.Table(all)
+	require.NoError(t, err)
+	const want = "| Pause in writes after `kill -9` of a leader | 21 ms | 9.1 s |\n" +
+		"| One node, 128 senders that wait for each acknowledgement | 34,000 records/s | 73,000 records/s |\n"
+	if got := headline(all, whole); !strings.HasSuffix(got, want) {
+		t.Error(got)
 	}
 }
