@@ -1,10 +1,15 @@
 package plan
 
 import (
+	"os"
 	"reflect"
+	"regexp"
 	"slices"
+	"strings"
 	"testing"
 	"time"
+
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func TestASeedIsAPlan(t *testing.T) {
@@ -84,5 +89,23 @@ func TestSomePlansAreHarmless(t *testing.T) {
 	}
 	if New(4, time.Minute, []Kind{Pause, Move}).Harmless || !New(1, time.Minute, []Kind{Move}).Harmless {
 		t.Error("the given kinds do not decide")
+	}
+}
+
+// The page promises a test for each failure, by the names of these faults.
+func TestTheGuaranteesNameEachFaultAndNoOther(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/guarantees.md")
+	require.NoError(t, err)
+	var named []Kind
+	for line := range strings.Lines(string(page)) {
+		if cells := strings.Split(line, "|"); len(cells) == 7 {
+			for _, name := range regexp.MustCompile("`(.+?)`").FindAllStringSubmatch(cells[5], -1) {
+				named = append(named, Kind(name[1]))
+			}
+		}
+	}
+	slices.Sort(named)
+	if want := slices.Sorted(slices.Values(Kinds())); !slices.Equal(named, want) {
+		t.Errorf("the page names %v, and the faults are %v", named, want)
 	}
 }

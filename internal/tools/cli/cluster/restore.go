@@ -34,7 +34,8 @@ restore. To resume after an interruption or a failure, run the same command agai
 
 Old records stay in the lost cluster's folder. This cluster deletes objects there only after
 --take-over, which you can add now or later. That fences the lost cluster for good, and
-reads all records back first.`
+reads all records back first. Taking over is a preview: it is tested and will keep working, but
+rehearse it on a copy first.`
 
 // timeLayout shows restore points with milliseconds, so that --at can select any of them.
 const timeLayout = "2006-01-02T15:04:05.000Z07:00"
@@ -79,7 +80,7 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&r.From, "from", "", "the lost cluster's remote.storage.url, which may be this cluster's too")
 	f.StringVar(&r.Folder, "folder", "", "`name` of the lost cluster's folder, if the URL has several")
 	f.StringVar(&at, "at", "", "restore the last point up to this `time`, such as 2026-12-18T10:00 or -1h (default: the newest)")
-	f.BoolVar(&r.TakeOver, "take-over", false, "fence the lost cluster, and apply retention and deletions in its folder")
+	f.BoolVar(&r.TakeOver, "take-over", false, "fence the lost cluster, and apply retention and deletions in its folder (preview)")
 	f.StringVar(&r.TakeFrom, "take-from", "", "with --take-over: the `folder` of a lost cluster that has taken it over before")
 	f.BoolVar(&r.AllowLoss, "allow-loss", false, "with --take-over: give up records that were skipped, are unreadable, or came later")
 	f.BoolVar(&r.WithoutUsers, "without-users", false, "do not restore users, if their remote.restore.secret.key is lost")

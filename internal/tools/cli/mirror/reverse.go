@@ -21,6 +21,7 @@ import (
 const reverseDescription = `Copy records produced since the promotion back to the source cluster, called the old side. The
 command shows its plan, and asks for confirmation. If it is interrupted, run it again to resume.
 It connects to both clusters, and needs ALTER on each chronik cluster.
+It is a preview: it is tested and will keep working, but rehearse it on a copy first.
 
 It takes the mirror's topics and those created since the promotion, or the ones that --topics names.
 They must be promoted. The mirror's other topics go on as they are.
@@ -55,7 +56,7 @@ type reverseOutput struct {
 func reverseCommand(env *cli.Env) *cobra.Command {
 	var o reverseFlags
 	c := &cobra.Command{
-		Use: "reverse NAME", Short: "Copy records produced since the promotion back to the source", Long: reverseDescription,
+		Use: "reverse NAME", Short: "Copy records produced since the promotion back to the source (preview)", Long: reverseDescription,
 		Example: "  chronik mirror reverse old --dry-run\n  chronik mirror reverse old --topics orders --dry-run\n  chronik mirror reverse old --source-config old.properties --yes",
 		Args:    oneMirrorName, ValidArgsFunction: completeMirrors(env),
 		RunE: func(cmd *cobra.Command, args []string) error {
