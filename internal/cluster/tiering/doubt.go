@@ -112,7 +112,7 @@ func (f *Folder) Run(ctx context.Context) error {
 
 func (f *Folder) noMarker(problem string) error {
 	return fmt.Errorf("the object store %s, so %w. Mount a file:// directory on all nodes, and give all the same remote.storage.url "+
-		"and remote.storage.endpoint. If the bucket has moved, copy all its objects. If the marker or the whole bucket is lost, run "+
+		"and remote.storage.endpoint. If the bucket has moved, copy all its objects. If the owner file or the whole bucket is lost, run "+
 		"`chronik cluster store accept`", problem, ErrNoMarker)
 }
 

@@ -90,7 +90,7 @@ func (f *Folder) askNodes(ctx context.Context, nodes []model.NodeID) error {
 		case response == probeNoStore:
 			problems = append(problems, fmt.Sprintf("node %d has no remote.storage.url", node))
 		case response == probeNoMark:
-			problems = append(problems, fmt.Sprintf("the store of node %d lacks the cluster's marker", node))
+			problems = append(problems, fmt.Sprintf("the store of node %d lacks the cluster's owner file", node))
 		default:
 			problems = append(problems, fmt.Sprintf("node %d does not see what node %d writes", node, f.options.Node))
 		}

@@ -12,7 +12,7 @@ import (
 )
 
 const acceptDescription = `Make the cluster use the store at remote.storage.url as it is now: after the bucket was
-moved or replaced by an empty one, after its marker was lost, or after a copy of the cluster
+moved or replaced by an empty one, after its owner file was lost, or after a copy of the cluster
 has used it. The nodes then copy again what the store lacks, and write a new restore point.
 
 The command first checks that every object exists. If the store lacks records that no disk
