@@ -27,6 +27,7 @@ const (
 	MirrorJobTag         = 10_036
 	MirroredOffsetTag    = 10_036
 	SchemaRegistryTag    = 10_037
+	TrimmedTopicTag      = 10_038
 )
 
 // UndeleteSetting makes CreateTopics undelete the topic whose id is the setting's value (ADR 28). It is the one extension
@@ -117,5 +118,10 @@ func Table() []Field {
 		Request:  "The method, target and body of a request to the registry's REST API.",
 		Response: "The HTTP status and body.",
 		Notes:    "So `chronik` and the console reach the registry with their Kafka connection and its login.",
+	}, {
+		Tag: TrimmedTopicTag, In: "DeleteRecords, a topic", Purpose: "Id of a trimmed topic", Source: "client/admin/trim",
+		Request: "The topic's id (16 bytes).",
+		Notes: "If another topic has taken the name, the node answers UNKNOWN_TOPIC_ID and deletes nothing. " +
+			"The client also checks the id just before, for brokers that skip the field.",
 	}}
 }

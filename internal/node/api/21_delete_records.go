@@ -1,12 +1,14 @@
 package api
 
 import (
+	"bytes"
 	"context"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -37,6 +39,9 @@ func (h *Handler) deleteRecords(ctx context.Context, c call, r *kmsg.DeleteRecor
 		topic.Partitions = make([]kmsg.DeleteRecordsResponseTopicPartition, len(t.Partitions))
 		for j, asked := range t.Partitions {
 			p, err := c.deletable(topicPartition(t.Topic, asked.Partition))
+			if err == nil {
+				err = checkTrimmedTopic(&t, p.TopicID())
+			}
 			out := &topic.Partitions[j]
 			*out = kmsg.NewDeleteRecordsResponseTopicPartition()
 			out.Partition, out.LowWatermark, out.ErrorCode = asked.Partition, int64(model.NoOffset), wireCode(err)
@@ -55,6 +60,16 @@ func (h *Handler) deleteRecords(ctx context.Context, c call, r *kmsg.DeleteRecor
 		}
 	}
 	return resp, nil
+}
+
+// checkTrimmedTopic fails if the request names a topic's id, and that is another one.
+func checkTrimmedTopic(t *kmsg.DeleteRecordsRequestTopic, id model.TopicID) (err error) {
+	t.UnknownTags.Each(func(tag uint32, value []byte) {
+		if tag == extension.TrimmedTopicTag && !bytes.Equal(value, id[:]) {
+			err = wire.Errorf(kerr.UnknownTopicID, "another topic has taken the name %s", t.Topic)
+		}
+	})
+	return err
 }
 
 // deletable returns a partition if its records may be deleted.

@@ -119,11 +119,18 @@ func recordLogLevel(ctx context.Context, node, logger, old, now string) {
 	}
 }
 
-// publish adds the time and the client to an event, and passes it to the history, the node's log and the audit log.
+// publish passes an event to the history, the node's log and the audit log.
 func (c *changeTracker) publish(level slog.Level, o outcome, e change.Event) {
 	if o == notChanged {
 		return
 	}
+	e = c.stamped(o, e)
+	c.h.listChange(level, e)
+	c.h.auditChange(c.req, &e)
+}
+
+// stamped returns an event with the time, the outcome and the client.
+func (c *changeTracker) stamped(o outcome, e change.Event) change.Event {
 	e.Time, e.OutcomeUnknown, e.ClientID = time.Now(), o == maybeChanged, c.req.ClientID
 	if conn := c.req.Conn; conn != nil {
 		if conn.Remote != nil {
@@ -133,8 +140,7 @@ func (c *changeTracker) publish(level slog.Level, o outcome, e change.Event) {
 			e.Principal = conn.Principal.String()
 		}
 	}
-	c.h.listChange(level, e)
-	c.h.auditChange(c.req, &e)
+	return e
 }
 
 // RecordChange records a change that was made outside the handlers. origin names the client and the request.
@@ -151,6 +157,10 @@ func (h *Handler) RecordChange(origin audit.Event, e change.Event) {
 
 // listChange passes an event to the history and the node's log.
 func (h *Handler) listChange(level slog.Level, e change.Event) {
-	truncated := h.changes.Add(e)
-	h.Logger.LogAttrs(context.Background(), level, e.Action, truncated.Attrs()...) //nolint:sloglint // every Action is a constant
+	h.logChange(level, h.changes.Add(e))
+}
+
+// logChange passes an event with short values to the node's log.
+func (h *Handler) logChange(level slog.Level, e change.Event) {
+	h.Logger.LogAttrs(context.Background(), level, e.Action, e.Attrs()...) //nolint:sloglint // every Action is a constant
 }

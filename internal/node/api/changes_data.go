@@ -3,6 +3,7 @@ package api
 import (
 	"cmp"
 	"context"
+	"log/slog"
 	"maps"
 	"strconv"
 	"strings"
@@ -85,14 +86,33 @@ func (h *Handler) committedOffsets(ctx context.Context, group string, of []kmsg.
 	return found
 }
 
+// listedDeletionsMax is for how many partitions of a topic the history lists one request's deletions singly. More become one
+// entry, so that they do not displace all other changes. The node's log and the audit log always have each partition.
+const listedDeletionsMax = 10
+
 func (c *changeTracker) recordsDeleted(_ *kmsg.DeleteRecordsRequest, resp *kmsg.DeleteRecordsResponse) {
+	const action = "Records deleted"
 	for _, t := range resp.Topics {
+		var events []change.Event
+		together := notChanged
 		for _, p := range t.Partitions {
-			name := topicPartition(t.Topic, p.Partition)
-			if old, known := c.offsets[""][name]; p.ErrorCode != 0 || !known || old != model.Offset(p.LowWatermark) {
-				c.record("Records deleted", c.outcomeOf(p.ErrorCode), change.OfPartition(name),
-					change.Number("old_start", old), change.Number("new_start", p.LowWatermark))
+			name, o := topicPartition(t.Topic, p.Partition), c.outcomeOf(p.ErrorCode)
+			if old, known := c.offsets[""][name]; o != notChanged && (p.ErrorCode != 0 || !known || old != model.Offset(p.LowWatermark)) {
+				details := []change.Detail{change.Number("old_start", old), change.Number("new_start", p.LowWatermark)}
+				events = append(events, c.stamped(o, change.Event{Action: action, Resource: change.OfPartition(name), Details: details}))
+				together = max(together, o)
 			}
+		}
+		report := c.h.listChange
+		if len(events) > listedDeletionsMax {
+			report = c.h.logChange
+			c.h.changes.Add(c.stamped(together, change.Event{
+				Action: action, Resource: change.Topic.Named(t.Topic), Details: []change.Detail{change.Number("partitions", len(events))},
+			}))
+		}
+		for _, e := range events {
+			report(slog.LevelInfo, e)
+			c.h.auditChange(c.req, &e)
 		}
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/client/admin/trim"
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -91,12 +92,12 @@ func noteKeptInStore(ctx context.Context, env *cli.Env, c *client.Cluster, from 
 
 // noteSplitBatches names the trimmed records that are not erased, because batches are stored whole. That takes a read of
 // the batch at each new start. Without one, it states the rule.
-func noteSplitBatches(ctx context.Context, env *cli.Env, c *client.Cluster, plan trimPlan) {
+func noteSplitBatches(ctx context.Context, env *cli.Env, c *client.Cluster, plan *trim.Plan) {
 	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
 	defer cancel()
 	var starts []scan.Range
 	for _, p := range plan.Partitions {
-		if p.From < p.To && p.To < p.End {
+		if p.SplitsLog() {
 			starts = append(starts, scan.Range{Topic: plan.Topic, Partition: p.Partition, From: p.To, To: p.To + 1})
 		}
 	}
@@ -109,12 +110,11 @@ func noteSplitBatches(ctx context.Context, env *cli.Env, c *client.Cluster, plan
 		}
 		return nil
 	}})
-	const rule = "Trimmed records that share a batch with a kept record stay in the store until the whole batch is deleted"
 	slices.Sort(split)
 	if err != nil {
-		env.Notef("%s.", rule)
+		env.Notef("%s.", trim.SharedBatches)
 	} else if len(split) > 0 {
-		env.Notef("%s: %s.", rule, survey.Some(split))
+		env.Notef("%s: %s.", trim.SharedBatches, survey.Some(split))
 	}
 }
 

@@ -1,18 +1,15 @@
 package topic
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/internal/client/admin/trim"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -67,28 +64,23 @@ a while, and the command says for how long.`,
 }
 
 func (o trimFlags) run(ctx context.Context, env *cli.Env, name string, before position.Position) error {
-	c, topics, err := find(ctx, env, name)
+	c, _, err := find(ctx, env, name)
 	if err != nil {
 		return err
 	}
-	topic := topics[name]
-	if _, absolute := before.Offset(); absolute && len(o.partitions) == 0 && len(topic.Partitions) > 1 {
-		return cli.Usagef("each partition has its own offsets: say which with -p")
-	}
-	compacted, err := checkTrimmable(ctx, env, c, topic)
+	plan, err := trim.NewPlan(ctx, c, name, o.partitions, before)
 	if err != nil {
-		return err
-	}
-	plan, err := planTrim(ctx, c, name, o.partitions, before)
-	if err != nil {
-		return err
+		return withTrimRemedy(env, name, err)
 	}
 	if plan.Offsets > 0 {
-		if err := plan.addGroups(ctx, env, c); err != nil {
+		looking := env.Progress("looking for groups", 0)
+		err := plan.AddGroups(ctx, groups.Client{Cluster: c, Timeout: env.Timeout()})
+		looking.Done()
+		if err != nil {
 			env.Notef("More groups may have unread records: %v", err)
 		}
 	}
-	if err := env.Print(plan, plan.page); err != nil {
+	if err := env.Print(plan, func(page *cli.Page) { printTrim(page, plan) }); err != nil {
 		return err
 	}
 	if plan.Withheld > 0 {
@@ -102,43 +94,33 @@ func (o trimFlags) run(ctx context.Context, env *cli.Env, name string, before po
 	if plan.Offsets == 0 || o.dryRun {
 		return nil
 	}
-	if err := env.Confirm(plan.question(compacted)); err != nil {
+	if err := env.Confirm(trimQuestion(plan)); err != nil {
 		return err
 	}
-	if err := plan.apply(ctx, env, c, topic.ID); err != nil {
-		return err
+	if err := trim.Delete(ctx, c, name, plan.ID, plan.Starts()); err != nil {
+		return withTrimRemedy(env, name, err)
 	}
 	env.Notef("The records are deleted.")
 	return nil
 }
 
-// checkTrimmable fails for a topic whose records cannot be deleted, and reports whether the topic is compacted.
-func checkTrimmable(ctx context.Context, env *cli.Env, c *client.Cluster, t kadm.TopicDetail) (compacted bool, _ error) {
-	if t.IsInternal {
-		return false, fmt.Errorf("topic %s is internal: its records are the state of groups or transactions", t.Topic)
+// withTrimRemedy adds to a refusal what the user can do.
+func withTrimRemedy(env *cli.Env, topic string, err error) error {
+	switch {
+	case errors.Is(err, trim.ErrWhichPartition):
+		return cli.Usagef("%w: say which with -p", err)
+	case errors.Is(err, trim.ErrBeyondEnd):
+		return fmt.Errorf("%w; write a time as @TIME, or delete everything with --all", err)
+	case errors.Is(err, trim.ErrCleanupPolicy): // retention must not delete more than the user wants
+		return fmt.Errorf("%w; allow trimming with: %s", err,
+			env.Suggest("chronik topic alter "+topic+" -c cleanup.policy=compact,delete -c retention.ms=-1 -c retention.bytes=-1"))
 	}
-	settings, _ := c.TopicSettings(ctx, t.Topic) // a user who may not read them gets the broker's refusal later
-	for _, s := range settings {
-		if s.Key != "cleanup.policy" {
-			continue
-		}
-		if !strings.Contains(s.MaybeValue(), "delete") {
-			return false, policyError(env, t.Topic)
-		}
-		compacted = strings.Contains(s.MaybeValue(), "compact")
-	}
-	return compacted, nil
+	return err
 }
 
-// policyError says how to allow deletion, without letting retention delete more than the user wants.
-func policyError(env *cli.Env, topic string) error {
-	return fmt.Errorf("the cleanup.policy of topic %s does not contain delete; allow trimming with: %s", topic,
-		env.Suggest("chronik topic alter "+topic+" -c cleanup.policy=compact,delete -c retention.ms=-1 -c retention.bytes=-1"))
-}
-
-func (p trimPlan) question(compacted bool) string {
+func trimQuestion(p *trim.Plan) string {
 	question := fmt.Sprintf("Delete the records at %d offsets of %s? There is no undo.", p.Offsets, p.Topic)
-	if compacted {
+	if p.Compacted {
 		question += " The topic is compacted: keys without a later record lose their value."
 	}
 	if len(p.Groups) > 0 {
@@ -147,33 +129,15 @@ func (p trimPlan) question(compacted bool) string {
 	return question
 }
 
-// apply deletes the planned records, if the name still belongs to the topic that the plan was made for.
-func (p trimPlan) apply(ctx context.Context, env *cli.Env, c *client.Cluster, id kadm.TopicID) error {
-	topics, err := c.ExistingTopics(ctx, p.Topic)
-	if err != nil {
-		return err
-	}
-	if topics[p.Topic].ID != id {
-		return fmt.Errorf("topic %s was deleted and created again; nothing is deleted", p.Topic)
-	}
-	cuts := kadm.Offsets{}
+func printTrim(page *cli.Page, p *trim.Plan) {
+	rows := page.Table("partition", "start", "new start", "end", "to delete")
 	for _, t := range p.Partitions {
-		if t.To > t.From {
-			cuts.AddOffset(p.Topic, t.Partition, t.To, -1)
+		rows.Row(t.Partition, t.From, t.To, t.End, t.To-t.From)
+	}
+	if len(p.Groups) > 0 {
+		rows = page.Table("group", "loses unread")
+		for _, g := range p.Groups {
+			rows.Row(g.Group, g.Unread)
 		}
 	}
-	answers, missed := c.DeleteRecords(ctx, cuts)
-	var failures []error
-	for _, cut := range cuts.Sorted() {
-		switch a, ok := answers.Lookup(p.Topic, cut.Partition); {
-		case errors.Is(a.Err, kerr.PolicyViolation):
-			return policyError(env, p.Topic)
-		case !ok || a.Err != nil:
-			failures = append(failures, fmt.Errorf("partition %d: %w", cut.Partition, cmp.Or[error](a.Err, missed, kerr.UnknownServerError)))
-		}
-	}
-	if len(failures) > 0 {
-		return fmt.Errorf("trim %s: %d of %d partitions failed; %w", p.Topic, len(failures), len(cuts[p.Topic]), failures[0])
-	}
-	return nil
 }
