@@ -69,6 +69,7 @@ func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 	require.NoError(t, err)
 	f("transaction/abort", "Transaction aborted", `{"id":"job","began":%d}`, open["job"].StartTimestamp)
 
+	f("topic/trim", "Records deleted", `{"name":"t","id":"%s","starts":{"0":1}}`, id)
 	f("topic/add-partitions", "Partitions added", `{"name":"t","id":"%s","partitions":2}`, id)
 	f("topic/delete", "Topic deleted", `{"name":"t","id":"%s"}`, id)
 	f("topic/undelete", "Topic undeleted", `{"name":"t","id":"%s"}`, id)

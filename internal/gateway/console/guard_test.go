@@ -96,7 +96,8 @@ func TestChangesNeedTheirSettingAndAreBounded(t *testing.T) {
 	writes.stubRoutes()
 	large := strings.Repeat(" ", 4<<20+1)
 	// These have a body, and change nothing.
-	questions := strings.Fields("clients records record records/search records/tail records/export records/types subjects/latest subject/check")
+	questions := strings.Fields("clients records record records/search records/tail records/export records/fields records/types " +
+		"subjects/latest subject/check")
 	for _, request := range reads.stubRoutes() {
 		path, hasBody := strings.CutPrefix(request, "POST ")
 		if !hasBody || slices.Contains(questions, path) {

@@ -8,6 +8,8 @@
 // durations are compared by their value. Records have no common schema, so a condition that does not fit them cannot be
 // refused. Filter.Notes describes it afterwards.
 //
+// Columns extracts the values at such paths, and Fields lists the paths that records have.
+//
 // An expression is untrusted input. Its size is bounded, and matching takes at most Filter.Steps steps for each byte.
 package filter
 

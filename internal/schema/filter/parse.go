@@ -74,10 +74,12 @@ func (p *parser) skipBlanks() { p.rest = strings.TrimLeftFunc(p.rest, unicode.Is
 
 // word returns the name, keyword or number that comes next, and leaves it there.
 func (p *parser) word(also string) string {
-	after := strings.TrimLeftFunc(p.rest, func(r rune) bool {
-		return unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r) || strings.ContainsRune("_-$@", r) || strings.ContainsRune(also, r)
-	})
+	after := strings.TrimLeftFunc(p.rest, func(r rune) bool { return isInWord(r) || strings.ContainsRune(also, r) })
 	return p.rest[:len(p.rest)-len(after)]
+}
+
+func isInWord(r rune) bool {
+	return unicode.IsLetter(r) || unicode.IsDigit(r) || unicode.IsMark(r) || strings.ContainsRune("_-$@", r)
 }
 
 // take skips the first of some symbols or keywords that comes next, and returns it.
@@ -131,9 +133,15 @@ func (p *parser) term() test {
 	c.text = start[:len(start)-len(p.rest)]
 	p.spend(len(path) + 1)
 	p.conditions, in.used = append(p.conditions, c), true
+	wanted := func(value jsondoc.Value) bool {
+		if c.operator == "contains" && value.Is(jsondoc.Array) {
+			return in.contains(value, c)
+		}
+		return c.meets(value)
+	}
 	return func() bool {
 		c.tried = true
-		return in.meets(path, c)
+		return in.meets(path, wanted)
 	}
 }
 

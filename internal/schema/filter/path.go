@@ -17,32 +17,29 @@ type step struct {
 }
 
 // meets is holds for the whole key or value, and for each other Protobuf message that it may be.
-func (s *side) meets(path []step, c *condition) bool {
+func (s *side) meets(path []step, wanted func(jsondoc.Value) bool) bool {
 	if s.format == schema.Protobuf && s.root.Is(jsondoc.Object) && s.root.Member(schema.OtherKey).Present() {
 		for _, other := range s.root.Member(schema.OtherKey).Items() {
-			if s.holds(other, path, c) {
+			if s.holds(other, path, wanted) {
 				return true
 			}
 		}
 	}
-	return s.holds(s.root, path, c)
+	return s.holds(s.root, path, wanted)
 }
 
-// holds reports whether any value at a path meets a condition. The path may name the branch in a union's wrapper, or leave it out.
-func (s *side) holds(value jsondoc.Value, path []step, c *condition) bool {
+// holds reports whether any value at a path is wanted. The path may name the branch in a union's wrapper, or leave it out.
+func (s *side) holds(value jsondoc.Value, path []step, wanted func(jsondoc.Value) bool) bool {
 	if branch, inner := s.unwrap(value); inner.Present() {
 		switch {
 		case len(path) > 0 && path[0].names(branch):
-			return s.holds(inner, path[1:], c)
+			return s.holds(inner, path[1:], wanted)
 		case len(path) == 0 || !path[0].each || string(branch) == "map": // for [*], anything else may be a map with one entry
 			value = inner
 		}
 	}
 	if len(path) == 0 {
-		if c.operator == "contains" && value.Is(jsondoc.Array) {
-			return s.contains(value, c)
-		}
-		return c.meets(value)
+		return wanted(value)
 	}
 	first, isArray := path[0], value.Is(jsondoc.Array)
 	switch {
@@ -50,12 +47,12 @@ func (s *side) holds(value jsondoc.Value, path []step, c *condition) bool {
 		return false
 	case !first.each && !isArray:
 		member := value.Member(first.name)
-		return member.Present() && s.holds(member, path[1:], c)
+		return member.Present() && s.holds(member, path[1:], wanted)
 	case first.index < 0:
 		first.index += value.Count()
 	}
 	for i, item := range value.Items() {
-		if (first.each || i == first.index) && s.holds(item, path[1:], c) {
+		if (first.each || i == first.index) && s.holds(item, path[1:], wanted) {
 			return true
 		}
 	}

@@ -56,12 +56,26 @@ func codeOf[T code](name string) T {
 	return 0
 }
 
-func allACLs(ctx context.Context, c endpoint.Call) (all []acl.Binding, _ error) {
-	found, err := access.FindACLs(ctx, c.Cluster.Broker(c.Node), []access.Binding{access.AnyACL()})
+func findACLs(ctx context.Context, c endpoint.Call, filters ...access.Binding) (all []acl.Binding, _ error) {
+	found, err := access.FindACLs(ctx, c.Cluster.Broker(c.Node), filters)
 	for _, b := range found {
 		all = append(all, b.ACL())
 	}
 	return all, explainDenial(err, acl.Describe)
+}
+
+// filtersOfTopic select the ACLs that apply to a topic: by its name, by a prefix, by the wildcard, and those on the cluster that
+// allow creating or deleting any topic.
+func filtersOfTopic(name string) []access.Binding {
+	own := access.AnyACL()
+	own.Type, own.Name, own.Pattern = kmsg.ACLResourceTypeTopic, name, kmsg.ACLResourcePatternTypeMatch
+	filters := []access.Binding{own}
+	for _, operation := range []kmsg.ACLOperation{kmsg.ACLOperationCreate, kmsg.ACLOperationDelete, kmsg.ACLOperationAll} {
+		f := access.AnyACL()
+		f.Type, f.Operation, f.Permission = kmsg.ACLResourceTypeCluster, operation, kmsg.ACLPermissionTypeAllow
+		filters = append(filters, f)
+	}
+	return filters
 }
 
 type listedRule struct {
@@ -75,8 +89,13 @@ type aclList struct {
 	ACLs     []listedRule `json:"acls"`
 }
 
+// listACLs lists all ACLs, or those that apply to the query's topic.
 func listACLs(ctx context.Context, c endpoint.Call) (aclList, error) {
-	all, err := allACLs(ctx, c)
+	filters := []access.Binding{access.AnyACL()}
+	if topic := c.Query.Get("topic"); topic != "" {
+		filters = filtersOfTopic(topic)
+	}
+	all, err := findACLs(ctx, c, filters...)
 	if errors.Is(err, kerr.SecurityDisabled) {
 		return aclList{false, []listedRule{}}, nil
 	}

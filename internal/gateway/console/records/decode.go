@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/gateway/console/pasted"
 	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/schema"
+	fields "github.com/chronik/chronik/internal/schema/filter"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/serde"
 )
@@ -58,6 +59,7 @@ type decoder struct {
 	// copies is how often the JSON of a key or value is in memory at a time.
 	copies     int
 	key, value part
+	columns    *fields.Columns // nil if the request names none
 }
 
 // part is how keys, or values, are decoded.
@@ -80,8 +82,12 @@ func (s *service) openDecoding(ctx context.Context, c endpoint.Call) (*source, e
 	if err != nil {
 		return nil, err
 	}
+	columns, err := parseColumns(c.Query["column"])
+	if err != nil {
+		return nil, err
+	}
 	registry := c.Registry()
-	d := &decoder{ctx: ctx, topic: from.topic.Topic, key: part{key: true}, account: c.Memory, copies: 1}
+	d := &decoder{ctx: ctx, topic: from.topic.Topic, key: part{key: true}, account: c.Memory, copies: 1, columns: columns}
 	d.registry = c.Memory.Resolver(func(ctx context.Context, r rest.Request) (rest.Response, error) {
 		ctx, cancel := context.WithTimeout(ctx, lookUpTimeMax)
 		defer cancel()

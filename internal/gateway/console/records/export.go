@@ -69,16 +69,7 @@ func (s *service) export(ctx context.Context, c endpoint.Call, send func(any) er
 		from.decoder.copies = exportCopies
 	}
 	from.Hurry(hurriedBytes)
-	passes, err := from.passesOver(wanted)
-	visitor := scan.Visitor{Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
-		if !slices.Contains(wanted[r.Partition], r.Offset) {
-			return nil
-		}
-		return from.sendWhole(r, send)
-	}}
-	for i := 0; i < len(passes) && err == nil; i++ {
-		err = from.read(ctx, passes[i], visitor)
-	}
+	err = from.readPlaces(ctx, wanted, func(r *kgo.Record) error { return from.sendWhole(r, send) })
 	if err == nil && from.oversized > 0 {
 		return endpoint.Invalid("A record is in a batch of more than %d MiB. Read it with chronik topic consume.", exportBatchBytesMax>>20)
 	}
@@ -96,6 +87,21 @@ func parsePlaces(text string) (map[int32][]int64, error) {
 		wanted[p.Partition] = append(wanted[p.Partition], p.Offset)
 	}
 	return wanted, nil
+}
+
+// readPlaces visits the records at some offsets of each partition.
+func (s *source) readPlaces(ctx context.Context, wanted map[int32][]int64, visit func(*kgo.Record) error) error {
+	passes, err := s.passesOver(wanted)
+	visitor := scan.Visitor{Record: func(_ *kgo.FetchPartition, r *kgo.Record) error {
+		if !slices.Contains(wanted[r.Partition], r.Offset) {
+			return nil
+		}
+		return visit(r)
+	}}
+	for i := 0; i < len(passes) && err == nil; i++ {
+		err = s.read(ctx, passes[i], visitor)
+	}
+	return err
 }
 
 // passesOver returns ranges that cover those of the offsets that the logs have. A pass has at most one range a partition.

@@ -48,6 +48,7 @@ func Routes() []endpoint.Route {
 	reads := []endpoint.Route{
 		endpoint.Get("records", limited(s, readPage)),
 		endpoint.Get("record", limited(s, lookUp)),
+		endpoint.Get("records/fields", limited(s, listFields)),
 		endpoint.Stream("records/search", s.search),
 		endpoint.Stream("records/tail", s.tail),
 		endpoint.Stream("records/export", s.export),

@@ -4,6 +4,8 @@ import (
 	"bytes"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	fields "github.com/chronik/chronik/internal/schema/filter"
 )
 
 // A list shows one line per record, so it carries only this many bytes of each.
@@ -23,16 +25,22 @@ type row struct {
 	ValueSize     int    `json:"value_size"`
 	Transactional bool   `json:"transactional"`
 	readings
+	// Cells has one entry for each column of the request. It is null if the record lacks the field.
+	Cells []*fields.Cell `json:"cells,omitempty"`
 }
 
 func (s *source) rowOf(r *kgo.Record) row { return s.rowOfSize(r, rowKeyBytes, rowValueBytes) }
 
 func (s *source) rowOfSize(r *kgo.Record, keyBytes, valueBytes int) row {
-	return row{
+	listed := row{
 		Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(), Transactional: r.Attrs.IsTransactional(),
 		Key: cut(r.Key, keyBytes), KeySize: len(r.Key), Value: cut(r.Value, valueBytes), ValueSize: len(r.Value),
 		readings: s.decoder.read(r, keyBytes, valueBytes),
 	}
+	if d := s.decoder; d != nil && d.columns != nil {
+		listed.Cells = d.columns.Cells(d.documents(r, listed.readings))
+	}
+	return listed
 }
 
 // cut returns a copy of the first bytesMax bytes. nil stays nil, and empty stays empty.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
 
 // creation is the body of POST topic/create. A nil count means the cluster's default.
@@ -63,7 +64,7 @@ func create(ctx context.Context, c endpoint.Call, asked creation) (done struct{}
 }
 
 func addPartitions(ctx context.Context, c endpoint.Call, asked growth) (done struct{}, _ error) {
-	if err := asked.check(ctx, c); err != nil {
+	if _, err := asked.check(ctx, c); err != nil {
 		return done, err
 	}
 	req := kmsg.NewPtrCreatePartitionsRequest()
@@ -80,18 +81,18 @@ func addPartitions(ctx context.Context, c endpoint.Call, asked growth) (done str
 	return done, err
 }
 
-// check returns why the console will not delete the topic or add partitions to it.
-func (t target) check(ctx context.Context, c endpoint.Call) error {
+// check returns the topic, or why the console will not delete, trim or expand it.
+func (t target) check(ctx context.Context, c endpoint.Call) (none nodeinfo.Topic, _ error) {
 	report, err := find(ctx, c, t.Name)
 	switch {
 	case err != nil:
-		return err
+		return none, err
 	case report.Layout.Topics[0].ID != t.ID:
-		return endpoint.Conflict("the topic was deleted, and a new one has its name. Look at the new one before you change it")
+		return none, endpoint.Conflict("the topic was deleted, and a new one has its name. Look at the new one before you change it")
 	case report.Layout.Topics[0].Internal:
-		return endpoint.Invalid("this topic is internal, and the cluster depends on it as it is")
+		return none, endpoint.Invalid("this topic is internal, and the cluster depends on it as it is")
 	}
-	return nil
+	return report.Layout.Topics[0], nil
 }
 
 // outcomeUnknown wraps the error of a change request that got no response.

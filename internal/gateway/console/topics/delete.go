@@ -121,7 +121,7 @@ func remove(ctx context.Context, c endpoint.Call, asked target) (none deletion, 
 	if err != nil {
 		return none, endpoint.Invalid("the topic's id is not valid")
 	}
-	if err := asked.check(ctx, c); err != nil {
+	if _, err := asked.check(ctx, c); err != nil {
 		return none, err
 	}
 	req := kmsg.NewPtrDeleteTopicsRequest()

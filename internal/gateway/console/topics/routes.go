@@ -1,8 +1,8 @@
-// Package topics serves the console's pages that list, create, expand, delete and undelete topics.
+// Package topics serves the console's pages that list, create, expand, trim, delete and undelete topics.
 //
-// It asks the console's own node, which forwards changes to the controller and applies them before it answers. So the
-// next view shows them, and a hanging node delays no list. The package keeps nothing between calls, and starts no
-// goroutines.
+// Only a trim needs the partitions' leaders. All else asks the console's own node, which forwards changes to the controller
+// and applies them before it answers. So the next view shows them, and a hanging node delays no list. The package keeps
+// nothing between calls, and starts no goroutines.
 package topics
 
 import "github.com/chronik/chronik/internal/gateway/console/endpoint"
@@ -16,6 +16,8 @@ func Routes() []endpoint.Route {
 		endpoint.Get("topics/deleted", listDeleted),
 		endpoint.Get("topic", describe),
 		endpoint.Get("topic/delete-preview", previewDeletion),
+		endpoint.Get("topic/trim-preview", previewTrim),
+		endpoint.Post("topic/trim", applyTrim),
 		endpoint.Post("topic/create", create),
 		endpoint.Post("topic/add-partitions", addPartitions),
 		endpoint.Post("topic/delete", remove),

@@ -19,11 +19,18 @@ import (
 // and error) against the regular expression want, and returns its last group.
 func start(t *testing.T, settings ...string) func(address, body, want string) string {
 	t.Helper()
-	cluster, err := client.New(client.Options{Servers: []string{brokertest.Start(t, t.TempDir(), settings...).Addr}})
+	f := callerOf(t, brokertest.Start(t, t.TempDir(), settings...))
+	f("topic/create", `{"name":"a"}`, `{}`)
+	return f
+}
+
+func callerOf(t *testing.T, node *brokertest.Broker) func(address, body, want string) string {
+	t.Helper()
+	cluster, err := client.New(client.Options{Servers: []string{node.Addr}})
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)
 	routes := topics.Routes()
-	f := func(address, body, want string) string {
+	return func(address, body, want string) string {
 		t.Helper()
 		u, _ := url.Parse(address)
 		route := routes[slices.IndexFunc(routes, func(r endpoint.Route) bool { return r.Path == u.Path })]
@@ -39,8 +46,6 @@ func start(t *testing.T, settings ...string) func(address, body, want string) st
 		}
 		return string(match[len(match)-1])
 	}
-	f("topic/create", `{"name":"a"}`, `{}`)
-	return f
 }
 
 const nameAndID = `"name":"\w+","id":"[^"]+"`
