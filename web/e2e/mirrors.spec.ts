@@ -17,6 +17,7 @@ test("a mirror shows its lag, marks its topics, and says why one has halted", as
   const produce = page.getByRole("button", { name: "Produce", exact: true });
   await expect(page.getByRole("main")).toContainText("read-only: it belongs to the mirror old");
   await expect(produce).toBeDisabled();
+  await expect(page.getByRole("button", { name: "Delete records" })).toBeDisabled();
   await expect(page.locator("td.records-value")).toHaveCount(2);
   await screenshots(page, "topic-mirrored");
   await page.goto(cluster.url("/topics/orders/records/0/0"));

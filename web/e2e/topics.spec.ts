@@ -51,14 +51,23 @@ test("the list has each topic's figures, and leads to its tabs", async ({ page, 
 
 test("a topic's settings show the rules of its policy", async ({ page, cluster }) => {
   const prefix = unique("team");
-  await cluster.createTopic(`${prefix}.old`, { partitions: 3 });
-  await cluster.chronik(`policy set ${prefix}. partitions.total.max=10 partitions.max=2 cleanup.policy.allowed=delete`);
+  await cluster.createTopic(`${prefix}.old`, { partitions: 3, settings: { "retention.ms": "-1" } });
+  await cluster.chronik(
+    `policy set ${prefix}. partitions.total.max=10 partitions.max=2 cleanup.policy.allowed=delete retention.ms.max=30d`,
+  );
   await page.goto(cluster.url(`/topics/${prefix}.old/settings`));
   const rules = page.getByRole("region", { name: "Policies" }).getByRole("row");
-  await expect(rules.filter({ hasText: "partitions.max" })).toContainText("2Violated by 3");
+  await expect(rules.filter({ hasText: "partitions.max" })).toContainText("2Violated The topic has 3");
+  await expect(rules.filter({ hasText: "retention.ms.max" })).toContainText("30 d (2592000000)Violated The topic has no limit (-1)");
   await expect(rules.filter({ hasText: "partitions.total.max" })).toContainText("103 in use");
   await expect(rules.filter({ hasText: "cleanup.policy.allowed" })).toContainText("deleteKept");
   await screenshots(page, "topic-policies");
+
+  await cluster.chronik(`topic alter ${prefix}.old -c segment.bytes=20MiB`);
+  await page.goto(cluster.url(`/changes?changes.filter=${prefix}`));
+  await expect(row(page, "retention.ms.max")).toContainText("to 30 d");
+  await expect(row(page, "segment.bytes").getByTitle("20971520")).toHaveText("20 MiB");
+  await screenshots(page, "changes-units");
 });
 
 test("a topic is created, and gets more partitions", async ({ page, cluster }) => {
@@ -144,6 +153,7 @@ test("a topic on a dead node is offline, and has no figures", async ({ page, sta
   await expect(button(page, "Create topic")).toBeDisabled();
   await link(page, "1 offline").click();
   await expect(page.getByRole("table", { name: "Partitions" }).getByRole("row")).toHaveCount(2);
+  await expect(button(page, "Delete records")).toBeDisabled();
 });
 
 test("a reader sees its topics only, and is told which rights it lacks", async ({ page, secured }) => {
@@ -158,4 +168,40 @@ test("a reader sees its topics only, and is told which rights it lacks", async (
   await deleteTopic(page, own, "It may be gone for good.");
   await expect(page.getByRole("alert")).toContainText("You need the permission DELETE");
   await screenshots(page, "topic-delete");
+});
+
+test("a topic's tab has the ACLs that apply to it, denials first", async ({ page, secured, cluster }) => {
+  const [topic, user] = [unique("guarded"), unique("clerk")];
+  await secured.createTopic(topic);
+  await secured.createUser(
+    user,
+    "a long password",
+    `--operation describe --topic ${topic}`,
+    `--deny --operation write --topic ${topic.slice(0, -1)} --pattern prefixed`,
+    `--operation read --topic ${topic}-other`,
+  );
+  await page.goto(secured.url(`/topics/${topic}`));
+  await logIn(page);
+  await link(page, "ACLs").click();
+  const rules = row(page, user);
+  await expect(rules).toHaveText([/may not write to any topic that begins with.*Deny.*Prefix/, /may describe topic.*Allow.*Exact name/]);
+  await expect(page.getByText("A denial outweighs all ACLs that allow.")).toBeVisible();
+  await button(page, "Add ACLs").click();
+  await expect(page.getByRole("dialog").getByLabel("Topic", { exact: true })).toHaveValue(topic);
+  await page.getByLabel("User", { exact: true }).fill(user);
+  await page.getByLabel("Permissions").selectOption("Allow one operation");
+  await submit(page, "Add");
+  await expect(rules.filter({ hasText: "may read from" })).toHaveCount(1);
+
+  await button(page, "Log out").click();
+  await logIn(page, user, "a long password");
+  await page.goto(secured.url(`/topics/${topic}/acls`));
+  await expect(page.getByText("You may not see this topic's ACLs.")).toBeVisible();
+  await screenshots(page, "topic-acls-refused");
+
+  await cluster.createTopic(topic);
+  await page.goto(cluster.url(`/topics/${topic}/acls`));
+  await expect(page.getByText("ACLs are off.")).toBeVisible();
+  await expect(button(page, "Add ACLs")).toBeHidden();
+  await screenshots(page, "topic-acls-off");
 });

@@ -37,6 +37,40 @@ export function duration(ms: Figure): string {
   return ["d", "h", "min", "s"].flatMap((unit, i) => (i <= first + 1 && amounts[i] > 0 ? `${count(amounts[i])} ${unit}` : [])).join(" ");
 }
 
+const longMax = "9223372036854775807";
+
+const timeSuffixes = Object.entries({ ".ms": 1, ".seconds": 1e3, ".minutes": 6e4, ".hours": 36e5 });
+
+/** Numbers that stand for no amount, with the settings in which they do. The first match counts. */
+const specialValues: [string, RegExp, string][] = [
+  [longMax, /flush\./, "not in use"],
+  [longMax, /./, "no limit"],
+  ["2147483647", /^max\.connection|^group\.(consumer\.)?max\.size$/, "no limit"],
+  ["-1", /retention\.|cold\.read\.|refill\.timeout\./, "no limit"],
+  ["-1", /copy\.lag\./, "as the local retention"],
+  ["-1", /^remote\.storage\.lag\./, "no restore points"],
+  ["-1", /\.bytes$|\.per\.user$/, "automatic"],
+  ["-2", /local\.retention\./, "as the retention"],
+  ["0", /cold\.read\./, "automatic"],
+];
+
+export const isByteRate = (name: string) => /(bytes\.per\.second|throttled\.rate|_byte_rate)$/.test(name);
+export const isSize = (name: string) => /\.(bytes|bytes\.per\.user|buffer\.size|receive\.size)$/.test(name);
+
+/** Formats a value in the unit that its setting's or quota's name implies. Returns null if that would add nothing. */
+export function withUnit(name: string, value: string): string | null {
+  const special = specialValues.find(([number, names]) => number === value && names.test(name));
+  if (special) return special[2];
+  if (!/^\d+(\.\d+)?(e\+?\d+)?$/.test(value)) return null;
+  const n = Number(value);
+  const time = timeSuffixes.find(([suffix]) => name.endsWith(suffix));
+  if (time) return duration(n * time[1]);
+  if (isByteRate(name)) return `${bytes(n)}/s`;
+  if (isSize(name)) return bytes(n);
+  if (name === "request_percentage") return `${value}%`;
+  return /[._]rate$/.test(name) ? `${value}/s` : null;
+}
+
 /** Formats as "2026-03-01 14:05:09" in the browser's time zone. A timestamp that is not a valid date is shown as a number. */
 export function time(ms: Figure): string {
   if (ms == null) return unknown;

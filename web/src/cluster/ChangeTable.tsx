@@ -1,5 +1,5 @@
 import { href } from "../app/router";
-import { type Column, Table, Text, Time } from "../ui";
+import { Amount, type Column, Table, Text, Time } from "../ui";
 import type { Change, Fact } from "./api";
 import { NodeLink } from "./phrases";
 
@@ -35,14 +35,27 @@ const labels = new Map([
   ["new", "to"],
 ]);
 
+/** Shows an old or new value in the unit of its setting, policy rule or quota. The node may have added " (default)". */
+function Changed({ of = "", text }: { of?: string; text: string }) {
+  const value = text.replace(/ \(default\)$/, "");
+  return (
+    <>
+      <Amount name={of.replace(/\.(min|max|allowed)$/, "")} value={value} />
+      {text.slice(value.length)}
+    </>
+  );
+}
+
 function Details({ facts }: { facts: Fact[] }) {
+  const subject = facts.find(({ name }) => name === "setting" || name === "quota")?.value;
   return (
     <div class="cluster-details">
       {facts.map(
         ({ name, value }) =>
           value && (
             <span key={name}>
-              <span class="hint">{labels.get(name) ?? name.replaceAll("_", " ")}</span> <Text value={value} />{" "}
+              <span class="hint">{labels.get(name) ?? name.replaceAll("_", " ")}</span>{" "}
+              {labels.has(name) ? <Changed of={subject} text={value} /> : <Text value={value} />}{" "}
             </span>
           ),
       )}

@@ -1,6 +1,6 @@
-import { count, duration } from "../app/format";
+import { count } from "../app/format";
 import { href } from "../app/router";
-import { Stat, Stats, Text } from "../ui";
+import { Duration, Stat, Stats, Text } from "../ui";
 import type { Group } from "./api";
 import { Blockers } from "./Blockers";
 import { lagMs, Problems } from "./cells";
@@ -26,7 +26,7 @@ export function Overview({ group }: { group: Group }) {
       <Blockers holds={group.blocked_by} />
       <Stats>
         <Stat label="Lag" value={count(group.lag_records)} hint={`records not yet ${done}`} />
-        <Stat label="Lag in time" value={duration(lagMs(group))} hint="age of the oldest of them" />
+        <Stat label="Lag in time" value={<Duration ms={lagMs(group)} />} hint="age of the oldest of them" />
         <Stat
           label="Members"
           value={count(group.member_count)}

@@ -1,6 +1,6 @@
 import { useResource } from "../app/api";
-import { count, duration } from "../app/format";
-import { Badge, Loaded, Table, Text, Time } from "../ui";
+import { count } from "../app/format";
+import { Badge, Duration, Loaded, Table, Text, Time } from "../ui";
 import { type Group, type Past, type Rebalance, refreshMs } from "./api";
 import { explain } from "./causes";
 import { hostOf } from "./Members";
@@ -50,10 +50,16 @@ export function Rebalances({ group }: { group: Group }) {
                 title: "Took",
                 numeric: true,
                 minor: true,
-                cell: (r) => (r.settled ? duration(r.took_ms) : "In progress"),
+                cell: (r) => (r.settled ? <Duration ms={r.took_ms} /> : "In progress"),
                 sort: (r) => r.took_ms,
               },
-              { title: "Standstill", numeric: true, minor: true, cell: (r) => duration(r.standstill_ms), sort: (r) => r.standstill_ms },
+              {
+                title: "Standstill",
+                numeric: true,
+                minor: true,
+                cell: (r) => <Duration ms={r.standstill_ms} />,
+                sort: (r) => r.standstill_ms,
+              },
             ]}
           />
         )}

@@ -1,14 +1,14 @@
 import { Fragment } from "preact";
-import { count, duration } from "../app/format";
+import { count } from "../app/format";
 import { href } from "../app/router";
-import { Badge, type Column, Notice, Text } from "../ui";
+import { Badge, type Column, Duration, Notice, Text } from "../ui";
 import type { Behind } from "./api";
 
 export const lagMs = ({ lag_seconds }: Behind) => (lag_seconds === null ? null : lag_seconds * 1000);
 
 export const lagColumns: Column<Behind>[] = [
   { title: "Lag", numeric: true, cell: (row) => count(row.lag_records), sort: (row) => row.lag_records },
-  { title: "Lag in time", numeric: true, minor: true, cell: (row) => duration(lagMs(row)), sort: lagMs },
+  { title: "Lag in time", numeric: true, minor: true, cell: (row) => <Duration ms={lagMs(row)} />, sort: lagMs },
 ];
 
 type Place = { topic: string; partition: number };

@@ -1,7 +1,7 @@
 import { useResource } from "../app/api";
-import { count, duration, plural } from "../app/format";
+import { count, plural } from "../app/format";
 import { href } from "../app/router";
-import { Badge, Card, Facts, Loaded, Notice, Page, Table, Text } from "../ui";
+import { Badge, Card, Duration, Facts, Loaded, Notice, Page, Table, Text } from "../ui";
 import { type Description, refreshMs } from "./api";
 import { figureColumns, State } from "./cells";
 
@@ -44,9 +44,9 @@ function Details({ of }: { of: Description }) {
             ["Groups", count(of.groups)],
             ["Schemas", of.schemas === null ? "not followed" : `${plural(of.schemas, "version")}, read-only until the promotion`],
             ["Fenced at the source", plural(fenced.size, "topic")],
-            ["Lag", count(of.lag_records)],
-            ["Behind by", duration(of.lag_ms)],
-            ["Checkpoint age", duration(of.checkpoint_age_ms)],
+            ["Lag", plural(of.lag_records, "record")],
+            ["Behind by", <Duration key="Behind by" ms={of.lag_ms} />],
+            ["Checkpoint age", <Duration key="Checkpoint age" ms={of.checkpoint_age_ms} />],
           ]}
         />
       </Card>

@@ -1,7 +1,6 @@
 import { useResource } from "../app/api";
-import { duration } from "../app/format";
 import { href } from "../app/router";
-import { Loaded, Page, Table, Text } from "../ui";
+import { Duration, Loaded, Page, Table, Text } from "../ui";
 import { type Mirror, refreshMs } from "./api";
 import { figureColumns, State } from "./cells";
 
@@ -22,7 +21,7 @@ export function MirrorsPage() {
               { title: "State", cell: (m) => <State of={m} phases={m.phases} /> },
               { title: "Source", minor: true, cell: (m) => <Text value={m.source.join(", ")} /> },
               ...figureColumns,
-              { title: "Checkpoint age", numeric: true, minor: true, cell: (m) => duration(m.checkpoint_age_ms) },
+              { title: "Checkpoint age", numeric: true, minor: true, cell: (m) => <Duration ms={m.checkpoint_age_ms} /> },
             ]}
           />
         )}

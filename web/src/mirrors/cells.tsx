@@ -1,7 +1,7 @@
-import { count, duration } from "../app/format";
+import { count } from "../app/format";
 import { href } from "../app/router";
 import type { Topic } from "../topics/api";
-import { Badge, type Column } from "../ui";
+import { Badge, type Column, Duration } from "../ui";
 import type { Figures } from "./api";
 
 /** Marks a topic that only its mirror may write to. */
@@ -37,5 +37,5 @@ export function State({ of, phases }: StateProps) {
 export const figureColumns: Column<Figures>[] = [
   { title: "Partitions", numeric: true, minor: true, cell: (f) => count(f.partitions), sort: (f) => f.partitions },
   { title: "Lag", numeric: true, cell: (f) => count(f.lag_records), sort: (f) => f.lag_records },
-  { title: "Behind by", numeric: true, cell: (f) => duration(f.lag_ms), sort: (f) => f.lag_ms },
+  { title: "Behind by", numeric: true, cell: (f) => <Duration ms={f.lag_ms} />, sort: (f) => f.lag_ms },
 ];

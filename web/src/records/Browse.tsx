@@ -5,6 +5,7 @@ import { href, navigate, useQuery } from "../app/router";
 import { usePasted } from "../formats";
 import { Button, Loaded } from "../ui";
 import type { RecordsPage } from "./api";
+import { useColumns } from "./Columns";
 import { GapNotice, hasGaps } from "./GapNotice";
 import { RecordTable } from "./RecordTable";
 import type { View } from "./view";
@@ -16,7 +17,8 @@ export function Browse({ topic, view }: { topic: string; view: View }) {
   const [query] = useQuery();
   const cursor = query.get("cursor");
   const [incomplete, setIncomplete] = useState(false);
-  const page = useResource<RecordsPage>("records", { topic, ...view, cursor }, incomplete ? retryMs : undefined, usePasted(topic));
+  const column = useColumns();
+  const page = useResource<RecordsPage>("records", { topic, ...view, column, cursor }, incomplete ? retryMs : undefined, usePasted(topic));
   const top = useRef<HTMLDivElement>(null);
   // For each visited page, the cursor of the page before it.
   const { current: before } = useRef(new Map<string | null, string | null>());

@@ -21,9 +21,10 @@ export function MessagesPage({ topic }: { topic: string }) {
   const [runs, setRuns] = useState(0);
   const view = viewOf(query);
   const List = view.from === "live" ? Tail : hasConditions(view) ? Search : Browse;
-  // A search or a tail begins again with another schema.
+  // A search or a tail begins again with another schema, or other columns.
   const pasted = usePasted(topic);
-  const readWith = List === Browse ? "" : (pasted ?? "");
+  const columns = query.get("columns");
+  const readWith = List === Browse ? "" : `${pasted} ${columns}`;
   // A record opens above the list, so that a search or a tail goes on behind it.
   const [, partition, offset] = query.get("record")?.match(/^(\d+)-(\d+)$/) ?? [];
   const title =
@@ -34,7 +35,7 @@ export function MessagesPage({ topic }: { topic: string }) {
         : "Read these records";
 
   function show(next: View) {
-    navigate(href(["topics", topic], viewOf(new URLSearchParams(next))));
+    navigate(href(["topics", topic], { ...viewOf(new URLSearchParams(next)), columns }));
     setRuns(runs + 1);
   }
 

@@ -1,10 +1,10 @@
 import type { ComponentChildren } from "preact";
 import { useMemo } from "preact/hooks";
-import { bytes } from "../app/format";
 import { useQuery } from "../app/router";
 import { decodeLine, type Format, FormatPicker, type Part, SchemaLink, useChoice } from "../formats";
-import { Badge, Text, Time, visible } from "../ui";
+import { Badge, Bytes, Text, Time, visible } from "../ui";
 import type { Row } from "./api";
+import { CellValue, ColumnPicker, useColumns } from "./Columns";
 import { fromBase64 } from "./content";
 import { Export } from "./Export";
 import { SeveralSchemas } from "./SeveralSchemas";
@@ -16,11 +16,18 @@ type Props = { topic: string; rows: Row[]; status: ComponentChildren; empty: Com
 export function RecordTable({ topic, rows, status, empty }: Props) {
   const keys = useChoice(topic, "key").choice.format;
   const values = useChoice(topic, "value").choice.format;
+  const columns = useColumns();
+  const heading = (title: string) => (
+    <th key={title} scope="col" class={`records-${title.toLowerCase()}`}>
+      {title}
+    </th>
+  );
   return (
     <div class="table">
       <div class="row spread record-tools">
         <div class="row">
           {status}
+          <ColumnPicker topic={topic} rows={rows} />
           <Export topic={topic} rows={rows} />
         </div>
         <FormatPicker topic={topic} />
@@ -34,16 +41,18 @@ export function RecordTable({ topic, rows, status, empty }: Props) {
           <table class="records" aria-label="Records">
             <thead>
               <tr>
-                {["Time", "Partition", "Offset", "Key", "Value", "Size"].map((title) => (
-                  <th key={title} scope="col" class={`records-${title.toLowerCase()}`}>
-                    {title}
+                {["Time", "Partition", "Offset", "Key"].map(heading)}
+                {columns.map((path) => (
+                  <th key={`field ${path}`} scope="col" class="records-field">
+                    <Text value={path} />
                   </th>
                 ))}
+                {["Value", "Size"].map(heading)}
               </tr>
             </thead>
             <tbody>
               {rows.map((row) => (
-                <RecordRow key={`${row.partition}-${row.offset}`} topic={topic} row={row} keys={keys} values={values} />
+                <RecordRow key={`${row.partition}-${row.offset}`} topic={topic} row={row} keys={keys} values={values} columns={columns} />
               ))}
             </tbody>
           </table>
@@ -53,8 +62,10 @@ export function RecordTable({ topic, rows, status, empty }: Props) {
   );
 }
 
+type RowProps = { topic: string; row: Row; keys: Format; values: Format; columns: string[] };
+
 /** A row is decoded and drawn once, however often a tail or a search adds others. */
-function RecordRow({ topic, row, keys, values }: { topic: string; row: Row; keys: Format; values: Format }) {
+function RecordRow({ topic, row, keys, values, columns }: RowProps) {
   const [query, patch] = useQuery();
   const doubtful = row.transactional && query.get("uncommitted") === "1";
   return useMemo(() => {
@@ -78,13 +89,20 @@ function RecordRow({ topic, row, keys, values }: { topic: string; row: Row; keys
           </a>
         </td>
         <td class="records-key">{preview(topic, row, "key", keys)}</td>
+        {columns.map((path, i) => (
+          <td key={path} class="records-field" data-title={visible(path)}>
+            <CellValue cell={row.cells?.[i]} />
+          </td>
+        ))}
         <td class="records-value">
           {doubtful && <Badge>In a transaction</Badge>} {preview(topic, row, "value", values)}
         </td>
-        <td class="records-size">{bytes(row.key_size + row.value_size)}</td>
+        <td class="records-size">
+          <Bytes n={row.key_size + row.value_size} />
+        </td>
       </tr>
     );
-  }, [topic, row, keys, values, doubtful, patch]);
+  }, [topic, row, keys, values, columns, doubtful, patch]);
 }
 
 function preview(topic: string, row: Row, part: Part, chosen: Format) {

@@ -3,6 +3,7 @@ import { count, duration, plural, time } from "../app/format";
 import { usePasted } from "../formats";
 import { Button, Meter, Notice } from "../ui";
 import type { Progress } from "./api";
+import { useColumns } from "./Columns";
 import { addGaps, GapNotice, noGaps } from "./GapNotice";
 import { RecordTable } from "./RecordTable";
 import { useStream } from "./useStream";
@@ -54,9 +55,13 @@ function scope({ uncommitted, partition, since, order }: View): string {
 
 export function Search({ topic, view }: { topic: string; view: View }) {
   const [found, setFound] = useState(nothing);
+  const column = useColumns();
   const { running, stopped, error, start, stop } = useStream<Progress>("records/search", usePasted(topic), () => {
     const began = performance.now();
-    return [{ topic, ...view, cursor: found.next }, (line) => setFound((last) => add(last, found, line, performance.now() - began))];
+    return [
+      { topic, ...view, column, cursor: found.next },
+      (line) => setFound((last) => add(last, found, line, performance.now() - began)),
+    ];
   });
   const { records, hits, searched, passed, total, ms, begun } = found;
   const done = begun && found.next === null;

@@ -3,6 +3,7 @@ import { count, plural } from "../app/format";
 import { usePasted } from "../formats";
 import { Badge, Button, Notice } from "../ui";
 import type { News } from "./api";
+import { useColumns } from "./Columns";
 import { addGaps, GapNotice, noGaps } from "./GapNotice";
 import { RecordTable } from "./RecordTable";
 import { useStream } from "./useStream";
@@ -50,10 +51,11 @@ function useWhenForgotten(stop: () => void) {
 export function Tail({ topic, view }: { topic: string; view: View }) {
   const [seen, setSeen] = useState(nothing);
   const [frozen, setFrozen] = useState<Seen | null>(null);
+  const column = useColumns();
   const { running, stopped, error, start, stop } = useStream<News>("records/tail", usePasted(topic), () => {
     setSeen(nothing);
     setFrozen(null);
-    return [{ topic, ...view }, (line) => setSeen((last) => add(last, line))];
+    return [{ topic, ...view, column }, (line) => setSeen((last) => add(last, line))];
   });
   useWhenForgotten(stop);
   const { received, skipped, dropped, gaps } = seen;

@@ -9,7 +9,21 @@ export type Readings = { key_decoded?: Reading; value_decoded?: Reading };
 
 /** The key and the value may be truncated, and so shorter than their reported sizes. */
 export type Row = Place &
-  Readings & { timestamp: number; key: Base64; value: Base64; key_size: number; value_size: number; transactional: boolean };
+  Readings & {
+    timestamp: number;
+    key: Base64;
+    value: Base64;
+    key_size: number;
+    value_size: number;
+    transactional: boolean;
+    cells?: (Cell | null)[];
+  };
+
+/** The value of a field: the characters of a string, or else JSON. It is never parsed, which would round large numbers. */
+export type Cell = { text: string; string?: boolean; cut?: boolean };
+
+/** The fields of some records. With `full` they may have more. */
+export type FieldList = { fields: { path: string; example: Cell }[]; full: boolean };
 
 /** What a response leaves out: partitions, and counts of offsets. */
 export type Gaps = { unavailable: number[]; withheld: number; deleted: number; oversized: number };

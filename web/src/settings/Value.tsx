@@ -1,8 +1,7 @@
 import { Fragment } from "preact";
 import { href } from "../app/router";
-import { Text } from "../ui";
+import { Amount } from "../ui";
 import type { Layer, Origin } from "./api";
-import { meaning } from "./units";
 
 export const origins: Record<Origin, string> = {
   topic: "Set for this topic",
@@ -19,14 +18,7 @@ export function Value({ layer, secret, exact }: { layer: Layer; secret?: boolean
   if (secret && origin !== "default") return <span class="muted">secret</span>;
   if (value === null && name === "min.insync.replicas") return <>a majority of the replicas</>;
   if (!value) return <span class="muted">{value === null ? "not set" : "empty"}</span>;
-  const human = meaning(name, value);
-  if (human === null) return <Text value={value} />;
-  return (
-    <>
-      {human}
-      {exact && !human.startsWith(`${value} `) && <span class="muted"> ({value})</span>}
-    </>
-  );
+  return <Amount name={name} value={value} exact={exact} />;
 }
 
 export function Nodes({ ids }: { ids: number[] }) {

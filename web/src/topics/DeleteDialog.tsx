@@ -26,10 +26,16 @@ export function DeleteDialog({ topic: { name, id }, onClose }: { topic: Target; 
       </p>
       <Loaded of={preview}>{(data) => <WayBack {...data} />}</Loaded>
       {preview.data?.erasure && <p>{preview.data.erasure}</p>}
-      <Field label="Type the topic's name to confirm">
-        <input autocomplete="off" autocapitalize="off" spellcheck={false} value={typed} onInput={(e) => setTyped(e.currentTarget.value)} />
-      </Field>
+      <NameConfirmation value={typed} onChange={setTyped} />
     </FormDialog>
+  );
+}
+
+export function NameConfirmation({ value, onChange }: { value: string; onChange: (value: string) => void }) {
+  return (
+    <Field label="Type the topic's name to confirm">
+      <input autocomplete="off" autocapitalize="off" spellcheck={false} value={value} onInput={(e) => onChange(e.currentTarget.value)} />
+    </Field>
   );
 }
 

@@ -1,6 +1,6 @@
 import { useResource } from "../app/api";
 import { count } from "../app/format";
-import { Badge, Card, Loaded, Table, Text } from "../ui";
+import { Amount, Badge, Card, Loaded, Table, Text } from "../ui";
 
 type Violation = { rule: string; value: string };
 type Policy = { prefix: string; rules: Record<string, string>; partitions: number; violations?: Violation[] };
@@ -8,12 +8,18 @@ type Row = { policy: Policy; rule: string; bound: string };
 
 const refreshMs = 15_000;
 
+/** Shows one value, or those that a rule allows, in the unit of the setting that the rule bounds. */
+function Values({ rule, text }: { rule: string; text: string }) {
+  const name = rule.slice(0, rule.lastIndexOf("."));
+  return <>{(text || "empty").split(",").map((value, i) => [i > 0 && ", ", <Amount key={value} name={name} value={value} exact />])}</>;
+}
+
 function State({ policy, rule }: Row) {
   const violation = policy.violations?.find((v) => v.rule === rule);
   if (violation)
     return (
       <>
-        <Badge tone="warn">Violated</Badge> by <Text value={violation.value} />
+        <Badge tone="warn">Violated</Badge> The topic has <Values rule={rule} text={violation.value} />
       </>
     );
   return <>{rule === "partitions.total.max" ? `${count(policy.partitions)} in use` : "Kept"}</>;
@@ -37,7 +43,7 @@ export function Policies({ topic }: { topic: string }) {
             columns={[
               { title: "Prefix", cell: (row) => <Text value={row.policy.prefix} />, sort: (row) => row.policy.prefix, minor: true },
               { title: "Rule", cell: (row) => <code>{row.rule}</code>, sort: (row) => row.rule },
-              { title: "Bound", cell: (row) => <Text value={row.bound} /> },
+              { title: "Bound", cell: (row) => <Values rule={row.rule} text={row.bound} /> },
               { title: "State", cell: (row) => <State {...row} /> },
             ]}
           />

@@ -1,9 +1,9 @@
 import { useState } from "preact/hooks";
 import { useResource } from "../app/api";
-import { bytes, count } from "../app/format";
+import { count } from "../app/format";
 import { href, useQuery } from "../app/router";
 import { MirrorMark } from "../mirrors/cells";
-import { Badge, Button, type Column, Loaded, Page, Table, Tabs, Text } from "../ui";
+import { Badge, Button, Bytes, type Column, Loaded, Page, Table, Tabs, Text } from "../ui";
 import { type DeletedTopic, refreshMs, type Topic } from "./api";
 import { CreateDialog } from "./CreateDialog";
 import { DeletedTable } from "./DeletedTable";
@@ -15,7 +15,13 @@ const tabOf = (topic: Topic, tab: string) => href(["topics", topic.name, tab]);
 
 type Row = Topic & Figures;
 
-const remoteSize: Column<Row> = { title: "Remote size", numeric: true, minor: true, sort: (t) => t.remote, cell: (t) => bytes(t.remote) };
+const remoteSize: Column<Row> = {
+  title: "Remote size",
+  numeric: true,
+  minor: true,
+  sort: (t) => t.remote,
+  cell: (t) => <Bytes n={t.remote} />,
+};
 
 const columns = (tiered: boolean): Column<Row>[] => [
   {
@@ -41,7 +47,7 @@ const columns = (tiered: boolean): Column<Row>[] => [
   },
   { title: "Replicas", numeric: true, minor: true, sort: (t) => t.replicas, cell: (t) => t.replicas },
   { title: "Records", numeric: true, sort: (t) => t.records, cell: recordsText },
-  { title: tiered ? "Local size" : "Size", numeric: true, minor: true, sort: (t) => t.bytes, cell: (t) => bytes(t.bytes) },
+  { title: tiered ? "Local size" : "Size", numeric: true, minor: true, sort: (t) => t.bytes, cell: (t) => <Bytes n={t.bytes} /> },
   ...(tiered ? [remoteSize] : []),
   { title: "Retention", minor: true, sort: (t) => retentionMs(t.retention), cell: (t) => retentionText(t.retention) },
 ];

@@ -1,17 +1,17 @@
 import { type ComponentChildren, Fragment } from "preact";
 import { useRef } from "preact/hooks";
 import { useResource } from "../app/api";
-import { bytes, count } from "../app/format";
+import { count } from "../app/format";
 import { href } from "../app/router";
 import { MirrorMark, mirrorObstacle } from "../mirrors/cells";
-import { Badge, Card, Notice, Page, Tabs } from "../ui";
+import { Badge, Bytes, Card, Notice, Page, Tabs } from "../ui";
 import { type DeletedTopic, refreshMs, type Topic } from "./api";
 import { DeletedTable } from "./DeletedTable";
 import { noFigures, recordsText, retentionText, useFigures } from "./figures";
 import { Health } from "./Health";
 import { TopicActions } from "./TopicActions";
 
-const tabs = { messages: "Messages", partitions: "Partitions", groups: "Groups", schemas: "Schemas", settings: "Settings" };
+const tabs = { messages: "Messages", partitions: "Partitions", groups: "Groups", schemas: "Schemas", acls: "ACLs", settings: "Settings" };
 const crumbs = [{ label: "Topics", href: href(["topics"]) }];
 
 type Props = { topic: string; tab: keyof typeof tabs; actions?: (topic?: Topic) => ComponentChildren; children?: ComponentChildren };
@@ -71,17 +71,17 @@ function Summary({ topic }: { topic?: Topic }) {
     ["Records", recordsText(figures)],
     ...(topic?.tiered
       ? [
-          ["Local size", bytes(figures.bytes)],
-          ["Remote size", bytes(figures.remote)],
-          ["Waiting to be copied", bytes(figures.waiting)],
+          ["Local size", <Bytes key="local" n={figures.bytes} />],
+          ["Remote size", <Bytes key="remote" n={figures.remote} />],
+          ["Waiting to be copied", <Bytes key="waiting" n={figures.waiting} />],
         ]
-      : [["Size", bytes(figures.bytes)]]),
+      : [["Size", <Bytes key="size" n={figures.bytes} />]]),
     ["Retention", retentionText(figures.retention)],
   ];
   return (
     <dl class="topic-summary" title={gaps([figures]) || undefined}>
       {items.map(([label, value]) => (
-        <div key={label}>
+        <div key={String(label)}>
           <dt>{label}</dt>
           <dd>{value}</dd>
         </div>

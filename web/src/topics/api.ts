@@ -16,6 +16,20 @@ export type Retention = { topic: string; deletes: boolean; compacts: boolean; ms
 
 export type DeletionPreview = { disabled: boolean; grace_ms: number | null; reason: string; erasure?: string };
 
+/** The offsets from `from` up to, but not including, `to` are deleted. `unread_by` names a few groups, and `more_groups` counts the rest. */
+export type TrimmedPartition = { partition: number; from: number; to: number; end: number; unread_by?: string[]; more_groups?: number };
+
+export type TrimPreview = {
+  offsets: number;
+  withheld: number;
+  partitions: TrimmedPartition[];
+  groups: { group: string; unread: number }[];
+  groups_problem: string;
+  compacted: boolean;
+  denied: boolean;
+  erasure: string;
+};
+
 export type DeletedTopic = Target & { partitions: number; deleted: number; kept_until: number; obstacle: string };
 
 export const refreshMs = 5000;

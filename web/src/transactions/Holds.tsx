@@ -1,8 +1,8 @@
 import { useState } from "preact/hooks";
-import { count, duration } from "../app/format";
+import { count } from "../app/format";
 import { href } from "../app/router";
 import { Problems, placeKey } from "../groups/cells";
-import { Badge, Button, Dialog, Table } from "../ui";
+import { Badge, Button, Dialog, Duration, Table } from "../ui";
 import { AbortById, AbortHanging } from "./Abort";
 import type { Hold, Holding } from "./api";
 import { TransactionLink } from "./cells";
@@ -35,7 +35,7 @@ export function Holds({ holds, problems }: Holding) {
           { title: "Partition", cell: (h) => <a href={href(["topics", h.topic])}>{placeKey(h)}</a>, sort: placeKey },
           { title: "Transaction", cell: (h) => <Holder hold={h} />, sort: (h) => h.transactional_id },
           { title: "Producer", numeric: true, minor: true, cell: (h) => h.producer_id ?? "–" },
-          { title: "Open for", numeric: true, minor: true, cell: (h) => duration(h.age_ms), sort: (h) => h.age_ms },
+          { title: "Open for", numeric: true, minor: true, cell: (h) => <Duration ms={h.age_ms} />, sort: (h) => h.age_ms },
           {
             title: "First offset",
             numeric: true,

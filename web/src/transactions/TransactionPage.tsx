@@ -1,8 +1,7 @@
 import { useResource } from "../app/api";
-import { duration } from "../app/format";
 import { href } from "../app/router";
 import { placeColumns, placeKey } from "../groups/cells";
-import { Card, Loaded, Page, Stat, Stats, Table, Time } from "../ui";
+import { Card, Duration, Loaded, Page, Stat, Stats, Table, Time } from "../ui";
 import { AbortById } from "./Abort";
 import { type Description, refreshMs } from "./api";
 import { State } from "./cells";
@@ -32,7 +31,7 @@ export function TransactionPage({ id }: { id: string }) {
             <Stats>
               <Stat
                 label="Open for"
-                value={duration(t.age_ms)}
+                value={<Duration ms={t.age_ms} />}
                 hint={
                   t.began !== null && (
                     <>
@@ -41,7 +40,7 @@ export function TransactionPage({ id }: { id: string }) {
                   )
                 }
               />
-              <Stat label="Timeout" value={duration(t.timeout_ms)} hint="transaction.timeout.ms" />
+              <Stat label="Timeout" value={<Duration ms={t.timeout_ms} />} hint="transaction.timeout.ms" />
               <Stat label="Producer" value={t.producer_id} hint={`epoch ${t.producer_epoch}`} />
               <Stat label="Coordinator" value={`Node ${t.coordinator}`} href={href(["nodes", t.coordinator])} />
             </Stats>

@@ -1,8 +1,8 @@
 import { useResource } from "../app/api";
-import { count, duration } from "../app/format";
+import { count } from "../app/format";
 import { href, useQuery } from "../app/router";
 import { Problems } from "../groups/cells";
-import { Loaded, Notice, Page, Table, Tabs, Time } from "../ui";
+import { Duration, Loaded, Notice, Page, Table, Tabs, Time } from "../ui";
 import { type Holding, type Listing, refreshMs } from "./api";
 import { State, TransactionLink } from "./cells";
 import { Holds } from "./Holds";
@@ -53,8 +53,8 @@ function Ids({ transactions, problems }: Listing) {
           { title: "Transactional id", cell: (t) => <TransactionLink id={t.transactional_id} />, sort: (t) => t.transactional_id },
           { title: "State", cell: (t) => <State of={t} />, sort: (t) => t.state },
           { title: "Began", minor: true, cell: (t) => <Time ms={t.began} />, sort: (t) => t.began },
-          { title: "Open for", numeric: true, cell: (t) => duration(t.age_ms), sort: (t) => t.age_ms },
-          { title: "Timeout", numeric: true, minor: true, cell: (t) => duration(t.timeout_ms), sort: (t) => t.timeout_ms },
+          { title: "Open for", numeric: true, cell: (t) => <Duration ms={t.age_ms} />, sort: (t) => t.age_ms },
+          { title: "Timeout", numeric: true, minor: true, cell: (t) => <Duration ms={t.timeout_ms} />, sort: (t) => t.timeout_ms },
           { title: "Producer", numeric: true, minor: true, cell: (t) => t.producer_id, sort: (t) => t.producer_id },
         ]}
       />

@@ -1,3 +1,4 @@
+export { Amount, Bytes, Duration } from "./Amount";
 export { Button } from "./Button";
 export { Chart } from "./Chart";
 export { Command, Copy } from "./Copy";

@@ -2,38 +2,20 @@ import type { ComponentChild } from "preact";
 import { useState } from "preact/hooks";
 import { useResource } from "../../app/api";
 import { href, useQuery } from "../../app/router";
-import { Badge, Button, type Column, Loaded, Notice, Page, Table } from "../../ui";
+import { Button, type Column, Loaded, Notice, Page } from "../../ui";
 import { type AclList, type ListedAcl, type Policy, refreshMs, type UserGroup } from "../api";
-import { AddDialog, ChangeDialog } from "./ChangeDialog";
+import { AclTable, NotEnforced } from "./AclTable";
+import { AddDialog } from "./ChangeDialog";
 import { CheckDialog } from "./CheckDialog";
 import { PolicyCard } from "./PolicyCard";
 import { resourceTypes } from "./RightFields";
-import { Sentence } from "./Sentence";
 
-function Described({ acl }: { acl: ListedAcl }) {
-  return (
-    <>
-      <Sentence acl={acl} />
-      {acl.warning && (
-        <p class="hint">
-          <Badge tone="warn">Never matches</Badge> {acl.warning}
-        </p>
-      )}
-    </>
-  );
-}
-
-const columns: Column<ListedAcl>[] = [
-  { title: "ACL", cell: (acl) => <Described acl={acl} />, sort: (acl) => acl.principal },
-  {
-    title: "Permission",
-    cell: (acl) => (acl.permission === "ALLOW" ? <Badge tone="good">Allow</Badge> : <Badge tone="bad">Deny</Badge>),
-    sort: (acl) => acl.permission,
-    minor: true,
-  },
-  { title: "Operation", cell: (acl) => <code>{acl.operation}</code>, sort: (acl) => acl.operation, minor: true },
-  { title: "Resource", cell: (acl) => resourceTypes[acl.type], sort: (acl) => `${acl.type} ${acl.name}`, minor: true },
-];
+const resource: Column<ListedAcl> = {
+  title: "Resource",
+  cell: (acl) => resourceTypes[acl.type],
+  sort: (acl) => `${acl.type} ${acl.name}`,
+  minor: true,
+};
 
 export function AclsPage() {
   const principal = useQuery()[0].get("principal") ?? "";
@@ -43,14 +25,6 @@ export function AclsPage() {
   const own = new Set([principal, "User:*", ...groups.filter((g) => g.members.includes(principal)).map((g) => `Group:${g.name}`)]);
   const [dialog, open] = useState<ComponentChild>(null);
   const close = () => open(null);
-  const remove = ({ warning: _, ...acl }: ListedAcl) =>
-    open(
-      <ChangeDialog change={{ ...acl, remove: true }} onClose={close}>
-        <p>
-          <Sentence acl={acl} />
-        </p>
-      </ChangeDialog>,
-    );
   const actions = list.data?.enforced && (
     <>
       <Button onClick={() => open(<CheckDialog principal={principal} readsClaims={policy.data?.reads_claims} onClose={close} />)}>
@@ -74,23 +48,9 @@ export function AclsPage() {
               <Notice tone="warn">Some ACLs can never match. Filter for "never matches" to see them.</Notice>
             )}
             {enforced ? (
-              <Table<ListedAcl>
-                id="acls"
-                label="ACLs"
-                rows={acls.filter((acl) => !principal || own.has(acl.principal))}
-                rowKey={(acl) => JSON.stringify(acl)}
-                columns={[
-                  ...columns,
-                  {
-                    title: "",
-                    cell: (acl) => (
-                      <Button changes onClick={() => remove(acl)}>
-                        Remove
-                      </Button>
-                    ),
-                  },
-                ]}
-                filter={(acl) => [...Object.values(acl), acl.warning && "never matches"].join(" ")}
+              <AclTable
+                acls={acls.filter((acl) => !principal || own.has(acl.principal))}
+                last={resource}
                 empty="There are no ACLs. The default applies."
               />
             ) : (
@@ -102,20 +62,5 @@ export function AclsPage() {
       </Loaded>
       {dialog}
     </Page>
-  );
-}
-
-function NotEnforced() {
-  return (
-    <Notice>
-      <p>
-        <strong>ACLs are off. Every client may do everything.</strong>
-      </p>
-      <p>
-        To turn them on, name your administrators in <code>super.users</code>, set{" "}
-        <code>authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer</code>, and restart each node. ACLs need
-        metadata.version 31. docs/secure/start.md has the steps that keep clients running.
-      </p>
-    </Notice>
   );
 }

@@ -38,13 +38,13 @@ export function ChangeDialog({ change, onClose, children }: { change: AclChange;
 
 const purposes = { producer: "Producer", consumer: "Consumer", ALLOW: "Allow one operation", DENY: "Deny one operation" };
 
-export function AddDialog({ principal, onClose }: { principal: string; onClose: () => void }) {
+export function AddDialog({ principal = "", topic = "", onClose }: { principal?: string; topic?: string; onClose: () => void }) {
   const [form, bind] = useForm({
     principal,
     purpose: "producer",
     type: "TOPIC",
     operation: "READ",
-    name: "",
+    name: topic,
     pattern: "LITERAL",
     host: "",
     group: "",

@@ -6,7 +6,7 @@ import { Button, type Column, Loaded, Page, Table, Text } from "../../ui";
 import { type Quota, refreshMs } from "../api";
 import { ApplyingCard } from "./ApplyingCard";
 import { ChangeDialog, NewDialog } from "./ChangeDialog";
-import { Entity, limit, nouns } from "./words";
+import { Entity, Limit, nouns } from "./words";
 
 const whose = (quota: Quota) => quota.entity.map((part) => `${nouns[part.type]} ${part.default ? "default" : part.name}`).join(" ");
 
@@ -25,7 +25,7 @@ export function QuotasPage() {
       ),
       sort: whose,
     },
-    { title: "Limit", cell: limit, sort: (quota) => quota.value, numeric: true },
+    { title: "Limit", cell: (quota) => <Limit quota={quota} />, sort: (quota) => quota.value, numeric: true },
     {
       title: "",
       cell: (quota) => (

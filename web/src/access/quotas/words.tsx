@@ -1,6 +1,5 @@
 import { Fragment } from "preact";
-import { bytes } from "../../app/format";
-import { Text } from "../../ui";
+import { Amount, Text } from "../../ui";
 import type { EntityPart, Quota } from "../api";
 
 /** What each quota counts, and what happens above it. */
@@ -26,10 +25,8 @@ export const kinds: Record<string, { counts: string; above: string }> = {
 
 export const nouns = { user: "user", "client-id": "client id", ip: "address" };
 
-export function limit(quota?: Quota | null): string {
-  if (!quota) return "no limit";
-  if (quota.name.endsWith("_byte_rate")) return `${bytes(quota.value)}/s`;
-  return quota.value + (quota.name === "request_percentage" ? "%" : "/s");
+export function Limit({ quota }: { quota?: Quota | null }) {
+  return quota ? <Amount name={quota.name} value={String(quota.value)} /> : "no limit";
 }
 
 export function Entity({ parts }: { parts: EntityPart[] }) {
@@ -58,7 +55,7 @@ export function Entity({ parts }: { parts: EntityPart[] }) {
 export function Applied({ quota }: { quota?: Quota | null }) {
   return (
     <>
-      {limit(quota)}
+      <Limit quota={quota} />
       {quota && (
         <>
           , set for <Entity parts={quota.entity} />
