@@ -21,7 +21,7 @@ func TestTheDoctorsCommandsExist(t *testing.T) {
 	server, err := buildServer()
 	require.NoError(t, err)
 	found := map[string]bool{}
-	files, _ := filepath.Glob("../../internal/tools/doctor/*.go")
+	files, _ := filepath.Glob("../../internal/client/admin/doctor/*.go")
 	for _, file := range slices.DeleteFunc(files, func(file string) bool { return strings.HasSuffix(file, "_test.go") }) {
 		source, err := os.ReadFile(file)
 		require.NoError(t, err)

@@ -77,7 +77,7 @@ func TestScripts(t *testing.T) {
 			"eventually":  scriptCommand(2, scriptEventually),
 			"exits":       scriptCommand(2, scriptExits),
 			"pinned":      scriptCommand(2, scriptPinned),
-			"remedy":      scriptCommand(2, scriptRemedy),
+			"remedy":      scriptRemedy,
 			"damage":      scriptCommand(2, scriptDamage),
 			"standalone":  scriptCommand(1, scriptStandalone),
 			"kafkadir":    scriptCommand(1, scriptKafkaDir),

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -120,7 +121,8 @@ func (c *testCluster) args(n *testNode, settings ...string) []string {
 }
 
 func (c *testCluster) start(ts *testscript.TestScript, n *testNode, args []string) {
-	n.spec.Env = []string{"GODEBUG=" + ts.Getenv("GODEBUG")}
+	// scriptRemedy stands in for systemctl and journalctl.
+	n.spec.Env = []string{"GODEBUG=" + ts.Getenv("GODEBUG"), "CHRONIK_STARTED_BY=" + cmp.Or(ts.Getenv("STARTED_BY"), "systemd")}
 	node := cluster.ProgramNode(n.spec, append([]string{c.server}, args...)...)
 	ts.Check(node.Start())
 	ts.Defer(func() { _ = node.Kill() }) // a script may expect the node to exit by itself

@@ -24,12 +24,17 @@ import (
 
 // scriptRemedy is "remedy OWNER COMMAND [NAME=value...]". It takes the command that begins with these words from the last standard
 // output, fills in the words in capitals, and runs it. OWNER is the package whose message that is, for TestRemedies.
-// What runs on a node's machine needs NODE=ID.
-func scriptRemedy(ts *testscript.TestScript, args []string) {
+// What runs on a node's machine needs NODE=ID. "! remedy" demands that the command is not suggested.
+func scriptRemedy(ts *testscript.TestScript, negated bool, args []string) {
+	if len(args) < 2 {
+		ts.Fatalf("remedy takes an owner and a command")
+	}
 	said := ts.ReadFile("stdout")
 	found := regexp.MustCompile(`(?m)(` + regexp.QuoteMeta(args[1]) + `.*?)(\.?$|[.,;] |",)`).FindStringSubmatch(said)
-	if found == nil {
-		ts.Fatalf("%s is not suggested", args[1])
+	if (found == nil) != negated {
+		ts.Fatalf("%s is suggested: %t", args[1], negated)
+	} else if negated {
+		return
 	}
 	command, node := found[1], ""
 	for _, arg := range args[2:] {
@@ -103,7 +108,9 @@ func scriptRelease(ts *testscript.TestScript, args []string) {
 func remedySources() map[string][]string {
 	return map[string][]string{
 		"health": {"client/admin/health/*.go"},
-		"doctor": {"tools/doctor/disks.go", "tools/doctor/members.go", "tools/doctor/partitions.go", "tools/doctor/verdict.go"},
+		"doctor": {
+			"client/admin/doctor/disks.go", "client/admin/doctor/members.go", "client/admin/doctor/partitions.go", "client/admin/doctor/verdict.go",
+		},
 		"verify": {"tools/cli/logfile/inspect/*.go"},
 		"node": {
 			"cluster/partition/alarms.go", "cluster/partition/set_aside.go", "cluster/partition/replace.go", "cluster/partition/scrub.go",
@@ -148,6 +155,7 @@ func suggestedIn(t *testing.T, file string) (commands []string) {
 		if kind != token.STRING {
 			continue
 		}
+		text = strings.ReplaceAll(text, "terminal of chronik-server dev", "") // a place, not a suggestion
 		commands = append(commands, others.FindAllString(text, -1)...)
 		for _, found := range ours.FindAllStringSubmatch(text, -1) {
 			if c, _, err := newRoot(&cli.Env{}).Find(strings.Fields(found[1])); err == nil && !c.HasSubCommands() {

@@ -28,6 +28,7 @@ type Cluster struct {
 	*kadm.Client
 	Seeds    []string // the bootstrap servers in use
 	requests *kgo.Client
+	options  Options
 }
 
 // Open connects to a cluster. If that fails, the error says what is wrong with each address, or is a *NoQuorumError.
@@ -66,7 +67,7 @@ func New(o Options) (*Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Cluster{Client: kadm.NewClient(requests), Seeds: o.Servers, requests: requests}, nil
+	return &Cluster{Client: kadm.NewClient(requests), Seeds: o.Servers, requests: requests, options: o}, nil
 }
 
 // connect creates a Cluster, and checks that a broker answers.
@@ -137,6 +138,11 @@ func (c *Cluster) ListBrokers(ctx context.Context) (kadm.BrokerDetails, error) {
 
 // Broker returns a Requestor that sends requests to one node.
 func (c *Cluster) Broker(node int32) kmsg.Requestor { return c.requests.Broker(int(node)) }
+
+// Listens reports whether an address accepts connections. It sends no request.
+func (c *Cluster) Listens(ctx context.Context, address string) bool {
+	return c.options.Listens(ctx, address)
+}
 
 // Request implements kmsg.Requestor.
 func (c *Cluster) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {

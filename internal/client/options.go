@@ -69,6 +69,19 @@ func (o Options) Check() error {
 	return nil
 }
 
+// Listens reports whether an address accepts connections. It sends no request.
+func (o Options) Listens(ctx context.Context, address string) bool {
+	dial := o.Dial
+	if dial == nil {
+		dial = new(net.Dialer).DialContext
+	}
+	conn, err := dial(ctx, "tcp", address)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
 func (o Options) addresses() string { return strings.Join(o.Servers, ",") }
 
 // Flags holds --bootstrap-servers and --command-config, which our programs share. The errors of this package refer to them.

@@ -1,7 +1,7 @@
 // Package tools is the folder for what operators run beside a cluster. internal/node imports none of it.
 //
 //   - cli has the commands of chronik, one package per noun. They change a cluster only over Kafka's protocol.
-//   - doctor checks facts about a cluster; setup is "chronik-server init"; localcluster is "chronik-server dev".
+//   - setup is "chronik-server init"; localcluster is "chronik-server dev".
 //   - kubernetes finds the rack and address of a pod of the Helm chart, and delays its stop while another is down.
 //   - nodes starts, pauses and kills broker processes, chronik's and Apache Kafka's, for dev, benchmarks and tests.
 //   - bench is chronik-bench, which measures any Kafka-compatible cluster from outside.

@@ -7,7 +7,7 @@ import { type Cluster, expect, hostile, hostileTexts, hostileVisible, logIn, scr
 const region = (page: Page, name: string) => page.getByRole("region", { name, exact: true });
 const link = (page: Page, name: string | RegExp) => page.getByRole("main").getByRole("link", { name });
 const rows = (page: Page, name: string) => page.getByRole("table", { name }).locator("tbody tr");
-const finding = (page: Page, hasText: string) => region(page, "Health").getByRole("listitem").filter({ hasText });
+const finding = (page: Page, hasText: string) => region(page, "Health").locator(".cluster-list > li").filter({ hasText });
 
 /** Reloads until the health summary has a text. That is faster than waiting for the page's own refresh. */
 async function reloadUntil(page: Page, text: string) {
@@ -127,17 +127,23 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
   await test.step("a node dies, and a page that is opened later knows when", async () => {
     const before = Date.now();
     await cluster.kill(other);
-    await expect(finding(page, "1 partition has no leader")).toContainText("in clicks, since");
+    await expect(finding(page, "")).toHaveText([
+      new RegExp(`^Node ${other} is down.*2 of its 3 voters.*1 partition is unavailable.*clicks-.*3 partitions .* still served.*Start node`),
+    ]);
+    await expect(health).not.toContainText("systemctl");
     await expect(region(page, "Elections")).toContainText(`Node ${other} went down`);
     await screenshots(page, "cluster-down");
     await cluster.settle();
     const opened = Date.now();
     await page.goto(cluster.url("/", controller));
-    for (const text of [`Node ${other} is down`, "4 partitions have replicas out of sync"]) {
-      const time = Date.parse((await since(text).getAttribute("datetime")) ?? "");
-      expect(time).toBeGreaterThanOrEqual(before);
-      expect(time).toBeLessThanOrEqual(opened);
-    }
+    const time = Date.parse((await since(`Node ${other} is down`).getAttribute("datetime")) ?? "");
+    expect(time).toBeGreaterThanOrEqual(before);
+    expect(time).toBeLessThanOrEqual(opened);
+    await page.getByRole("navigation").getByRole("link", { name: "Doctor" }).click();
+    await expect(region(page, "Critical")).toContainText(new RegExp(`Node ${other}: down.*1 partition is unavailable.*Start node ${other}`));
+    await expect(region(page, "Not checked")).toContainText(`Node ${other}: not reached`);
+    await screenshots(page, "doctor-down");
+    await page.goBack();
     await link(page, "1 partition had an election").click();
     await expect(rows(page, "Partitions")).toHaveText([/orders.*Newly elected/]);
     await page.getByRole("combobox", { name: "State" }).selectOption("Out of sync");
@@ -150,7 +156,12 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
     await page.goto(cluster.url("/", own));
     await reloadUntil(page, "The metadata quorum has no leader");
     await expect(link(page, "Nodes up 1 of 3")).toBeVisible();
+    await expect(finding(page, "")).toHaveCount(1);
     await screenshots(page, "cluster-no-quorum");
+    await page.getByRole("navigation").getByRole("link", { name: "Doctor" }).click();
+    await expect(region(page, "Critical")).toContainText("the metadata quorum is lost");
+    await page.goBack();
+    await expect(link(page, "Nodes up 1 of 3")).toBeVisible();
   });
 
   await test.step("the console's own node dies, and all come back", async () => {

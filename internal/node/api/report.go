@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/node/change"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/node/timeline"
+	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -23,6 +24,7 @@ type ReportSources struct {
 	Started     time.Time
 	Timeline    *timeline.Timeline
 	Machine     func() *nodeinfo.Machine
+	Host        func() host.Page
 	Quorum      func() *nodeinfo.Quorum
 	Connections iter.Seq[server.Connection]
 	// Store and Remote return nil where there is nothing to report.
@@ -52,6 +54,9 @@ func (c call) report(q nodeinfo.Request) *nodeinfo.Report {
 		r.Discards = slices.DeleteFunc(c.h.Shares.Discards(), func(d nodeinfo.Discards) bool {
 			return !c.hasRight(acl.Describe, acl.Group, d.Group)
 		})
+	}
+	if q.Host && c.hasRight(acl.DescribeConfigs, acl.Cluster, acl.ClusterName) {
+		r.Host = new(c.h.Report.Host())
 	}
 	if q.Traffic {
 		r.Traffic = c.reportTraffic()

@@ -21,12 +21,14 @@ func (b *Broker) self() api.ReportSources {
 	return api.ReportSources{
 		Started: started, Timeline: b.timeline, Quorum: b.reportQuorum, Store: b.storeReporter(), Remote: b.reportRemote,
 		Machine:     func() *nodeinfo.Machine { return b.reportMachine(started) },
+		Host:        b.hostPage,
 		Connections: func(yield func(server.Connection) bool) { b.server.Connections(yield) }, // the server is built later
 	}
 }
 
 func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
 	m := &nodeinfo.Machine{Version: release.Version, Started: started.UnixMilli(), Alarms: b.Alarms()}
+	m.StartedBy = b.config.StartedBy
 	m.HungNodes, m.StaleNodes = b.cluster.stuckNodes()
 	if s := b.disk.CommitStats(); s.Journaling {
 		m.Journal = &nodeinfo.Journal{Bytes: s.JournalBytes, Overflows: s.JournalOverflows}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/server"
@@ -24,6 +25,8 @@ type Config struct {
 	ClusterID string
 	// InImage is set if the node runs in chronik's container image.
 	InImage bool
+	// StartedBy is what has started the node. It only chooses the advice of health checks.
+	StartedBy nodeinfo.Starter
 	// NotifySocket is systemd's socket for the readiness notification, or "".
 	NotifySocket string
 	// Rack is "" if the broker has none.

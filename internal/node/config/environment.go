@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/security/sasl/jaas"
 )
@@ -59,7 +60,7 @@ func readEnvironment(s Surroundings) (variables, error) {
 	for _, entry := range slices.Sorted(slices.Values(s.Environ)) {
 		variable, text, _ := strings.Cut(entry, "=")
 		switch {
-		case variable == configVariable || variable == imageVariable:
+		case variable == configVariable || variable == imageVariable || variable == nodeinfo.StarterVariable:
 		case strings.TrimSpace(text) == "" && !allowlistVariables.MatchString(variable):
 		case cliVariables.MatchString(variable):
 		case variable == logLevelVariable && s.inImage(): // imageDefaults reads it

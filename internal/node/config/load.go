@@ -76,6 +76,9 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	}
 	c := build(g, readMemory(s))
 	c.ClusterID, c.InImage, c.NotifySocket = from.clusterID, s.inImage(), s.NotifySocket()
+	if c.StartedBy, err = s.startedBy(); err != nil {
+		return nil, err
+	}
 	c.MirrorSecretKey = Secret(g.text("mirror.secret.key"))
 	c.MirrorTokenURLs = settings.SplitList(g.text(tokenURLsSetting))
 	c.MirrorRegistryURLs = g.allowlist(registryURLsSetting)

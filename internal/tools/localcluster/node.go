@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"regexp"
 
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/nodes"
 )
 
@@ -55,6 +56,7 @@ func newNode(id int, o *Options, screen *screen, events chan<- event) *node {
 	ready := false
 	n.program = nodes.Program{
 		Name: fmt.Sprint("node ", id), Args: append([]string{o.Program}, o.Plan.arguments(id)...), Argv0: o.Name,
+		Env: []string{nodeinfo.StarterVariable + "=" + string(nodeinfo.ByDev)},
 		Line: func(text []byte) {
 			if !isHidden(text, screen.level.Level()) {
 				screen.line(id, text)

@@ -20,6 +20,21 @@ type difference struct {
 func scriptDifferences() map[string][]difference {
 	const devAtInfo = "exec sh run.sh --nodes 3 --kafka-port $PORT --log-level info\n"
 	return map[string][]difference{
+		"0.5": {
+			// Prose: an effect is shown below its cause, which alone has commands. JSON has the same findings as before.
+			{"chronik/doctor", `eventually '^WARNING node 3: down(?s:.*)^WARNING under-replicated: replicas are out of sync in partitions orders-0'`,
+				`eventually '^WARNING node 3: down(?s:.*)^  - 3 partitions have replicas out of sync'`},
+			{"chronik/doctor_outages", `suggested '^WARNING node 3: down(?s:.*)^CRITICAL no leader for partition single-\d\n.*\n`,
+				`suggested '^CRITICAL node 3: down(?s:.*)without a leader: single-\d\n.*\n`},
+			{"chronik/doctor_outages", `suggested '^CRITICAL node 3: .* free\n  Producers are refused: (?s:.*)^CRITICAL node 3: stalled in partition`,
+				`suggested '^CRITICAL node 3: .* free\n  Producers are refused: .*\n  - node 3 has stalled replicas.*:`},
+			{"chronik/stalled", `eventually '^WARNING under-replicated: replicas are out of sync in partition orders-0'`,
+				`eventually '^WARNING node 3: down(?s:.*)^  - 1 partition has replicas out of sync'`},
+			{"chronik/remedies_single", `stdout '^CRITICAL no leader for partition`,
+				`stdout '^CRITICAL node 1: has a damaged replica.*\n.*\n  - .* without a leader:`},
+			{"chronik/remedies_single", "remedy health 'journalctl", "# remedy health 'journalctl"},
+			{"chronik/remedies_cluster", "remedy health 'chronik topic describe'", "# remedy health 'chronik topic describe'"},
+		},
 		"0.4": {
 			// Corrected: a cluster whose object store fails was called healthy.
 			{"chronik/examples_tiered", `eventually '^warning: node 1 cannot use`, `eventually '^  node 1 cannot use`},
@@ -38,8 +53,8 @@ func scriptDifferences() map[string][]difference {
 			{"chronik-server/settings", "stdout '^  default  false", "stdout '^  without  false"},
 			// Reworded.
 			{"chronik/access", "stdout 'wants its token", "stdout 'requires a token"},
-			{"chronik/doctor", `eventually '^WARNING node 3: down(?s:.*)^WARNING copies`,
-				`eventually '^WARNING node 3: down(?s:.*)^WARNING under-replicated: replicas`},
+			{"chronik/doctor", `eventually '^WARNING node 3: down(?s:.*)^WARNING copies are out of sync in partitions orders-0'`,
+				`eventually '^WARNING node 3: down(?s:.*)^  - 3 partitions have replicas out of sync'`},
 			{"chronik/doctor", "eventually '^CRITICAL the metadata quorum has no leader", "eventually '^CRITICAL the metadata quorum is lost"},
 			{"chronik/doctor_host", "eventually '^host.latency .* median .* syncs", "eventually '^host.latency .* median .* fsyncs"},
 			{"chronik/examples_local", "eventually '^host.latency .* syncs", "eventually '^host.latency .* fsyncs"},
@@ -80,7 +95,7 @@ func rewrite(script, text string, differences []difference) string {
 // apply returns the changed line together with a check that the old one fails. So a difference that is no longer one fails the script.
 func (d difference) apply(line string) string {
 	changed := d.now + strings.TrimPrefix(line, d.was)
-	if awaited := regexp.MustCompile(`^eventually ('(?:[^']|'')*'|\S+)`).FindStringSubmatch(line); awaited != nil {
+	if awaited := regexp.MustCompile(`^(?:eventually|suggested) ('(?:[^']|'')*'|\S+)`).FindStringSubmatch(line); awaited != nil {
 		return changed + "! stdout " + awaited[1] + "\n" // waiting for the old output would take until the timeout
 	}
 	if opposite, negated := strings.CutPrefix(line, "! "); negated {

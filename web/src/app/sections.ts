@@ -8,6 +8,7 @@ export const sections: { title: string; items: Section[] }[] = [
     title: "Cluster",
     items: [
       { label: "Overview", segment: "", icon: "overview" },
+      { label: "Doctor", segment: "doctor", icon: "good" },
       { label: "Nodes", segment: "nodes", icon: "nodes" },
       { label: "Partitions", segment: "partitions", icon: "partitions" },
       { label: "Clients", segment: "clients", icon: "system" },

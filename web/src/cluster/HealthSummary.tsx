@@ -24,7 +24,11 @@ export function HealthSummary({ overview, stale }: { overview: Overview; stale: 
       <div>
         <h2 aria-live="polite">{text}</h2>
         {stale && <p>This page shows the last answer. Every other node has a console too.</p>}
-        {!stale && status === "healthy" && <p>Every node is up, and no partition is out of sync.</p>}
+        {!stale && status === "healthy" && (
+          <p>
+            Every node is up, and no partition is out of sync. <a href={href(["doctor"])}>The doctor</a> also looks for risks.
+          </p>
+        )}
         <Findings findings={findings} overview={overview} />
         {unchecked.map((gap) => (
           <p key={gap} class="hint">
@@ -39,34 +43,76 @@ export function HealthSummary({ overview, stale }: { overview: Overview; stale: 
   );
 }
 
+/** The partitions' state that an effect is about. */
+const stateOf: Partial<Record<string, State>> = {
+  partitions_offline: "offline",
+  under_min_isr: "under-min-isr",
+  isr_in_one_rack: "under-min-isr",
+  replicas_stalled: "stalled",
+  under_replicated: "out-of-sync",
+};
+
+const keyOf = ({ kind, state, what, advice }: Finding) => `${kind} ${state} ${what} ${advice}`;
+
+/** Leaves out the findings that another one in the list explains or repeats. */
+function causesAmong(findings: Finding[]): Finding[] {
+  const causes = findings.filter(({ caused_by }) => !findings.some((other) => other.kind === caused_by && !other.caused_by));
+  return causes.filter((finding, i) => causes.findIndex((other) => keyOf(other) === keyOf(finding)) === i);
+}
+
 export function Findings({ findings, overview }: { findings: Finding[]; overview: Overview }) {
   if (findings.length === 0) return null;
   return (
     <ul class="cluster-list">
-      {findings.map(({ kind, state, node, what, since, advice, error, commands }) => (
-        <li key={`${kind} ${node} ${what} ${advice}`}>
-          <a href={state ? href(["partitions"], { state }) : href(node === null ? ["nodes"] : ["nodes", node])}>
-            <strong>{state ? sentence(state, overview.states[state].count) : what}</strong>
-          </a>
-          {state && <Topics state={state} tally={overview.states[state]} />}
-          {since && (state && overview.states[state].count > 1 ? ", the first " : ", ")}
-          <SinceWhen since={since} age />
-          <div>{advice.split("`").map((part, i) => (i % 2 ? <code key={part}>{part}</code> : part))}</div>
-          {commands.map((command) => (
-            <div key={command}>
-              <code>
-                <Text value={command} />
-              </code>
-            </div>
-          ))}
-          {error && (
-            <div class="hint">
-              <Text value={error} />
-            </div>
-          )}
-        </li>
+      {causesAmong(findings).map((finding) => (
+        <Cause key={keyOf(finding)} finding={finding} overview={overview} />
       ))}
     </ul>
+  );
+}
+
+function Cause({ finding, overview }: { finding: Finding; overview: Overview }) {
+  const { state, node, what, since, advice, error, commands, effects, if_gone } = finding;
+  return (
+    <li>
+      <a href={state ? href(["partitions"], { state }) : href(node === null ? ["nodes"] : ["nodes", node])}>
+        <strong>{state ? sentence(state, overview.states[state].count) : what}</strong>
+      </a>
+      {state && <Topics state={state} tally={overview.states[state]} />}
+      {since && (state && overview.states[state].count > 1 ? ", the first " : ", ")}
+      <SinceWhen since={since} age />
+      {effects && (
+        <ul class="cluster-effects">
+          {effects.map(({ kind, what }) => {
+            const text = <Text value={what} />;
+            return <li key={what}>{stateOf[kind] ? <a href={href(["partitions"], { state: stateOf[kind] })}>{text}</a> : text}</li>;
+          })}
+        </ul>
+      )}
+      <div>{advice.split("`").map((part, i) => (i % 2 ? <code key={part}>{part}</code> : part))}</div>
+      {commands.map((command) => (
+        <div key={command}>
+          <code>
+            <Text value={command} />
+          </code>
+        </div>
+      ))}
+      <IfGone node={node} command={if_gone} />
+      {error && (
+        <div class="hint">
+          <Text value={error} />
+        </div>
+      )}
+    </li>
+  );
+}
+
+export function IfGone({ node, command }: { node?: number | null; command?: string }) {
+  if (!command) return null;
+  return (
+    <div class="hint">
+      Only if node {node} is gone for good: <code>{command}</code>
+    </div>
   );
 }
 

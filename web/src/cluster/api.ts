@@ -88,6 +88,11 @@ export type Finding = {
   error?: string;
   /** Lines for a shell. */
   commands: string[];
+  /** The command for a node that does not come back. */
+  if_gone?: string;
+  /** The kind of the finding that explains this one. */
+  caused_by?: string;
+  effects?: { kind: string; what: string }[];
 };
 
 export type Tally = { count: number; since: Since | null; last: number | null; topics: string[]; more_topics: boolean };

@@ -1,6 +1,7 @@
 import type { Route } from "../app/router";
 import { ChangesPage } from "./ChangesPage";
 import { ClientsPage } from "./ClientsPage";
+import { DoctorPage } from "./DoctorPage";
 import { NodePage, NodesPage } from "./NodePage";
 import { OverviewPage } from "./OverviewPage";
 import { PartitionsPage } from "./PartitionsPage";
@@ -8,6 +9,7 @@ import "./cluster.css";
 
 export const routes: Route[] = [
   { path: "/", page: OverviewPage },
+  { path: "/doctor", page: DoctorPage },
   { path: "/nodes", page: NodesPage },
   { path: "/nodes/:id", page: NodePage },
   { path: "/nodes/:id/:tab", page: NodePage },

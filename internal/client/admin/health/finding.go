@@ -29,8 +29,31 @@ type Finding struct {
 	Remedy  string `json:"remedy"`
 	// Commands are lines for a shell. Words in capitals stand for the operator's own values.
 	Commands []string `json:"commands"`
+	// IfGone is the command for a node that does not come back.
+	IfGone string `json:"if_gone,omitempty"`
+	// CausedBy is the kind of the finding that explains this one, and Effects are what this one explains.
+	CausedBy Kind     `json:"caused_by,omitempty"`
+	Effects  []Effect `json:"effects,omitempty"`
 	// Reason is the finding in one line. Findings that differ only in their node may share it.
 	Reason string `json:"-"`
+	// Cause is the Reason of the finding that explains this one.
+	Cause string `json:"-"`
+}
+
+// Effect is a consequence of a finding, in one line.
+type Effect struct {
+	Kind   Kind   `json:"kind"`
+	Status Status `json:"status"`
+	What   string `json:"what"`
+}
+
+// worst returns the rank of the worst status of the finding and its effects.
+func (f *Finding) worst() int {
+	rank := f.Status.rank()
+	for _, effect := range f.Effects {
+		rank = max(rank, effect.Status.rank())
+	}
+	return rank
 }
 
 // Headline returns What, with its node.
@@ -186,13 +209,26 @@ func classes() map[Kind]class {
 }
 
 // add adds a finding of a kind in classes.
-func (e *examination) add(f Finding) { e.addAs(classes()[f.Kind], f) }
+func (e *examination) add(f Finding) *Finding { return e.addAs(classes()[f.Kind], f) }
 
 // addAs adds a finding, and fills in what it leaves out.
-func (e *examination) addAs(c class, f Finding) {
+func (e *examination) addAs(c class, f Finding) *Finding {
 	f.Area, f.Status, f.Severity = c.area, cmp.Or(f.Status, c.status), cmp.Or(f.Severity, c.severity)
 	f.Reason, f.Commands = cmp.Or(f.Reason, f.Headline()+f.Circumstances()), append([]string{}, f.Commands...)
-	e.findings = append(e.findings, f)
+	e.findings = append(e.findings, &f)
+	return &f
+}
+
+// blame marks f as an effect of cause, or of what has caused that. line describes f below its cause, and is empty if the
+// cause says it already. Without a cause f stands alone.
+func (e *examination) blame(cause, f *Finding, line string) {
+	if cause == nil {
+		return
+	}
+	f.CausedBy, f.Cause = cmp.Or(cause.CausedBy, cause.Kind), cmp.Or(cause.Cause, cause.Reason)
+	if line != "" && f.CausedBy != NoQuorum { // the partitions may be stale then, and none is served
+		e.effects[f.Cause] = append(e.effects[f.Cause], Effect{f.Kind, f.Status, line})
+	}
 }
 
 // namedMax is how many things a finding has commands for. survey.Some names as many.
@@ -215,8 +251,10 @@ func each[T comparable](format string, things []T) (commands []string) {
 	return commands
 }
 
-// These commands run on the machine of a node.
-const (
-	startNode = "systemctl start chronik"
-	readLog   = "journalctl -u chronik"
-)
+// agree returns the form of a verb that agrees with a count.
+func agree(count int, one, many string) string {
+	if count == 1 {
+		return one
+	}
+	return many
+}

@@ -38,8 +38,11 @@ func (e *examination) findGaps() {
 			e.gaps = append(e.gaps, g)
 		}
 	}
-	if e.QuorumErr != nil {
+	if e.QuorumErr != nil && e.Lost == nil {
 		add(true, Gap{Area: Quorum, What: "the metadata quorum", Why: e.QuorumErr.Error(), Denied: denied(e.QuorumErr), Vital: true})
+	}
+	if err := e.PartitionsErr; err != nil && !e.QuorumLost() {
+		add(true, Gap{Area: Replication, What: "the partitions", Why: err.Error(), Vital: true})
 	}
 	if err := e.MirrorsErr; err != nil {
 		add(true, Gap{Area: Mirrors, What: "mirrors", Why: err.Error(), Denied: denied(err), Vital: !denied(err) && !errors.Is(err, survey.ErrNotAsked)})

@@ -4,6 +4,9 @@
 // It is pure: package survey fetches the state. A fact that is missing is listed as a Gap, so that "healthy" claims only
 // what was checked.
 //
+// A finding that another one explains is marked as its effect. People are shown only the causes, each with its effects and
+// one remedy. Programs get all findings, so that they can look for any kind.
+//
 // A remedy never destroys what waiting or a repair could save. cmd/chronik's TestRemedies runs each command of this
 // package in the state that it is meant for.
 package health
@@ -15,6 +18,8 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/model"
 )
 
 // Status is the overall health of a cluster.
@@ -40,20 +45,31 @@ type Verdict struct {
 	// Findings has causes before their effects.
 	Findings []Finding
 	Gaps     []Gap
+	// Served counts the partitions that take reads and writes.
+	Served int
 }
 
 // Examine judges a state, apart from some areas.
 func Examine(s *survey.State, skip ...Area) Verdict {
-	e := &examination{State: s, down: s.Down(), findings: []Finding{}}
+	e := &examination{
+		State: s, down: s.Down(), starter: StarterOf(s), ofNode: make(map[int32]*Finding), ofDisk: make(map[int32]*Finding),
+		ofReplica: make(map[replica]*Finding), offline: make(map[model.TopicPartition]*Finding), effects: make(map[string][]Effect),
+	}
 	for _, check := range []func(){
-		e.checkQuorum, e.checkStore, e.checkNodes, e.checkMachines, e.checkVoters, e.checkLeaders, e.checkReplicas, e.checkMirrors, e.findGaps,
+		e.checkQuorum, e.checkStore, e.checkMachines, e.checkNodes, e.checkVoters, e.checkLeaders, e.checkReplicas, e.checkMirrors, e.findGaps,
 	} {
 		check()
 	}
 	v := Verdict{
-		Status:   Healthy,
-		Findings: slices.DeleteFunc(e.findings, func(f Finding) bool { return slices.Contains(skip, f.Area) }),
-		Gaps:     slices.DeleteFunc(e.gaps, func(g Gap) bool { return slices.Contains(skip, g.Area) }),
+		Status: Healthy, Findings: []Finding{}, Served: e.served(),
+		Gaps: slices.DeleteFunc(e.gaps, func(g Gap) bool { return slices.Contains(skip, g.Area) }),
+	}
+	for _, f := range e.findings {
+		if !slices.Contains(skip, f.Area) {
+			f.Effects = e.effects[f.Reason]
+			f.Remedy, f.Commands = Fit(e.starter, f.Remedy, f.Commands)
+			v.Findings = append(v.Findings, *f)
+		}
 	}
 	for _, area := range skip {
 		v.Gaps = append(v.Gaps, Gap{Area: area, What: "the " + string(area), Why: "skipped"})
@@ -80,7 +96,9 @@ func Unreached(why error) Verdict {
 // Reasons returns a line for each thing that keeps the cluster from being healthy, the worst first.
 func (v Verdict) Reasons() []string {
 	reasons := []string{}
-	for _, f := range v.Faults() {
+	faults := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return f.Status == Healthy })
+	slices.SortStableFunc(faults, func(a, b Finding) int { return cmp.Compare(b.Status.rank(), a.Status.rank()) })
+	for _, f := range faults {
 		if !slices.Contains(reasons, f.Reason) {
 			reasons = append(reasons, f.Reason)
 		}
@@ -93,17 +111,38 @@ func (v Verdict) Reasons() []string {
 	return reasons
 }
 
-// Faults returns the findings that keep the cluster from being healthy, the worst first.
-func (v Verdict) Faults() []Finding {
-	faults := slices.DeleteFunc(slices.Clone(v.Findings), func(f Finding) bool { return f.Status == Healthy })
-	slices.SortStableFunc(faults, func(a, b Finding) int { return cmp.Compare(b.Status.rank(), a.Status.rank()) })
-	return faults
+// Causes returns the findings that no other explains, the worst first. Of those that share a Reason it returns one.
+func (v Verdict) Causes() (causes []Finding) {
+	for _, f := range v.Findings {
+		same := func(c Finding) bool { return c.Reason == f.Reason && c.Meaning == f.Meaning && c.Remedy == f.Remedy }
+		if f.CausedBy == "" && !slices.ContainsFunc(causes, same) {
+			causes = append(causes, f)
+		}
+	}
+	slices.SortStableFunc(causes, func(a, b Finding) int { return cmp.Compare(b.worst(), a.worst()) })
+	return causes
 }
 
-// examination is one call of Examine.
+// examination is one call of Examine. Its checks run in the order of cause and effect.
 type examination struct {
 	*survey.State
 	down     []int32
-	findings []Finding
+	starter  nodeinfo.Starter
+	findings []*Finding
 	gaps     []Gap
+	// effects are listed by the Reason of their cause.
+	effects map[string][]Effect
+
+	// These are the findings that can explain later ones: that of a lost quorum, of a node that is not up, of a node that
+	// cannot write or lead, of one replica, and of a partition without a leader.
+	noQuorum       *Finding
+	ofNode, ofDisk map[int32]*Finding
+	ofReplica      map[replica]*Finding
+	offline        map[model.TopicPartition]*Finding
+}
+
+// replica is a partition on a node.
+type replica struct {
+	model.TopicPartition
+	node int32
 }

@@ -30,7 +30,7 @@ func healthy() cluster {
 	for id := int32(1); id <= 3; id++ {
 		s.Nodes = append(s.Nodes, survey.Node{
 			ID: id, Address: "host", State: survey.Up, Role: client.RoleVoter,
-			Report: &nodeinfo.Report{Node: id, Machine: &nodeinfo.Machine{Alarms: []nodeinfo.Alarm{}}},
+			Report: &nodeinfo.Report{Node: id, Machine: &nodeinfo.Machine{Alarms: []nodeinfo.Alarm{}, StartedBy: nodeinfo.BySystemd}},
 		})
 	}
 	return cluster{s, &s.Partitions[0], s.Nodes[0].Report}
@@ -44,7 +44,7 @@ func expect(t *testing.T, want Status, change func(cluster), texts ...string) {
 	v := Examine(c.State)
 	said := fmt.Sprint(v.Reasons(), v.Unchecked())
 	for _, f := range v.Findings {
-		said += fmt.Sprintln(f.Kind, f.Severity, f.Headline(), f.Meaning, f.Remedy, f.Commands)
+		said += fmt.Sprintln(f.Kind, f.Severity, f.Headline(), f.Meaning, f.Remedy, f.Commands, f.IfGone)
 		if f.Area == "" || f.Meaning == "" || f.Remedy == "" {
 			t.Errorf("%+v lacks an area, a meaning or a remedy", f)
 		}
@@ -61,17 +61,16 @@ func expect(t *testing.T, want Status, change func(cluster), texts ...string) {
 
 func TestNodesAndVoters(t *testing.T) {
 	expect(t, Healthy, func(cluster) {}, "[] []")
-	expect(t, Degraded, func(c cluster) { c.Nodes[2].State = survey.Down }, "do not answer: 3", "node replace 3 NEW")
+	expect(t, Degraded, func(c cluster) { c.Nodes[2].State = survey.Down }, "node 3 is down", "node replace 3 NEW")
 	expect(t, Degraded, func(c cluster) {
 		c.Nodes[2].State, c.Nodes[2].Unheard, c.p.ISR, c.r.Machine.HungNodes = survey.Down, true, c.p.ISR[:2], []int32{3}
-	}, "node 3 runs, but its disk hangs", "Check the disk of node 3.", "!Start", "!systemctl start")
+	}, "node 3 runs, but its disk hangs", "Check the disk", "!Start", "!systemctl start")
 	expect(t, Degraded, func(c cluster) {
 		c.Nodes[2].State, c.Nodes[2].Unheard, c.p.ISR, c.r.Machine.StaleNodes = survey.Down, true, c.p.ISR[:2], []int32{3}
 	}, "node 3 runs, but cannot lead: it applies no metadata", "!Start", "!systemctl start")
-	expect(t, Unavailable, func(c cluster) { c.Nodes[0].State = survey.Unreachable }, "without a leader")
-	expect(t, Degraded, func(c cluster) { c.Nodes[0].State, c.TrustFencing = survey.Unreachable, true }, "node 1 does not answer")
-	expect(t, Unavailable, func(c cluster) { c.Nodes[1].State, c.Nodes[2].State = survey.Unreachable, survey.Down },
-		"majority of the voters (1, 2, 3)", "no answer from nodes 2, 3", "![chronik", "!chronik node")
+	expect(t, Degraded, func(c cluster) { c.Nodes[0].State = survey.Unreachable }, "node 1 does not answer", "!node_down", "!Start", "!leader")
+	expect(t, Unavailable, func(c cluster) { c.Leader, c.Nodes[1].State, c.Nodes[2].State = -1, survey.Unreachable, survey.Down },
+		"no answer from nodes 2, 3", "![chronik", "!chronik node")
 	expect(t, Degraded, func(c cluster) { c.Nodes[2].Unheard = true }, "does not hear", "!remove-controller")
 	expect(t, Degraded, func(c cluster) { c.Nodes[2].Role = client.RoleLearner }, "a voter is missing", "add-controller 3")
 	expect(t, Healthy, func(c cluster) { c.Nodes[2].Role, c.Chronik = client.RoleLearner, false })
@@ -103,6 +102,7 @@ func TestAnUncleanElectionIsTheLastResort(t *testing.T) {
 	expect(t, Unavailable, func(c cluster) { c.p.Leader = -1 }, "takes a moment", "!unclean")
 	expect(t, Unavailable, func(c cluster) { twoLost(c); c.Nodes[2].State = survey.Down }, "Start node 3.", "!unclean", "!node replace")
 	expect(t, Unavailable, func(c cluster) { twoLost(c); c.r.Machine = nil }, "!unclean")
+	expect(t, Unavailable, func(c cluster) { twoLost(c); c.Nodes[2].State = survey.Unreachable }, "!unclean", "!Start")
 	expect(t, Unavailable, func(c cluster) {
 		twoLost(c)
 		c.r.Machine.Alarms = []nodeinfo.Alarm{{Kind: nodeinfo.DamagedReplica, Topic: "t", Reason: "Bad.", Remedy: "Repair."}}

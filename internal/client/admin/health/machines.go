@@ -1,6 +1,7 @@
 package health
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -31,14 +32,20 @@ func (e *examination) checkMachines() {
 			continue
 		}
 		e.checkDisks(n.ID, m.Disks)
-		e.checkAlarms(n.ID, m.Alarms)
+		closed := e.checkAlarms(n.ID, m.Alarms)
 		if m.Unopened > 0 {
-			e.add(Finding{
+			f := e.add(Finding{
 				Kind: ReplicasUnopened, Node: &n.ID, What: fmt.Sprintf("cannot open %d of its replicas", m.Unopened),
 				Meaning:  "They are offline on this node.",
 				Remedy:   "Its log says why. Leave their directories in place: they may have records that no other node has.",
 				Commands: []string{readLog},
 			})
+			if m.Unopened <= len(closed) {
+				e.blame(closed[0], f, "")
+			} else {
+				e.blame(e.ofDisk[n.ID], f, f.Reason)
+				e.ofDisk[n.ID] = cmp.Or(e.ofDisk[n.ID], f)
+			}
 		}
 		for _, r := range m.Renewals {
 			kind := CertificateExpires
@@ -65,7 +72,7 @@ func (e *examination) checkDisks(node int32, disks []nodeinfo.Disk) {
 		if !slices.ContainsFunc(e.Partitions, func(p survey.Partition) bool { return p.Leader == node }) {
 			f.Status, f.Meaning = Degraded, "Its replicas cannot catch up."
 		}
-		e.add(f)
+		e.ofDisk[node] = e.add(f)
 	case slices.ContainsFunc(disks, func(d nodeinfo.Disk) bool { return d.FreeBytes < d.TotalBytes/100*SpaceGonePercent }):
 		e.add(Finding{
 			Kind: DiskLow, Node: &node, What: "has a disk that is nearly full",
@@ -91,27 +98,36 @@ func classOfAlarm(kind nodeinfo.AlarmKind) class {
 }
 
 // checkAlarms reports the first alarms of each kind, and counts the others: a bad disk can raise one for every replica.
-func (e *examination) checkAlarms(node int32, alarms []nodeinfo.Alarm) {
+// It returns a finding for each damaged replica that is closed.
+func (e *examination) checkAlarms(node int32, alarms []nodeinfo.Alarm) (closed []*Finding) {
 	total, seen := make(map[nodeinfo.AlarmKind]int), make(map[nodeinfo.AlarmKind]int)
 	for _, a := range alarms {
 		total[a.Kind]++
 	}
+	last := make(map[nodeinfo.AlarmKind]*Finding) // it also stands for those that it counts
 	for _, a := range alarms {
-		seen[a.Kind]++
-		if seen[a.Kind] > namedMax {
-			continue
+		name := model.TopicPartition{Topic: a.Topic, Partition: model.Partition(a.Partition)}
+		if seen[a.Kind]++; seen[a.Kind] <= namedMax {
+			what := alarmWords(a.Kind)
+			if a.Topic != "" {
+				what += " in partition " + name.String()
+			} else if a.Path != "" {
+				what += " in " + a.Path
+			}
+			if more := total[a.Kind] - namedMax; seen[a.Kind] == namedMax && more > 0 {
+				what += fmt.Sprintf(", and %d more alarms of this kind", more)
+			}
+			last[a.Kind] = e.addAs(classOfAlarm(a.Kind), Finding{Kind: Kind(a.Kind), Node: &node, What: what, Meaning: a.Reason, Remedy: a.Remedy})
 		}
-		what := alarmWords(a.Kind)
-		if a.Topic != "" {
-			what += " in partition " + model.TopicPartition{Topic: a.Topic, Partition: model.Partition(a.Partition)}.String()
-		} else if a.Path != "" {
-			what += " in " + a.Path
+		if a.Kind == nodeinfo.DamagedReplica {
+			e.ofReplica[replica{name, node}] = last[a.Kind]
+			if a.Closed {
+				closed = append(closed, last[a.Kind])
+			}
 		}
-		if more := total[a.Kind] - namedMax; seen[a.Kind] == namedMax && more > 0 {
-			what += fmt.Sprintf(", and %d more alarms of this kind", more)
-		}
-		e.addAs(classOfAlarm(a.Kind), Finding{Kind: Kind(a.Kind), Node: &node, What: what, Meaning: a.Reason, Remedy: a.Remedy})
 	}
+	e.ofDisk[node] = cmp.Or(e.ofDisk[node], last[nodeinfo.SlowDisk], last[nodeinfo.CannotLead])
+	return closed
 }
 
 func alarmWords(kind nodeinfo.AlarmKind) string {

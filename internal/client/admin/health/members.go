@@ -9,128 +9,143 @@ import (
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 
-// quorumLost reports whether the metadata is known to be unable to change.
-func (e *examination) quorumLost() bool {
-	if e.TrustFencing {
-		return e.Lost != nil || e.QuorumErr == nil && e.Leader < 0
-	}
-	return e.Lost != nil || e.QuorumErr == nil && !e.HasQuorum()
-}
-
 func (e *examination) checkQuorum() {
-	if !e.quorumLost() {
+	if !e.QuorumLost() {
 		return
 	}
+	how, commands := e.howToStart()
 	f := Finding{
-		Kind: NoQuorum, What: "the metadata quorum has no leader",
-		Meaning: "No leader can be replaced, and no topic or setting can be changed.",
-		Remedy: "Start a majority of the voters on their machines, and see that they reach each other. That loses nothing. " +
-			"Only if most of them are gone for good, chronik-server recover --help has the way out.",
-		Commands: []string{startNode, readLog},
-		Reason:   fmt.Sprintf("the metadata quorum has no leader with a majority of the voters (%s)", survey.Some(e.IDs(survey.Node.Votes))),
+		Kind: NoQuorum, What: "the metadata quorum has no leader", Meaning: "No leader can be replaced, and no topic or setting can be changed.",
+		Commands: commands,
 	}
+	f.Reason = f.What
 	if lost := e.Lost; lost != nil {
 		voters := "the voters"
 		if len(lost.Voters) > 0 {
 			voters = some("voter", lost.Voters)
 		}
 		f.What = fmt.Sprintf("the metadata quorum is lost: node %d reaches no majority of %s", lost.Node, voters)
-		f.Meaning, f.Reason = "Producers and consumers are not served, and nothing can be changed.", lost.Error()
+		f.Meaning, f.Reason = "Producers and consumers are not served, and nothing can be changed.", "the metadata quorum is lost"
 	}
+	start := "a majority of the voters"
 	if silent := e.IDs(notUp); len(silent) > 0 {
-		f.What += "; no answer from " + some("node", silent)
+		start = some("node", silent)
+		f.What, f.Reason = f.What+"; no answer from "+start, f.Reason+"; nodes that do not answer: "+survey.Some(silent)
+	} else if e.Lost != nil {
+		f.Reason = f.What
 	}
-	e.add(f)
+	f.Remedy = "Start " + start + ", or repair the network between the nodes. That loses nothing." + how +
+		" Only if most voters are gone for good, chronik-server recover --help has the way out."
+	e.noQuorum = e.add(f)
 }
 
 func notUp(n survey.Node) bool { return n.State != survey.Up }
 
-// hangs reports whether the controller has fenced a node because its disk hangs.
-func (e *examination) hangs(node int32) bool {
-	return slices.ContainsFunc(e.Nodes, func(n survey.Node) bool {
-		return n.Report != nil && n.Report.Machine != nil && slices.Contains(n.Report.Machine.HungNodes, node)
-	})
-}
+// outage is what is known of why a node is down.
+type outage int
 
-// stale reports whether the controller has fenced a node because it applies no metadata.
-func (e *examination) stale(node int32) bool {
-	return slices.ContainsFunc(e.Nodes, func(n survey.Node) bool {
-		m := machineOf(n)
-		return m != nil && slices.Contains(m.StaleNodes, node)
-	})
-}
+const (
+	stopped   outage = iota // as far as can be seen
+	listening               // its port is open
+	diskHangs
+	appliesNothing
+)
 
-// bringBack says how to bring back nodes that are down, with a space after each sentence.
-func (e *examination) bringBack(nodes []int32) (remedy string, commands []string) {
-	stopped := slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return e.hangs(n) || e.stale(n) })
-	if len(stopped) > 0 {
-		remedy, commands = "Start "+some("node", stopped)+". ", []string{startNode}
-	}
-	if hung := slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return !e.hangs(n) }); len(hung) > 0 {
-		remedy += "Check the disk of " + some("node", hung) + ". "
-	}
-	if stale := slices.DeleteFunc(slices.Clone(nodes), func(n int32) bool { return !e.stale(n) }); len(stale) > 0 {
-		remedy += "Find out what keeps " + some("node", stale) + " from applying the metadata. "
-	}
-	return remedy, commands
-}
-
-func (e *examination) checkNodes() {
-	reason := "nodes that are down or do not answer: " + survey.Some(e.IDs(notUp))
-	changeable := !e.quorumLost() && len(e.IDs(func(n survey.Node) bool { return n.State == survey.Unreachable })) == 0
-	for _, n := range e.Nodes {
-		switch n.State {
-		case survey.Unreachable:
-			e.add(Finding{
-				Kind: NodeSilent, Node: &n.ID, What: "does not answer", Reason: reason,
-				Meaning: "The cluster counts it as up, but clients may not reach it either.",
-				Remedy:  "Check that it runs, and that its address in advertised.listeners can be reached.", Commands: []string{readLog},
-			})
-		case survey.Down:
-			f := Finding{
-				Kind: NodeDown, Node: &n.ID, What: "is down, or cut off from the controller", Reason: reason,
-				Meaning: "Its replicas fall behind, and the cluster tolerates one failure less.",
-				Remedy:  "Start it on its machine. Replace it only if it is gone for good.", Commands: []string{startNode, readLog},
-			}
-			if e.hangs(n.ID) {
-				f.What, f.Commands = "runs, but its disk hangs", []string{readLog}
-				f.Remedy = "Check the disk that its log names. The node recovers by itself once the disk answers. Replace it if the disk is broken."
-			} else if e.stale(n.ID) {
-				f.What, f.Remedy, f.Commands = "runs, but cannot lead: it applies no metadata", nodeinfo.StaleRemedy, []string{readLog}
-			}
-			// A replica of an offline partition cannot be copied, and may be the only one with its records.
-			offline := func(p survey.Partition) bool { return p.Offline(e.down) && slices.Contains(p.Replicas, n.ID) }
-			if changeable && !slices.ContainsFunc(e.Partitions, offline) {
-				f.Commands = append(f.Commands, printable.Command("chronik node replace %d NEW", n.ID))
-			}
-			e.add(f)
+func (e *examination) outageOf(n survey.Node) outage {
+	for _, peer := range e.Nodes {
+		if m := machineOf(peer); m != nil && slices.Contains(m.HungNodes, n.ID) {
+			return diskHangs
+		} else if m != nil && slices.Contains(m.StaleNodes, n.ID) {
+			return appliesNothing
 		}
 	}
+	if n.Listens {
+		return listening
+	}
+	return stopped
+}
+
+// checkNodes reports the nodes that are not up. Those that are down in the same way share their Reason and their remedy.
+func (e *examination) checkNodes() {
+	for _, n := range e.Nodes {
+		var f Finding
+		switch n.State {
+		case survey.Up:
+			continue
+		case survey.Down:
+			f = e.downFinding(n)
+		default:
+			silent := e.IDs(func(n survey.Node) bool { return n.State == survey.Unreachable })
+			f = Finding{
+				Kind: NodeSilent, What: "does not answer", Reason: some("node", silent) + agree(len(silent), " does", " do") + " not answer",
+				Meaning: "The cluster counts such a node as up, but it was not reached from here. Other clients may not reach it either.",
+				Remedy:  "Check the network path to its address in advertised.listeners. A node that has stopped is reported as down in a moment.",
+			}
+		}
+		f.Node = &n.ID
+		e.ofNode[n.ID] = e.add(f)
+		e.blame(e.noQuorum, e.ofNode[n.ID], "")
+	}
+}
+
+func (e *examination) downFinding(n survey.Node) Finding {
+	how := e.outageOf(n)
+	alike := e.IDs(func(o survey.Node) bool { return o.State == survey.Down && e.outageOf(o) == how })
+	nodes := some("node", alike)
+	f := Finding{Kind: NodeDown, Meaning: "The cluster tolerates fewer failures until all nodes are back.", Commands: []string{readLog}}
+	switch how {
+	case stopped:
+		f.What, f.Reason = "is down, or cut off from the controller", nodes+agree(len(alike), " is", " are")+" down"
+		f.Remedy = "Start " + nodes + "."
+		advice, commands := e.howToStart()
+		safety, lastResort := e.whileAwaited(alike)
+		f.Remedy, f.Commands = f.Remedy+safety+advice+lastResort, commands
+	case listening:
+		f.What = "is down, although its port is open"
+		f.Reason = nodes + agree(len(alike), " is down, although its port is open", " are down, although their ports are open")
+		f.Remedy = "Read the log of " + nodes + ". A node that is starting joins by itself. Otherwise it hangs, or is cut off from the controller."
+	case diskHangs:
+		f.What = "runs, but its disk hangs"
+		f.Remedy = "Check the disk that its log names. The node recovers by itself once the disk answers."
+	case appliesNothing:
+		f.What, f.Remedy = "runs, but cannot lead: it applies no metadata", nodeinfo.StaleRemedy
+	}
+	// A replica of an offline partition cannot be copied, and may be the only one with its records.
+	offline := func(p survey.Partition) bool { return p.Offline(e.down) && slices.Contains(p.Replicas, n.ID) }
+	changeable := !e.QuorumLost() && !slices.ContainsFunc(e.Nodes, func(n survey.Node) bool { return n.State == survey.Unreachable })
+	// The nodes of dev and the pods of a StatefulSet come back under their own ids.
+	renewed := e.starter == nodeinfo.ByDev || e.starter == nodeinfo.ByKubernetes
+	if changeable && !renewed && how != listening && !slices.ContainsFunc(e.Partitions, offline) {
+		f.IfGone = printable.Command("chronik node replace %d NEW", n.ID)
+	}
+	return f
 }
 
 // checkVoters reports voters that the leader does not hear, and a vote that is missing. The metadata does not say who has
 // once been a voter. But nobody wants an even number of them, so if another node could vote, one has been demoted, or a
 // change was left half done.
 func (e *examination) checkVoters() {
-	if e.QuorumErr != nil || e.quorumLost() {
+	if e.QuorumErr != nil || e.QuorumLost() {
 		return
 	}
 	voters := e.IDs(survey.Node.Votes)
 	meaning := fmt.Sprintf("The metadata cannot change once fewer than %d of the %d voters are up.", len(voters)/2+1, len(voters))
-	for _, n := range e.Nodes {
-		if !n.Unheard {
-			continue
+	// A node that has stopped does not vote, although it counts as unheard only later.
+	absent := e.IDs(func(n survey.Node) bool {
+		return n.Votes() && (n.Unheard || n.State == survey.Down && e.outageOf(n) == stopped)
+	})
+	for _, id := range absent {
+		cause := e.ofNode[id]
+		if cause != nil {
+			line := fmt.Sprintf("the metadata quorum has %d of its %d voters, and needs %d", len(voters)-len(absent), len(voters), len(voters)/2+1)
+			e.effects[cause.Reason] = []Effect{{VoterUnheard, Degraded, line}}
 		}
-		f := Finding{
-			Kind: VoterUnheard, Node: &n.ID, What: "is a voter that the quorum's leader does not hear from", Meaning: meaning,
-			Remedy: "Read its log, and repair the network between the nodes.", Commands: []string{readLog},
+		if e.Node(id).Unheard {
+			e.blame(cause, e.add(Finding{
+				Kind: VoterUnheard, Node: &id, What: "is a voter that the quorum's leader does not hear from", Meaning: meaning,
+				Remedy: "See that it runs, and that the nodes reach each other's cluster ports.", Commands: []string{readLog},
+			}), "")
 		}
-		if e.hangs(n.ID) {
-			f.Remedy = "Check its disk."
-		} else if n.State == survey.Down && !e.stale(n.ID) {
-			f.Remedy, f.Commands = "Start it on its machine.", []string{startNode, readLog}
-		}
-		e.add(f)
 	}
 	others := e.IDs(func(n survey.Node) bool { return !n.Votes() })
 	if !e.Chronik || len(voters) == 0 || len(voters)%2 == 1 || len(others) == 0 { // Kafka's brokers cannot become voters

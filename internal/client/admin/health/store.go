@@ -1,6 +1,10 @@
 package health
 
-import "github.com/chronik/chronik/internal/client/admin/survey"
+import (
+	"cmp"
+
+	"github.com/chronik/chronik/internal/client/admin/survey"
+)
 
 // checkStore reports the nodes that cannot use the object store.
 func (e *examination) checkStore() {
@@ -13,6 +17,8 @@ func (e *examination) checkStore() {
 		survey.StoreInDoubt: StoreInDoubt, survey.StoreDamaged: StoreDamaged, survey.RecordsLost: RecordsLost,
 		survey.SweepFails: SweepFails, survey.PointOld: PointOld, survey.RestoreUnfinished: Restoring,
 	}
+	first := make(map[Kind]*Finding)
+	var late []*Finding // what waits for the store
 	for _, p := range s.Problems {
 		f := Finding{
 			Kind: kinds[p.Kind], Node: &p.Node, What: p.What, Since: p.Since, Detail: p.Error, Meaning: p.Meaning, Remedy: p.Remedy,
@@ -32,6 +38,17 @@ func (e *examination) checkStore() {
 		case f.Kind == StoreFails:
 			f.Severity = Warning
 		}
-		e.add(f)
+		added := e.add(f)
+		switch f.Kind {
+		case StoreFails, StoreInDoubt: // the nodes share the store
+			e.blame(first[f.Kind], added, added.Headline()+" either")
+			first[f.Kind] = cmp.Or(first[f.Kind], added)
+		case StoreSlow, SweepFails, PointOld:
+			late = append(late, added)
+		default:
+		}
+	}
+	for _, f := range late {
+		e.blame(cmp.Or(first[StoreFails], first[StoreInDoubt]), f, f.Headline())
 	}
 }

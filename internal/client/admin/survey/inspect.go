@@ -22,16 +22,32 @@ var ErrNotAsked = errors.New("they are only asked about while there is a quorum,
 // Question returns what each node has to be asked for a verdict on health.
 func Question() nodeinfo.Request { return nodeinfo.Request{Machine: true, Stalls: true, Store: true} }
 
+// listenTimeout is a round trip to anywhere. It bounds the wait for the machine of a node that is down.
+const listenTimeout = 400 * time.Millisecond
+
+// Connections lead to the nodes. They are a *client.Cluster or a *Direct.
+type Connections interface {
+	Broker(node int32) kmsg.Requestor
+	Listens(ctx context.Context, address string) bool
+}
+
 // Inspect adds what a verdict on health needs beyond Take: each node's report, and the mirrors. timeout bounds each of the
 // two steps.
 func (s *State) Inspect(ctx context.Context, c *client.Cluster, timeout time.Duration) {
-	each, cancel := context.WithTimeout(ctx, timeout)
+	s.AddReports(ctx, c, timeout)
+	s.AddMirrors(ctx, c, timeout)
+}
+
+// AddReports asks each node that is up for its report, and calls AddListening.
+func (s *State) AddReports(ctx context.Context, c Connections, timeout time.Duration) {
+	s.AddListening(ctx, c)
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	var asking sync.WaitGroup
 	for i := range s.Nodes {
 		if n := &s.Nodes[i]; n.Serves() && s.Chronik {
 			asking.Go(func() {
-				if answer, err := Question().Send(each, c.Broker(n.ID)); err != nil {
+				if answer, err := Question().Send(ctx, c.Broker(n.ID)); err != nil {
 					n.State = Unreachable
 				} else {
 					n.Report = nodeinfo.ParseReport(answer)
@@ -41,7 +57,58 @@ func (s *State) Inspect(ctx context.Context, c *client.Cluster, timeout time.Dur
 	}
 	asking.Wait()
 	s.AddReported()
-	s.AddMirrors(ctx, c, timeout)
+}
+
+// AddListening tries the address of each node that is down. That tells a process that has ended from one that starts or hangs.
+func (s *State) AddListening(ctx context.Context, c Connections) {
+	ctx, cancel := context.WithTimeout(ctx, listenTimeout)
+	defer cancel()
+	var trying sync.WaitGroup
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; n.State == Down && n.Address != "" {
+			trying.Go(func() { n.Listens = c.Listens(ctx, n.Address) })
+		}
+	}
+	trying.Wait()
+}
+
+// FromReports returns the state that some reports describe. described has the full Layout, and silent are the nodes that
+// were asked in vain. The caller goes on with AddReported.
+func FromReports(described *nodeinfo.Report, reports []*nodeinfo.Report, silent []int32) *State {
+	l := described.Layout
+	s := &State{ID: l.ClusterID, Leader: -1, Chronik: true, Hidden: l.Hidden}
+	for _, n := range l.Nodes {
+		s.add(n.ID).State = Up
+		if slices.Contains(silent, n.ID) {
+			s.add(n.ID).State = Unreachable
+		}
+		if l.Quorum != nil {
+			s.add(n.ID).Role = client.RoleLearner
+		}
+	}
+	s.addRegistered(l.Nodes)
+	for _, r := range reports {
+		s.add(r.Node).Report = r
+	}
+	for _, t := range l.Topics {
+		for i, p := range t.Partitions {
+			s.Partitions = append(s.Partitions, Partition{
+				Name: model.TopicPartition{Topic: t.Name, Partition: model.Partition(i)}, Internal: t.Internal, Leader: p.Leader,
+				Replicas: p.Replicas, ISR: p.ISR, Lost: p.Lost, Adding: p.Adding, MinISR: t.MinISR, Refuses: p.UnderMinISR,
+			})
+		}
+	}
+	if q := l.Quorum; q != nil {
+		for _, id := range q.Voters { // a voter may never have registered
+			s.add(id).Role = client.RoleVoter
+		}
+		if described.Led && q.Leader >= 0 {
+			s.Leader, s.add(q.Leader).Role = q.Leader, client.RoleLeader
+		}
+	} else if described.Led {
+		s.QuorumErr = errors.New("the user lacks DESCRIBE on the cluster")
+	}
+	return s
 }
 
 // AddReported notes in the partitions what only the nodes' reports say. The metadata may be newer than a report.
@@ -93,7 +160,7 @@ func (s *State) AddMirrors(ctx context.Context, c *client.Cluster, timeout time.
 	if !slices.ContainsFunc(s.reports(), func(r *nodeinfo.Report) bool { return !r.Limited && !r.NoMirrors }) {
 		return
 	}
-	if s.Leader < 0 || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.State == Unreachable }) {
+	if s.Leader < 0 || s.Lost != nil || slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.State == Unreachable }) {
 		s.MirrorsErr = ErrNotAsked
 		return
 	}
@@ -122,8 +189,7 @@ func (s *State) Store() *Store { return StoreOf(s.reports()) }
 // ISR that has lost data like any other.
 type Shortfalls struct {
 	topics map[string][]nodeinfo.Partition
-	// Hidden counts the topics that the client may not describe, if it may describe the cluster.
-	Hidden int
+	layout *nodeinfo.Layout
 }
 
 // AskShortfalls asks a node. The result is nil from Kafka and from releases before 0.4.
@@ -136,7 +202,7 @@ func AskShortfalls(ctx context.Context, node kmsg.Requestor) (*Shortfalls, error
 	if r == nil || r.Layout == nil {
 		return nil, nil
 	}
-	s := &Shortfalls{topics: make(map[string][]nodeinfo.Partition), Hidden: r.Layout.Hidden}
+	s := &Shortfalls{topics: make(map[string][]nodeinfo.Partition), layout: r.Layout}
 	for _, t := range r.Layout.Topics {
 		s.topics[t.Name] = t.Partitions
 	}

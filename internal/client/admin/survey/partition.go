@@ -2,11 +2,14 @@ package survey
 
 import "slices"
 
-// Down lists the nodes that partitions cannot count on. Nodes that do not answer are among them even if the metadata has
-// them as up, because without a quorum nobody can fence them; but see TrustFencing.
+// QuorumLost reports whether the metadata is known to be unable to change.
+func (s *State) QuorumLost() bool { return s.Lost != nil || s.QuorumErr == nil && s.Leader < 0 }
+
+// Down lists the nodes that partitions cannot count on. An Unreachable node is among them only if the quorum is lost, so
+// that nobody can fence it. Otherwise the controller hears it, and it may serve other clients well.
 func (s *State) Down() []int32 {
-	trusted := s.TrustFencing && s.Lost == nil && (s.Leader >= 0 || s.QuorumErr != nil)
-	return s.IDs(func(n Node) bool { return n.State == Down || n.State == Unreachable && !trusted })
+	lost := s.QuorumLost()
+	return s.IDs(func(n Node) bool { return n.State == Down || n.State == Unreachable && lost })
 }
 
 // InSync returns the in-sync replicas that are not on nodes that are down.
@@ -35,7 +38,8 @@ func (p *Partition) UnderReplicated(down []int32) bool {
 	return len(p.InSync(down)) < len(p.Replicas)-len(p.Adding)
 }
 
-// HasQuorum reports whether the metadata quorum has a leader and a majority of its voters is up.
+// HasQuorum reports whether the quorum has a leader, and a majority of its voters has answered us. A plan that changes
+// the nodes demands that, which is more than a quorum that is not lost.
 func (s *State) HasQuorum() bool {
-	return s.Leader >= 0 && len(s.IDs(func(n Node) bool { return n.Votes() && n.State == Up })) > len(s.IDs(Node.Votes))/2
+	return s.Lost == nil && s.Leader >= 0 && len(s.IDs(func(n Node) bool { return n.Votes() && n.State == Up })) > len(s.IDs(Node.Votes))/2
 }

@@ -1,5 +1,8 @@
 // Package survey fetches a cluster's nodes, voters, partitions, object store and mirrors. Package health judges them.
 //
+// There are three ways to a State. Take uses a client's connections. Direct has its own, and also works without a quorum.
+// FromReports uses the reports that the console has fetched. A node or a question that fails is recorded as a fact.
+//
 // Only the functions that take a context send requests. A State is plain data in a fixed order, so that decisions based on
 // it can be tested without a cluster.
 package survey
@@ -34,8 +37,10 @@ type State struct {
 	// Leader is the leader of the metadata quorum, or -1 if there is none or QuorumErr is set.
 	Leader    int32
 	QuorumErr error
-	// Lost is set if the node that was asked has been without a quorum for longer than an election.
+	// Lost is set if the cluster has been without a quorum for longer than an election. Partitions may be stale or missing then.
 	Lost *client.NoQuorumError
+	// PartitionsErr is why the partitions' lost replicas or min.insync.replicas are not known.
+	PartitionsErr error
 	// Features has the finalized feature levels.
 	Features map[string]int16
 	// Chronik is set unless the cluster is Kafka, or a release before 0.4.
@@ -44,9 +49,6 @@ type State struct {
 	Hidden     int
 	Mirrors    []mirrorjob.MirrorStatus
 	MirrorsErr error
-	// TrustFencing says that an Unreachable node still serves its partitions while a controller could fence it. That is for
-	// those whose way to the nodes is not that of the clients, or who report a node's address by themselves.
-	TrustFencing bool
 }
 
 // Node is a broker, a member of the quorum, or both.
@@ -64,6 +66,12 @@ type Node struct {
 	Cordoned bool `json:"cordoned"`
 	// VersionMax is the highest metadata.version that it supports; 0 if it has not said.
 	VersionMax int16 `json:"metadata_version_max"`
+	// Version is the finalized metadata.version, as this node knows it.
+	Version int16 `json:"-"`
+	// Err is why a node that counted as up has not answered, if that is known.
+	Err error `json:"-"`
+	// Listens is set if the node is Down, and yet its address accepts connections.
+	Listens bool `json:"-"`
 	// Unheard is set for a voter from which the quorum's leader has not heard for SilenceMax.
 	Unheard bool `json:"-"`
 	// Report is its answer to Question, or nil.
@@ -79,6 +87,7 @@ func (n Node) Serves() bool { return n.State == Up && n.Address != "" }
 // Partition is a partition's leader and replicas.
 type Partition struct {
 	Name          model.TopicPartition
+	Internal      bool
 	Leader        int32 // -1: none
 	Replicas, ISR []int32
 	// Lost are the members of the ISR that may lack records. ISR leaves them out.

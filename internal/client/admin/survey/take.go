@@ -14,15 +14,21 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/release"
+	"github.com/chronik/chronik/internal/platform/retry"
 )
 
-// SilenceMax is for how long a member of the quorum may go without fetching. That is many missed heartbeats, in chronik and
-// in Kafka.
-const SilenceMax = 10 * time.Second
+const (
+	// SilenceMax is for how long a member of the quorum may go without fetching. That is many missed heartbeats, in chronik and
+	// in Kafka.
+	SilenceMax = 10 * time.Second
+	// doubtMax is how long a survey waits for a sign of life from a quorum that seems lost. It is several heartbeats.
+	doubtMax, doubtPoll = 2 * time.Second, 50 * time.Millisecond
+)
 
-// Take fetches the cluster's state. timeout bounds each step. Its goroutines end before it returns.
+// Take fetches the cluster's state over a client's connections. timeout bounds each step. Its goroutines end before it returns.
 func Take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State, error) {
 	s, err := take(ctx, c, timeout)
 	if err != nil {
@@ -38,35 +44,24 @@ func take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State
 	if err != nil {
 		return nil, fmt.Errorf("ask for the metadata: %w", err)
 	}
-	s := &State{ID: text(metadata.ClusterID), Leader: -1, Features: make(map[string]int16)}
-	for _, b := range metadata.Brokers {
-		n := s.add(b.NodeID)
-		n.Address, n.Rack, n.State = address(b.Host, b.Port), text(b.Rack), Unreachable
-	}
-	s.probeNodes(ctx, c, timeout)
+	s := probe(metadata, func(n *Node) (answer *kmsg.ApiVersionsResponse, err error) {
+		ctx, cancel := context.WithTimeout(ctx, timeout)
+		defer cancel()
+		for range 2 { // the first attempt may use a connection from before the node's restart
+			ask := kmsg.NewPtrApiVersionsRequest()
+			ask.ClientSoftwareName, ask.ClientSoftwareVersion = "chronik", release.Version
+			if answer, err = ask.RequestWith(ctx, c.Broker(n.ID)); err == nil {
+				break
+			}
+		}
+		return answer, err
+	})
 	up := s.IDs(Node.Serves)
 	if len(up) == 0 {
 		return nil, cmp.Or(ctx.Err(), errors.New("no node answers at the address that it advertises: check advertised.listeners"))
 	}
 	allAnswer := len(up) == len(s.Nodes)
-	if !allAnswer { // leaders may have changed while we waited
-		if metadata, err = kmsg.NewPtrMetadataRequest().RequestWith(ctx, c.Broker(up[0])); err != nil {
-			return nil, fmt.Errorf("ask node %d for the metadata: %w", up[0], err)
-		}
-	}
-	short, err := s.askShortfalls(ctx, c.Broker(up[0]), timeout)
-	if err != nil {
-		return nil, fmt.Errorf("ask node %d for lost replicas: %w", up[0], err)
-	}
-	s.addPartitions(metadata.Topics, short)
-	s.addFenced(ctx, c.Broker(up[0]))
-	asking, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
-	var q *client.Quorum
-	q, s.QuorumErr = client.QuorumAt(asking, c.Broker(up[0]))
-	if s.QuorumErr == nil {
-		s.AddQuorum(q)
-	}
+	s.complete(ctx, c.Broker(up[0]), metadata, timeout)
 	// This request goes to the node that the metadata names as the controller, which might be one that is down.
 	if s.HasQuorum() && allAnswer {
 		moving, err := c.Reassigning(ctx)
@@ -79,7 +74,62 @@ func take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State
 			p.Adding = moving[p.Name].AddingReplicas
 		}
 	}
-	return s, cmp.Or(s.addMinISR(ctx, c.Broker(up[0])), ctx.Err())
+	return s, cmp.Or(s.PartitionsErr, ctx.Err())
+}
+
+// complete adds what one node can say of the whole cluster, once all nodes have been probed.
+func (s *State) complete(ctx context.Context, node kmsg.Requestor, metadata *kmsg.MetadataResponse, timeout time.Duration) {
+	silent := slices.ContainsFunc(s.Nodes, func(n Node) bool { return n.State == Unreachable })
+	if silent && s.Lost == nil { // leaders may have changed while we waited
+		if newer, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, node); err == nil {
+			metadata = newer
+		} else if s.Lost = client.LostQuorum(ctx, node); s.Lost == nil {
+			s.PartitionsErr = fmt.Errorf("ask for the metadata again: %w", err)
+		}
+	}
+	short, err := s.askShortfalls(ctx, node, timeout)
+	s.addPartitions(metadata.Topics, short)
+	s.addFenced(ctx, node, short)
+	s.askQuorum(ctx, node, timeout)
+	if s.QuorumErr != nil && silent && s.Lost == nil { // this needs no ACL
+		s.Lost = client.LostQuorum(ctx, node)
+	}
+	s.PartitionsErr = cmp.Or(s.PartitionsErr, err, s.addMinISR(ctx, node))
+}
+
+// askQuorum describes the quorum, and finds out whether it is lost. A leader steps down only up to two session timeouts after
+// it has lost its majority. So if we reach no majority ourselves, askQuorum waits to see whether the leader still hears one.
+func (s *State) askQuorum(ctx context.Context, node kmsg.Requestor, timeout time.Duration) {
+	heard := make(map[int32]int64) // at the first answer
+	for began := time.Now(); ; {
+		asking, cancel := context.WithTimeout(ctx, timeout)
+		q, err := client.QuorumAt(asking, node)
+		cancel()
+		if s.QuorumErr = err; err != nil {
+			return
+		}
+		s.AddQuorum(q)
+		alive := 0
+		for _, v := range q.CurrentVoters {
+			before, known := heard[v.ReplicaID]
+			if !known {
+				heard[v.ReplicaID] = v.LastFetchTimestamp
+			}
+			if s.Node(v.ReplicaID).State == Up || known && v.LastFetchTimestamp > before {
+				alive++
+			}
+		}
+		if s.Lost != nil || s.Leader >= 0 && alive > len(q.CurrentVoters)/2 {
+			return
+		}
+		if time.Since(began) > doubtMax {
+			s.Lost = &client.NoQuorumError{Node: append(s.IDs(Node.Serves), s.Leader)[0], Voters: s.IDs(Node.Votes)}
+			return
+		}
+		if retry.Sleep(ctx, doubtPoll) != nil {
+			return
+		}
+	}
 }
 
 func text(s *string) string {
@@ -100,39 +150,39 @@ func (s *State) add(id int32) *Node {
 	return &s.Nodes[i]
 }
 
-// probeNodes sends ApiVersions to every node, to learn its feature levels and whether it answers.
-func (s *State) probeNodes(ctx context.Context, c *client.Cluster, timeout time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
-	defer cancel()
+// probe begins a State with the brokers of a Metadata response. It calls ask for all of them concurrently, to learn their
+// feature levels and whether they answer.
+func probe(metadata *kmsg.MetadataResponse, ask func(*Node) (*kmsg.ApiVersionsResponse, error)) *State {
+	s := &State{ID: text(metadata.ClusterID), Leader: -1, Features: make(map[string]int16)}
+	for _, b := range metadata.Brokers {
+		n := s.add(b.NodeID)
+		n.Address, n.Rack, n.State = address(b.Host, b.Port), text(b.Rack), Unreachable
+	}
 	answers := make([]*kmsg.ApiVersionsResponse, len(s.Nodes))
 	var asking sync.WaitGroup
-	for i, n := range s.Nodes {
-		asking.Go(func() {
-			for range 2 { // the first attempt may use a connection from before the node's restart
-				ask := kmsg.NewPtrApiVersionsRequest()
-				ask.ClientSoftwareName, ask.ClientSoftwareVersion = "chronik", release.Version
-				if answer, err := ask.RequestWith(ctx, c.Broker(n.ID)); err == nil {
-					answers[i] = answer
-					return
-				}
-			}
-		})
+	for i := range s.Nodes {
+		asking.Go(func() { answers[i], s.Nodes[i].Err = ask(&s.Nodes[i]) })
 	}
 	asking.Wait()
 	for i, answer := range answers {
-		if answer == nil {
+		n := &s.Nodes[i]
+		if n.Err != nil {
 			continue
 		}
-		s.Nodes[i].State = Up
+		n.State = Up
 		for _, f := range answer.SupportedFeatures {
 			if f.Name == MetadataVersion {
-				s.Nodes[i].VersionMax = f.MaxVersion
+				n.VersionMax = f.MaxVersion
 			}
 		}
 		for _, f := range answer.FinalizedFeatures { // a node may not have heard of an upgrade yet
 			s.Features[f.Name] = max(s.Features[f.Name], f.MaxVersionLevel)
+			if f.Name == MetadataVersion {
+				n.Version = f.MaxVersionLevel
+			}
 		}
 	}
+	return s
 }
 
 // askShortfalls returns nil for Kafka, which lacks the request before 2.8, and has no metadata.version then either.
@@ -143,17 +193,20 @@ func (s *State) askShortfalls(ctx context.Context, node kmsg.Requestor, timeout 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	short, err := AskShortfalls(ctx, node)
-	if short != nil {
-		s.Chronik, s.Hidden = true, short.Hidden
+	if err != nil {
+		return nil, fmt.Errorf("ask for lost replicas: %w", err)
 	}
-	return short, err
+	if short != nil {
+		s.Chronik, s.Hidden = true, short.layout.Hidden
+	}
+	return short, nil
 }
 
 func (s *State) addPartitions(topics []kmsg.MetadataResponseTopic, short *Shortfalls) {
 	for _, t := range topics {
 		for _, p := range t.Partitions {
 			name := model.TopicPartition{Topic: text(t.Topic), Partition: model.Partition(p.Partition)}
-			p := Partition{Name: name, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
+			p := Partition{Name: name, Internal: t.IsInternal, Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR}
 			if own := short.Of(name.Topic, int32(name.Partition)); own != nil {
 				p.Leader, p.Replicas, p.ISR, p.Lost = own.Leader, own.Replicas, own.ISR, own.Lost
 				p.Adding, p.Refuses = own.Adding, own.UnderMinISR
@@ -176,14 +229,28 @@ func (s *State) addPartitions(topics []kmsg.MetadataResponseTopic, short *Shortf
 	})
 }
 
-// addFenced adds the fenced brokers. Kafka before 4.0 does not report them; there they are known only through their replicas.
-func (s *State) addFenced(ctx context.Context, node kmsg.Requestor) {
+// addFenced adds the fenced brokers, including those that were fenced while we waited for them. Kafka before 4.0 does not
+// report them; there they are known only through their replicas.
+func (s *State) addFenced(ctx context.Context, node kmsg.Requestor, short *Shortfalls) {
+	if short != nil {
+		s.addRegistered(short.layout.Nodes)
+		return
+	}
 	ask := kmsg.NewPtrDescribeClusterRequest()
 	ask.IncludeFencedBrokers = true
 	if answer, err := ask.RequestWith(ctx, node); err == nil {
 		for _, b := range answer.Brokers {
-			n := s.add(b.NodeID)
-			n.Address, n.Rack = address(b.Host, b.Port), text(b.Rack)
+			s.addRegistered([]nodeinfo.Node{{ID: b.NodeID, Address: address(b.Host, b.Port), Rack: text(b.Rack), Fenced: b.IsFenced}})
+		}
+	}
+}
+
+func (s *State) addRegistered(nodes []nodeinfo.Node) {
+	for _, registered := range nodes {
+		n := s.add(registered.ID)
+		n.Address, n.Rack = registered.Address, registered.Rack
+		if registered.Fenced {
+			n.State = Down
 		}
 	}
 }

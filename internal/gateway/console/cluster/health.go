@@ -2,15 +2,12 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"strings"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/health"
-	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
-	"github.com/chronik/chronik/internal/kafka/model"
 )
 
 // finding is a health.Finding for the page. It is about a node, or about the partitions in a state, which the page counts
@@ -27,51 +24,16 @@ type finding struct {
 	// Error is the text of another program.
 	Error    string   `json:"error,omitempty"`
 	Commands []string `json:"commands"`
-}
-
-// state returns the view in the form that package health judges. It sends no request.
-func (v *view) state(nodes []*node) *survey.State {
-	l := v.described.Layout
-	s := &survey.State{Leader: -1, Chronik: true, Hidden: l.Hidden, TrustFencing: true}
-	switch {
-	case !v.described.Led:
-	case l.Quorum == nil:
-		s.QuorumErr = errors.New("the user lacks DESCRIBE on the cluster")
-	default:
-		s.Leader = l.Quorum.Leader
-	}
-	for _, n := range nodes {
-		judged := survey.Node{ID: n.ID, Address: n.Address, State: n.State}
-		if n.Role != nil {
-			judged.Role = *n.Role
-		}
-		for _, r := range v.reports {
-			if r.Node == n.ID {
-				judged.Report = r
-			}
-		}
-		s.Nodes = append(s.Nodes, judged)
-	}
-	for i := range l.Topics {
-		for index := range l.Topics[i].Partitions {
-			s.Partitions = append(s.Partitions, surveyed(&l.Topics[i], index))
-		}
-	}
-	s.AddReported()
-	return s
-}
-
-func surveyed(t *nodeinfo.Topic, i int) survey.Partition {
-	p := &t.Partitions[i]
-	return survey.Partition{
-		Name:   model.TopicPartition{Topic: t.Name, Partition: model.Partition(i)},
-		Leader: p.Leader, Replicas: p.Replicas, ISR: p.ISR, Lost: p.Lost, Adding: p.Adding, MinISR: t.MinISR, Refuses: p.UnderMinISR,
-	}
+	// These are as in health.Finding.
+	IfGone   string          `json:"if_gone,omitempty"`
+	CausedBy health.Kind     `json:"caused_by,omitempty"`
+	Effects  []health.Effect `json:"effects,omitempty"`
 }
 
 // askController adds what only the controller knows: which voters it hears, and the mirrors. A page does not wait for that
 // while a node is silent, which is a finding anyway.
-func (v *view) askController(ctx context.Context, c endpoint.Call, s *survey.State) {
+func (v *view) askController(ctx context.Context, c endpoint.Call) {
+	s := v.surveyed
 	if s.Leader >= 0 && len(v.Silent) == 0 {
 		asking, cancel := context.WithTimeout(ctx, nodeTimeout)
 		defer cancel()
@@ -84,9 +46,10 @@ func (v *view) askController(ctx context.Context, c endpoint.Call, s *survey.Sta
 	s.AddMirrors(ctx, c.Cluster, nodeTimeout)
 }
 
-// judge adds the verdict on a state to the overview.
-func (v *view) judge(o *overview, s *survey.State) {
-	verdict := health.Examine(s)
+// judge adds the verdict to the overview.
+func (v *view) judge(o *overview) {
+	v.surveyed.AddReported()
+	verdict := health.Examine(v.surveyed)
 	o.Status, o.Findings, o.Unchecked = verdict.Status, []finding{}, []string{}
 	for _, g := range verdict.Gaps {
 		o.Unchecked = append(o.Unchecked, g.What+": "+g.Why)
@@ -97,10 +60,17 @@ func (v *view) judge(o *overview, s *survey.State) {
 		count[f.Kind]++
 	}
 	for _, f := range verdict.Findings {
-		headline := f.Headline()
+		headline, advice := f.Headline(), f.Meaning+" "+f.Remedy
+		if f.Area == health.Nodes { // nodes that are down alike are shown once
+			headline = f.Reason
+		}
+		if f.Kind == health.NodeDown && len(f.Effects) > 0 { // they say what it means
+			advice = f.Remedy
+		}
 		shown := finding{
 			Kind: f.Kind, Area: f.Area, Status: f.Status, Node: f.Node, What: strings.ToUpper(headline[:1]) + headline[1:],
-			Since: known(nodeinfo.Since{Time: f.Since}), Advice: f.Meaning + " " + f.Remedy, Error: f.Detail, Commands: f.Commands,
+			Since: known(nodeinfo.Since{Time: f.Since}), Advice: advice, Error: f.Detail, Commands: f.Commands,
+			IfGone: f.IfGone, CausedBy: f.CausedBy, Effects: f.Effects,
 		}
 		switch st, tallied := states[f.Kind]; {
 		// Several findings each name their own partitions. The tally is of the metadata, which does not show a closed leader.

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 )
@@ -29,24 +28,23 @@ type node struct {
 func (v *view) nodes() []*node {
 	all := make(map[int32]*node)
 	of := func(id int32) *node {
-		if all[id] == nil { // a voter may never have registered
+		if all[id] == nil { // a replica's node may no longer be registered
 			all[id] = &node{ID: id, State: survey.Down}
 		}
 		return all[id]
 	}
-	for _, described := range v.described.Layout.Nodes {
-		n := of(described.ID)
-		switch n.Address, n.Rack, n.Cordoned = described.Address, described.Rack, described.Cordoned; {
-		case described.Fenced:
-			n.DownSince = known(described.Since)
-		case slices.Contains(v.Silent, n.ID):
-			n.State = survey.Unreachable
-		default:
-			n.State = survey.Up
+	for _, surveyed := range v.surveyed.Nodes {
+		n := of(surveyed.ID)
+		n.Address, n.Rack, n.State, n.DownSince = surveyed.Address, surveyed.Rack, surveyed.State, known(v.downSince[n.ID])
+		if surveyed.Role != "" {
+			n.Role = &surveyed.Role
+		}
+		if surveyed.Report != nil {
+			n.Machine = surveyed.Report.Machine
 		}
 	}
-	for _, r := range v.reports {
-		of(r.Node).Machine = r.Machine
+	for _, described := range v.described.Layout.Nodes {
+		of(described.ID).Cordoned = described.Cordoned
 	}
 	for _, p := range v.partitions {
 		if p.Leader != nil {
@@ -57,17 +55,6 @@ func (v *view) nodes() []*node {
 			if !slices.Contains(p.InSync, id) && !slices.Contains(p.Adding, id) {
 				of(id).OutOfSync++
 			}
-		}
-	}
-	if q := v.described.Layout.Quorum; q != nil {
-		for _, n := range all {
-			n.Role = new(client.RoleLearner)
-		}
-		for _, id := range q.Voters {
-			of(id).Role = new(client.RoleVoter)
-		}
-		if q.Leader >= 0 {
-			of(q.Leader).Role = new(client.RoleLeader)
 		}
 	}
 	return slices.SortedFunc(maps.Values(all), func(a, b *node) int { return cmp.Compare(a.ID, b.ID) })

@@ -65,9 +65,9 @@ func getOverview(ctx context.Context, c endpoint.Call) (*overview, error) {
 		return nil, err
 	}
 	o := v.overview()
-	s := v.state(o.Nodes)
-	v.askController(ctx, c, s)
-	v.judge(o, s)
+	v.surveyed.AddListening(ctx, c.Cluster)
+	v.askController(ctx, c)
+	v.judge(o)
 	return o, nil
 }
 

@@ -23,7 +23,7 @@ func healthy() (*responses, *nodeinfo.Layout, *nodeinfo.Partition) {
 func overviewOf(r *responses) *overview {
 	v := newView(r, r.own())
 	o := v.overview()
-	v.judge(o, v.state(o.Nodes))
+	v.judge(o)
 	return o
 }
 
@@ -54,7 +54,7 @@ func TestHealthStatus(t *testing.T) {
 	r.own().Stalls = stalls // it has joined since
 	f("healthy")
 	l.Nodes[2].Fenced, l.Nodes[2].Since.Time = true, 5
-	f("degraded; Node 3 is down, or cut off from the controller since 5; out-of-sync since 5")
+	f("degraded; Node 3 is down since 5; out-of-sync since 5")
 	p.ISR, p.OutOfSync.Time, p.Shrunk = []int32{2}, 3, 4
 	f("unavailable; under-min-isr since 4")
 	p.ISR, p.UnderMinISR, l.Topics[0].MinISR = []int32{2}, true, 0
@@ -62,12 +62,12 @@ func TestHealthStatus(t *testing.T) {
 	p.Leader, p.Offline.Time = -1, 7
 	f("unavailable; offline since 7")
 	r.Silent = []int32{2, 3} // but the controller hears them
-	f("degraded; Node 2 does not answer; Node 3 does not answer")
+	f("degraded; Nodes 2, 3 do not answer; Nodes 2, 3 do not answer")
 	r.Silent, r.own().Led = []int32{2, 3}, false
 	f("unavailable; The metadata quorum has no leader; no answer from nodes 2, 3 since 9; " +
-		"Node 2 does not answer; Node 3 does not answer; offline")
+		"Nodes 2, 3 do not answer; Nodes 2, 3 do not answer; offline")
 	l.Quorum.Voters = append(l.Quorum.Voters, 4)
-	f("degraded; Node 4 is down, or cut off from the controller")
+	f("degraded; Node 4 is down")
 	p.ISR, p.Lost = []int32{2, 1}, []int32{3}
 	f("degraded; Node 3 may have lost records of partition a-0; out-of-sync")
 	l.Quorum = nil // for a user without DESCRIBE on the cluster

@@ -11,6 +11,7 @@ import "github.com/chronik/chronik/internal/gateway/console/endpoint"
 func Routes() []endpoint.Route {
 	return []endpoint.Route{
 		endpoint.Get("overview", getOverview),
+		endpoint.Stream("doctor", runDoctor),
 		endpoint.Get("traffic", getTraffic),
 		endpoint.Get("partitions", getPartitions),
 		endpoint.Get("partitions/logs", getLogs),

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -31,6 +32,7 @@ const recentElection = time.Hour
 type view struct {
 	*responses
 	described  *nodeinfo.Report // the report that has the Layout
+	surveyed   *survey.State
 	down       []int32
 	downSince  map[int32]nodeinfo.Since
 	stalls     map[model.TopicPartition][]nodeinfo.Stall
@@ -54,35 +56,34 @@ type condition struct {
 	Since *nodeinfo.Since `json:"since"`
 }
 
-// newView builds a view. It counts a silent node as down only if there is no controller to fence it. Otherwise that node
-// may be serving its clients well, at an address that the console's node cannot reach.
+// newView builds a view.
 func newView(r *responses, described *nodeinfo.Report) *view {
-	v := &view{responses: r, described: described, downSince: make(map[int32]nodeinfo.Since), stalls: r.stalls()}
+	s := survey.FromReports(described, r.reports, r.Silent)
+	v := &view{responses: r, described: described, surveyed: s, down: s.Down(), downSince: make(map[int32]nodeinfo.Since), stalls: r.stalls()}
 	for _, n := range described.Layout.Nodes {
 		if n.Fenced {
-			v.down, v.downSince[n.ID] = append(v.down, n.ID), n.Since
-		} else if !described.Led && slices.Contains(r.Silent, n.ID) {
-			v.down = append(v.down, n.ID)
+			v.downSince[n.ID] = n.Since
 		}
 	}
 	var internal []partition
+	rest := s.Partitions // in the layout's order
 	for _, t := range described.Layout.Topics {
 		for i := range t.Partitions {
-			if p := v.describe(&t, i); t.Internal {
+			if p := v.describe(&t, i, &rest[i]); t.Internal {
 				internal = append(internal, p)
 			} else {
 				v.partitions = append(v.partitions, p)
 			}
 		}
+		rest = rest[len(t.Partitions):]
 	}
 	v.partitions = append(v.partitions, internal...)
 	return v
 }
 
 // describe returns partition i of a topic, with its states and since when they hold.
-func (v *view) describe(t *nodeinfo.Topic, i int) partition {
+func (v *view) describe(t *nodeinfo.Topic, i int, s *survey.Partition) partition {
 	p := &t.Partitions[i]
-	s := surveyed(t, i)
 	out := partition{
 		Topic: t.Name, Partition: int32(i), Replicas: nonNil(p.Replicas), InSync: nonNil(s.InSync(v.down)),
 		Adding: p.Adding, Removing: p.Removing, States: []condition{},

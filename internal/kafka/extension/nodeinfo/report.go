@@ -1,5 +1,7 @@
 package nodeinfo
 
+import "github.com/chronik/chronik/internal/platform/host"
+
 // Report is one node's answer. It names no topic or group that the client may not describe.
 type Report struct {
 	Node int32 `json:"node"`
@@ -22,6 +24,9 @@ type Report struct {
 	Changes []Change `json:"changes,omitempty"` // the newest first
 	Stalls  []Stall  `json:"stalls,omitempty"`
 	Store   *Store   `json:"store,omitempty"`
+
+	// Host also needs DESCRIBE_CONFIGS on the cluster. Releases before 0.6 have it only on their admin listeners.
+	Host *host.Page `json:"host,omitempty"`
 
 	Connections *Connections        `json:"connections,omitempty"`
 	DeadLetters []DeadLetterProblem `json:"dead_letters,omitempty"`
@@ -67,6 +72,8 @@ type Machine struct {
 	Version string `json:"version"`
 	Started int64  `json:"started"`
 	Disks   []Disk `json:"disks"`
+	// StartedBy is empty from releases before 0.6.
+	StartedBy Starter `json:"started_by,omitempty"`
 	// Unopened counts the replicas whose logs cannot be opened.
 	Unopened int `json:"unopened"`
 	// Journal is nil if the node does not use one.

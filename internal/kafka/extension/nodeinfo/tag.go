@@ -26,6 +26,8 @@ type Request struct {
 	Traffic bool `json:"traffic,omitempty"`
 	Stalls  bool `json:"stalls,omitempty"`
 	Store   bool `json:"store,omitempty"`
+	// Host asks for the facts that the doctor checks.
+	Host bool `json:"host,omitempty"`
 	// Connections asks who is connected.
 	Connections *ConnectionQuery `json:"connections,omitempty"`
 	// DeadLetters asks which share groups' dead letters are not written.

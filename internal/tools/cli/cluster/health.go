@@ -22,8 +22,8 @@ const healthDescription = `Query every node, and report whether the cluster serv
   4     unavailable  the metadata quorum or a partition has no leader, a partition is below
                      min.insync.replicas, or its leader's disk is full
 
-Each fault comes with its remedy. What could not be checked, for lack of rights or on an older
-node, is listed as "not checked". chronik doctor shows the same findings, and also looks for risks.
+Each fault comes with its effects and its remedy. What could not be checked, for lack of rights or
+on an older node, is listed as "not checked". chronik doctor shows these faults too, and adds risks.
 
 Exit code 2 is a usage error. --watch prints every change until Ctrl+C, and then exits
 with the code of the last status.

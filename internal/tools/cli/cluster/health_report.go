@@ -2,10 +2,11 @@ package cluster
 
 import (
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/health"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -29,19 +30,42 @@ type healthReport struct {
 	Findings  []health.Finding `json:"findings"`
 	Unchecked []string         `json:"unchecked"`
 	Store     *survey.Store    `json:"store,omitempty"`
+
+	verdict    health.Verdict
+	quorumLost bool
+}
+
+// inspect surveys the cluster for a verdict. Without a quorum the usual client may not connect, so it then asks each node directly.
+func inspect(ctx context.Context, env *cli.Env) (*survey.State, error) {
+	c, s, err := Survey(ctx, env)
+	if err == nil {
+		s.Inspect(ctx, c, env.Timeout())
+		return s, nil
+	}
+	if o, invalid := env.Options(); invalid == nil && errors.As(err, new(*client.NoQuorumError)) {
+		if d, failed := survey.TakeDirect(ctx, o); failed == nil {
+			defer d.Close()
+			if d.QuorumLost() { // otherwise it has just come back, and the mirrors would go unchecked
+				d.AddReports(ctx, d, env.Timeout())
+				return d.State, nil
+			}
+		}
+	}
+	return nil, err
 }
 
 // checkHealth surveys the cluster once.
 func checkHealth(ctx context.Context, env *cli.Env, skip []health.Area) healthReport {
 	var v health.Verdict
-	c, s, err := Survey(ctx, env)
+	s, err := inspect(ctx, env)
 	if err != nil {
 		s, v = &survey.State{Leader: -1}, health.Unreached(err)
 	} else {
-		s.Inspect(ctx, c, env.Timeout())
 		v = health.Examine(s, skip...)
 	}
-	for _, f := range v.Findings {
+	for i := range v.Findings {
+		f := &v.Findings[i]
+		f.IfGone = env.Suggest(f.IfGone)
 		for i, command := range f.Commands {
 			f.Commands[i] = env.Suggest(command)
 		}
@@ -54,7 +78,7 @@ func checkHealth(ctx context.Context, env *cli.Env, skip []health.Area) healthRe
 		UnderReplicated: s.Names(func(p *survey.Partition) bool { return p.UnderReplicated(down) }),
 		Stalled:         s.Names(func(p *survey.Partition) bool { return len(p.Stalled) > 0 }),
 		Lost:            s.Names(func(p *survey.Partition) bool { return len(p.Lost) > 0 }),
-		Findings:        v.Findings, Unchecked: v.Unchecked(), Store: s.Store(),
+		Findings:        v.Findings, Unchecked: v.Unchecked(), Store: s.Store(), verdict: v, quorumLost: s.QuorumLost(),
 	}
 }
 
@@ -78,50 +102,51 @@ func (r healthReport) essence() string {
 
 // counts continues the status in the first line.
 func (r healthReport) counts() string {
+	up := fmt.Sprintf(": %d of %d nodes up", r.Nodes-len(r.NodesDown), r.Nodes)
 	switch {
-	case r.Nodes > 0:
-		return fmt.Sprintf(": %d of %d nodes up, %d of %d partitions in sync",
-			r.Nodes-len(r.NodesDown), r.Nodes, r.Partitions-len(r.UnderReplicated), r.Partitions)
-	case r.Status == health.Unavailable: // see health.Unreached
-		return ": the metadata quorum is lost"
+	case r.Nodes == 0:
+		return ""
+	case r.quorumLost:
+		return up
+	case r.verdict.Served == r.Partitions && len(r.UnderReplicated) == 0:
+		return fmt.Sprintf("%s, %d of %[2]d partitions in sync", up, r.Partitions)
 	}
-	return ""
+	return fmt.Sprintf("%s, %d of %d partitions served", up, r.verdict.Served, r.Partitions)
 }
 
-// describe adds the reasons, the notices and what was not checked. With advice, each has its remedy below it.
+// describe adds each cause with its effects, and what was not checked. With advice, each has its remedy below it.
 func (r healthReport) describe(p *cli.Page, advice bool) {
-	advise := func(of func(health.Finding) bool) {
-		var lines []string
-		for _, f := range r.Findings {
-			if !advice || !of(f) {
-				continue
-			}
-			own := []string{f.Meaning + " " + f.Remedy}
-			for _, command := range f.Commands {
-				own = append(own, "  "+command)
-			}
-			for _, line := range own {
-				if !slices.Contains(lines, line) {
-					lines = append(lines, line)
-					p.Line("    %s", line)
-				}
-			}
+	for _, f := range r.verdict.Causes() {
+		switch {
+		case f.Status != health.Healthy:
+			p.Line("  %s", f.Reason)
+		case f.Severity == health.Note:
+			p.Line("note: %s", f.Reason)
+		default:
+			p.Line("%s: %s", cli.Warn("warning"), f.Reason)
 		}
-	}
-	for _, reason := range r.Reasons {
-		p.Line("  %s", reason)
-		advise(func(f health.Finding) bool { return f.Reason == reason })
-	}
-	for _, notice := range r.Findings {
-		if notice.Status != health.Healthy {
+		for _, effect := range f.Effects {
+			p.Line("    - %s", effect.What)
+		}
+		if !advice {
 			continue
 		}
-		if notice.Severity == health.Note {
-			p.Line("note: %s", notice.Reason)
-		} else {
-			p.Line("%s: %s", cli.Warn("warning"), notice.Reason)
+		if len(f.Effects) == 0 || f.Kind != health.NodeDown { // its effects say what it means
+			p.Line("    %s", f.Meaning)
 		}
-		advise(func(f health.Finding) bool { return f.Reason == notice.Reason })
+		p.Line("    %s", f.Remedy)
+		for _, command := range f.Commands {
+			p.Line("      %s", command)
+		}
+		if f.IfGone != "" {
+			p.Line("    Only if node %d is gone for good:", *f.Node)
+			p.Line("      %s", f.IfGone)
+		}
+	}
+	for _, g := range r.verdict.Gaps {
+		if g.Vital {
+			p.Line("  %s could not be checked: %s", g.What, g.Why)
+		}
 	}
 	for _, gap := range r.Unchecked {
 		p.Line("%s: %s", cli.Warn("not checked"), gap)

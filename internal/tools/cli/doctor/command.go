@@ -9,14 +9,15 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronik/chronik/internal/client/admin/doctor"
+	"github.com/chronik/chronik/internal/client/admin/doctor/gather"
+	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/tools/cli"
-	"github.com/chronik/chronik/internal/tools/doctor"
-	"github.com/chronik/chronik/internal/tools/doctor/gather"
 )
 
 const description = `Probe each node, and check the cluster, its settings and its hosts. Each finding says
-what it means and how to fix it, and causes come before their effects. Nothing is changed
+what it means and how to fix it, and lists the effects that it has. Nothing is changed
 or written in the cluster.
 
 Hosts, elections and clients are checked through chronik's admin listeners. If those are
@@ -85,7 +86,7 @@ func (f *flags) examine(ctx context.Context, env *cli.Env, local bool) (none doc
 	progress := env.Progress("Examining", 0)
 	defer progress.Done()
 	if local {
-		page, err := gather.Directory(ctx, vfs.OS(), f.dir)
+		page, err := describeDirectory(ctx, vfs.OS(), f.dir)
 		if err != nil {
 			return none, cli.Usagef("--dir: %w", err)
 		}
@@ -95,18 +96,15 @@ func (f *flags) examine(ctx context.Context, env *cli.Env, local bool) (none doc
 	if err != nil {
 		return none, err
 	}
-	admin := func(ctx context.Context, n *doctor.Node, path string, into any) error {
-		host, _, _ := net.SplitHostPort(n.Address) // valid, since the node was reached at this address
-		return env.AdminOf(ctx, cli.KnownNode{ID: n.ID, Host: host, Settings: n.Settings}, path, into)
+	hosts := func(ctx context.Context, n *doctor.Node, into *host.Page) error {
+		name, _, _ := net.SplitHostPort(n.Address) // valid, since the node was reached at this address
+		return env.AdminOf(ctx, cli.KnownNode{ID: n.ID, Host: name, Settings: n.Settings}, host.Path, into)
 	}
-	facts := gather.Cluster(ctx, options, admin)
-	gather.Consumers(ctx, options, facts, f.skip)
-	if !doctor.Skips(f.skip, doctor.WritesName) {
-		gather.Watch(ctx, facts, admin)
-	}
-	report := doctor.Examine(facts, f.skip)
+	report := gather.Examine(ctx, gather.Options{Client: options, Skip: f.skip, Hosts: hosts})
 	for _, c := range report.Checks {
-		for _, finding := range c.Findings {
+		for i := range c.Findings {
+			finding := &c.Findings[i]
+			finding.IfGone = env.Suggest(finding.IfGone)
 			for i, command := range finding.Commands {
 				if !strings.HasPrefix(command, "chronik doctor --dir") && !strings.HasPrefix(command, "chronik profile") {
 					finding.Commands[i] = env.Suggest(command)

@@ -5,9 +5,9 @@ import (
 	"io"
 	"strings"
 
+	"github.com/chronik/chronik/internal/client/admin/doctor"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
-	"github.com/chronik/chronik/internal/tools/doctor"
 )
 
 // printNagios prints the report as a Nagios plugin, and returns the plugin's exit code. A failure of doctor itself is UNKNOWN.
@@ -35,8 +35,8 @@ func nagiosText(r *doctor.Report) string {
 		lines[0] += fmt.Sprintf(" %s=%d", s, r.Count(s))
 	}
 	for _, e := range all {
-		line := fmt.Sprintf("%s %s: %s. %s %s", e.Status, strings.Join(e.Checks, ", "), strings.TrimRight(e.Headline(), ".?"),
-			e.Meaning, e.Remedy)
+		line := fmt.Sprintf("%s %s: %s. %s %s", e.Status, strings.Join(e.Checks, ", "),
+			strings.Join(append([]string{strings.TrimRight(e.Headline(), ".?")}, e.Effects...), "; "), e.Meaning, e.Remedy)
 		for _, command := range e.Commands {
 			line += " [" + command + "]"
 		}

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/chronik/chronik/internal/client/admin/doctor"
 	"github.com/chronik/chronik/internal/tools/cli"
-	"github.com/chronik/chronik/internal/tools/doctor"
 )
 
 func worstFirst() []doctor.Status {
@@ -48,9 +48,16 @@ func describe(p *cli.Page, r *doctor.Report) {
 		} else {
 			p.Line("  %s (%s)", e.Meaning, strings.Join(e.Checks, ", "))
 		}
+		for _, effect := range e.Effects {
+			p.Line("  - %s", effect)
+		}
 		p.Line("  %s", e.Remedy)
 		for _, command := range e.Commands {
 			p.Line("    %s", command)
+		}
+		if e.IfGone != "" {
+			p.Line("  Only if node %d is gone for good:", e.Nodes[0])
+			p.Line("    %s", e.IfGone)
 		}
 		p.Line("")
 	}

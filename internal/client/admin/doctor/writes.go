@@ -1,0 +1,140 @@
+package doctor
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chronik/chronik/internal/platform/host"
+)
+
+// WritesName names the check for which nodes are read twice, WatchTime apart.
+const WritesName = "host.writes"
+
+// WatchTime is several times as long as the pause that one checkpoint or one slow fsync causes.
+const WatchTime = 5 * time.Second
+
+const (
+	// Appends may be delayed for delayedPercentMax of the time, which bursts do not reach. A shortage of CPU delays them too,
+	// so unexplainedPercentMax applies where no disk is seen at its limit.
+	delayedPercentMax, unexplainedPercentMax = 33, 75
+	// journalVersion is the metadata.version from which log directories have a journal.
+	journalVersion = 32
+	// replicasMany is the number of replicas from which their fsyncs can use up what an ordinary cloud volume allows.
+	replicasMany = 100
+
+	// overflowRecent is how long an overflow is reported: several of the checkpoints whose lag causes one.
+	overflowRecent = 5 * time.Minute
+
+	showDiskLoad = "iostat -dxm 5"
+)
+
+// NeedsWatching reports whether appends were delayed so lately that a second reading of the node has to say how much.
+func (n *Node) NeedsWatching() bool {
+	return n.HostErr == nil && n.Host.Commits != nil && n.Host.Time.Sub(n.Host.Commits.LastDelayed) < WatchTime
+}
+
+// canStartJournal reports whether raising metadata.version would give the node a journal.
+func (n *Node) canStartJournal() bool {
+	return n.Version < journalVersion && n.VersionMax >= journalVersion && n.Host.Commits != nil
+}
+
+// checkWrites reports disks whose write rate makes producers wait, and what wastes that rate.
+func checkWrites(f *Facts, out *findings) {
+	replicas := replicasByNode(f)
+	eachHost(f, out, func(n *Node, out *findings) {
+		if n.Host.Commits == nil {
+			// Not unchecked: that would change the exit code for a healthy cluster of the previous release.
+			out.add(Finding{
+				Status: Note, What: "its release does not report how long appends wait for the disk",
+				Meaning: "A disk at its limit is not found.", Remedy: "Compare the disk's load with its limits:", Commands: run(showDiskLoad),
+			})
+			return
+		}
+		if n.NeedsWatching() {
+			checkDelays(n, out)
+		}
+		checkOverflows(&n.Host, out)
+		if n.canStartJournal() && replicas[n.ID] >= replicasMany {
+			out.add(Finding{
+				Status: Note, What: fmt.Sprintf("%d or more replicas, and no journal before metadata.version %d", replicasMany, journalVersion),
+				Meaning:  "Each partition needs fsyncs of its own, which takes many times the disk writes.",
+				Remedy:   "Raise metadata.version once you trust the release. No node can go back afterwards.",
+				Commands: run("chronik cluster upgrade"),
+			})
+		}
+	})
+}
+
+// checkOverflows reports a journal that has lately had no room.
+func checkOverflows(p *host.Page, out *findings) {
+	j := p.Commits.Journal
+	if j == nil || p.Time.Sub(j.LastOverflow) > overflowRecent {
+		return
+	}
+	out.add(Finding{
+		Status: Warning,
+		What: fmt.Sprintf("the journal had no room %s ago (for %d appends since the node started)",
+			p.Time.Sub(j.LastOverflow).Round(time.Second), j.Overflows),
+		Meaning: "The disk is too slow for the load. Without room each partition needs fsyncs of its own, and producers wait longer.",
+		Remedy:  "Give the volume more IOPS or throughput, or add disks or nodes. This shows its load:", Commands: run(showDiskLoad),
+	})
+}
+
+// replicasByNode counts the replicas of each node, without those of internal topics, which every cluster has.
+func replicasByNode(f *Facts) map[int32]int {
+	replicas := make(map[int32]int)
+	for _, t := range f.Topics {
+		if strings.HasPrefix(t.Name, "__") {
+			continue
+		}
+		for _, p := range t.Partitions {
+			for _, id := range p.Replicas {
+				replicas[id]++
+			}
+		}
+	}
+	return replicas
+}
+
+// checkDelays compares the two readings of a node. Group commit keeps any disk busy, so that counts only if appends wait long.
+func checkDelays(n *Node, out *findings) {
+	const again = "Run doctor again."
+	if n.LaterErr != nil {
+		out.unchecked("appends are delayed, and "+host.Path+" was not read a second time: "+n.LaterErr.Error(), again)
+		return
+	}
+	before, after, span := n.Host.Commits, n.Later.Commits, n.Later.Time.Sub(n.Host.Time)
+	if after == nil || after.Delayed < before.Delayed || span <= 0 {
+		out.unchecked("it restarted, or its clock was set, while its writes were measured", again)
+		return
+	}
+	delayed, percent := after.Delayed-before.Delayed, min(100, 100*(after.DelayedFor-before.DelayedFor)/span)
+	if delayed == 0 || percent <= delayedPercentMax {
+		return
+	}
+	loads, wait := diskLoads(&n.Host, &n.Later), (after.Waited-before.Waited)/time.Duration(delayed)
+	finding := Finding{
+		Status: Warning, What: "the disk's write rate is the limit", Meaning: "Producers wait as long, and more load makes it worse.",
+		Commands: run(showDiskLoad),
+	}
+	switch {
+	case slices.ContainsFunc(loads, diskLoad.atCgroupLimit):
+		finding.Remedy = "Raise the cgroup's limit (io.max, IOWriteIOPSMax= in systemd, --device-write-iops in Docker), or add nodes."
+	case slices.ContainsFunc(loads, diskLoad.alwaysBusy):
+		finding.Remedy = "Give the volume more IOPS or throughput, whichever these figures reach, or add disks or nodes."
+	case percent > unexplainedPercentMax:
+		finding.What = "writes are held up"
+		finding.Remedy = "Look for a limit of the volume or of a cgroup around the node's, and for a shortage of CPU."
+	default:
+		return
+	}
+	finding.What += fmt.Sprintf(": for %d%% of the last %s, appends waited %s for their fsync; %s",
+		percent, span.Round(time.Second), wait.Round(time.Millisecond), describeLoads(loads, &n.Host, &n.Later))
+	if n.canStartJournal() {
+		finding.Remedy += fmt.Sprintf(" With metadata.version %d, a journal lets all partitions share their fsyncs.", journalVersion)
+		finding.Commands = append(finding.Commands, run("chronik cluster upgrade")...)
+	}
+	out.add(finding)
+}
