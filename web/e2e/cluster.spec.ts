@@ -128,7 +128,9 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
     const before = Date.now();
     await cluster.kill(other);
     await expect(finding(page, "")).toHaveText([
-      new RegExp(`^Node ${other} is down.*2 of its 3 voters.*1 partition is unavailable.*clicks-.*3 partitions .* still served.*Start node`),
+      new RegExp(
+        `^Node ${other} is down.*2 of its 3 voters.*1 partition is unavailable.*clicks-.*3 partitions .* still served.*Start node`,
+      ),
     ]);
     await expect(health).not.toContainText("systemctl");
     await expect(region(page, "Elections")).toContainText(`Node ${other} went down`);
@@ -140,7 +142,9 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
     expect(time).toBeGreaterThanOrEqual(before);
     expect(time).toBeLessThanOrEqual(opened);
     await page.getByRole("navigation").getByRole("link", { name: "Doctor" }).click();
-    await expect(region(page, "Critical")).toContainText(new RegExp(`Node ${other}: down.*1 partition is unavailable.*Start node ${other}`));
+    await expect(region(page, "Critical")).toContainText(
+      new RegExp(`Node ${other}: down.*1 partition is unavailable.*Start node ${other}`),
+    );
     await expect(region(page, "Not checked")).toContainText(`Node ${other}: not reached`);
     await screenshots(page, "doctor-down");
     await page.goBack();

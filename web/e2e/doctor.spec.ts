@@ -25,14 +25,17 @@ test("the doctor finds a risk that health does not, and its command ends it", as
 test("the doctor shows the step that it is in", async ({ page, cluster }) => {
   const step = { what: "Asking the nodes", done: 1, total: 4 };
   // The stream stays open after its first line, as it does while a node hangs.
-  await page.addInitScript((line) => {
-    const real = window.fetch;
-    window.fetch = async (address, init) => {
-      const response = await real(address, init);
-      if (!String(address).endsWith("api/doctor")) return response;
-      return new Response(new ReadableStream({ start: (lines) => lines.enqueue(new TextEncoder().encode(line)) }), response);
-    };
-  }, `${JSON.stringify({ step })}\n`);
+  await page.addInitScript(
+    (line) => {
+      const real = window.fetch;
+      window.fetch = async (address, init) => {
+        const response = await real(address, init);
+        if (!String(address).endsWith("api/doctor")) return response;
+        return new Response(new ReadableStream({ start: (lines) => lines.enqueue(new TextEncoder().encode(line)) }), response);
+      };
+    },
+    `${JSON.stringify({ step })}\n`,
+  );
   await page.goto(cluster.url("/doctor"));
   await expect(page.getByRole("main")).toContainText("Asking the nodes…");
   await expect(page.getByRole("meter", { name: "Progress" })).toHaveAttribute("aria-valuenow", "25");

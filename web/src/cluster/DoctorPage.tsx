@@ -61,7 +61,14 @@ export function DoctorPage() {
             <Group key={status} title={title} findings={result.findings.filter((finding) => finding.status === status)} />
           ))}
           <Card title="Checks">
-            <Table id="checks" empty="No check has run." label="Checks" columns={columns} rows={result.checks} rowKey={(check) => check.name} />
+            <Table
+              id="checks"
+              empty="No check has run."
+              label="Checks"
+              columns={columns}
+              rows={result.checks}
+              rowKey={(check) => check.name}
+            />
           </Card>
         </>
       )}
@@ -84,8 +91,8 @@ function Summary({ result: { time, findings, checks } }: { result: Result }) {
   const unchecked = checks.filter((check) => check.status === "unchecked").length;
   return (
     <Notice tone={has("critical") > 0 ? "bad" : problems + unchecked > 0 ? "warn" : "good"}>
-      <strong>{problems > 0 ? `The doctor has found ${plural(problems, "problem")}.` : "The doctor has found no problem."}</strong>{" "}
-      It ran {plural(checks.length, "check")} at <Time ms={time} />
+      <strong>{problems > 0 ? `The doctor has found ${plural(problems, "problem")}.` : "The doctor has found no problem."}</strong> It ran{" "}
+      {plural(checks.length, "check")} at <Time ms={time} />
       {unchecked > 0 && `, and could not complete ${unchecked} of them`}.
     </Notice>
   );
