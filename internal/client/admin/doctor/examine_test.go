@@ -252,9 +252,13 @@ func TestEffectsAreShownWithTheirCause(t *testing.T) {
 				got = append(got, fmt.Sprint(e.Status, " ", e.Checks[0], " ", len(e.Effects)))
 			}
 		}
-		replication := r.Checks[slices.IndexFunc(r.Checks, func(c Result) bool { return c.Name == replicationName })]
-		if text := strings.Join(got, ", "); text != want || replication.Status < Warning {
-			t.Errorf("got %s, want %s, and cluster.replication is %s", text, want, replication.Status)
+		if text := strings.Join(got, ", "); text != want {
+			t.Errorf("got %s, want %s", text, want)
+		}
+		if !slices.ContainsFunc(r.Checks, func(c Result) bool {
+			return (c.Name == replicationName || c.Name == leadersName) && c.Status >= Warning
+		}) {
+			t.Errorf("the effects do not count for their checks: %v", r)
 		}
 	}
 	dies := func(f *Facts) { f.Nodes[2].State, f.Nodes[2].Unheard = survey.Down, true }
@@ -265,6 +269,11 @@ func TestEffectsAreShownWithTheirCause(t *testing.T) {
 		f.Nodes[2].Host.Directories[0].Full, f.Nodes[2].Report.Machine.Disks = true, []nodeinfo.Disk{{Full: true}}
 		f.Partitions[0].Stalled = []int32{3}
 	}
+	f("", "critical cluster.storage 1", func(f *Facts) {
+		f.Nodes[0].Report.Machine.Alarms = []nodeinfo.Alarm{{Kind: nodeinfo.DamagedReplica, Topic: "t", Closed: true}}
+		f.Nodes[0].Probe.Failed = []string{"t-0 (KAFKA_STORAGE_ERROR)"}
+		f.AddReported()
+	})
 	f("", "critical host.space 2", fills)
 	f("host", "critical cluster.replication 0, warning cluster.replication 0", fills)
 }

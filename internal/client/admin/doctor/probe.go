@@ -3,8 +3,13 @@ package doctor
 import (
 	"fmt"
 	"net"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/client/admin/health"
+	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/loopback"
 )
 
@@ -75,6 +80,7 @@ func checkProbes(f *Facts, out *findings) {
 			finding.What = "no answer for the partitions that it leads: " + n.Probe.Err.Error()
 		case len(n.Probe.Failed) > 0:
 			finding.What = "it leads but does not serve " + some("partition", n.Probe.Failed)
+			finding.cause = f.damageBehind(&n)
 		case n.Probe.Took > probeSlow:
 			finding.Status, finding.What = Warning, "the answer for its partitions took "+n.Probe.Took.Round(time.Millisecond).String()
 		default:
@@ -86,4 +92,20 @@ func checkProbes(f *Facts, out *findings) {
 		}
 		out.add(finding, n.ID)
 	}
+}
+
+// damageBehind returns the Reason of a node's damaged replica, if the probe has failed only where no leader is left. The
+// metadata keeps a damaged leader that no other replica can replace.
+func (f *Facts) damageBehind(n *Node) string {
+	offline := make(map[string]bool)
+	for _, name := range f.Names(func(p *survey.Partition) bool { return p.Leader < 0 }) {
+		offline[name] = true
+	}
+	other := slices.ContainsFunc(n.Probe.Failed, func(failed string) bool { return !offline[strings.Fields(failed)[0]] })
+	for _, found := range f.verdict.Findings {
+		if !other && found.Kind == health.Kind(nodeinfo.DamagedReplica) && *found.Node == n.ID {
+			return found.Reason
+		}
+	}
+	return ""
 }
