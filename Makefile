@@ -59,7 +59,7 @@ RUFF := .cache/ruff-$(RUFF_VERSION)/bin/ruff
 
 .DEFAULT_GOAL := help
 .PHONY: help build release packages test race structure lint format web web-check console screenshots interop acceptance \
-	faults fuzz crash sim model plants explore nightly apis extensions metrics settings clean
+	faults fuzz crash sim model plants explore nightly apis extensions metrics dashboard settings clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' 'FNR == 1 { print (NR == 1 ? "Build and test" : "\nMeasure") } \
@@ -181,6 +181,9 @@ extensions: ## regenerate docs/reference/extensions.md from the table of tagged 
 
 metrics: ## regenerate docs/reference/metrics.md from the list of metrics
 	go test ./internal/node/metrics -run '^TestMetricsDoc' -count=1 -args -update
+
+dashboard: ## regenerate monitoring/dashboard.json from test/dashboard
+	go run ./test/dashboard monitoring/dashboard.json
 
 settings: ## regenerate docs/reference/settings.md from the tables of settings
 	go test ./internal/node/config -run '^TestSettingsDoc' -count=1 -args -update

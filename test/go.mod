@@ -13,6 +13,7 @@ require (
 	github.com/IBM/sarama v1.62.0
 	github.com/chronik/chronik v0.0.0
 	github.com/google/pprof v0.0.0-20261207092506-5fc685c84086
+	github.com/grafana/grafana-foundation-sdk/go v0.0.22
 	github.com/hanwen/go-fuse/v2 v2.12.1
 	github.com/jcmturner/gokrb5/v8 v8.4.4
 	github.com/klauspost/compress v1.21.0
