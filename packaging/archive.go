@@ -45,7 +45,8 @@ func (r *release) writeChart() error {
 			files[i].data = chartVersions.ReplaceAll(f.data, []byte("$1: "+r.version))
 		}
 	}
-	data, err := tarGzip(below("chronik", files), r.time)
+	// The templates read the dashboard and the alert rules from there.
+	data, err := tarGzip(below("chronik", files, below("monitoring", r.monitoring)), r.time)
 	if err != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ type release struct {
 	scratch    string // removed at the end
 	debian     debian
 	manuals    []file // man pages and completions, with paths relative to /usr/share
-	monitoring []file // Prometheus rules and example configuration
+	monitoring []file // alert rules, dashboard and example configuration
 }
 
 func main() {

@@ -1,4 +1,4 @@
-# docs/deploy/kubernetes.md explains these values.
+# docs/deploy/kubernetes.md explains these values, and docs/operate/monitoring.md those for Prometheus and Grafana.
 image:
   # Required: where you have pushed the image.
   repository: ""
@@ -58,6 +58,18 @@ serviceMonitor:
   labels: {}
   # Additional fields of the endpoint, such as interval or authorization.
   endpoint: {}
+# chronik's alert rules, for the Prometheus Operator. They cover all clusters, so one release for each Prometheus is enough.
+prometheusRule:
+  enabled: false
+  # The labels by which your Prometheus selects PrometheusRules.
+  labels: {}
+# chronik's dashboard, in a ConfigMap for Grafana's sidecar. It shows all clusters, so one release for each Grafana is enough.
+dashboard:
+  enabled: false
+  # The labels by which the sidecar selects ConfigMaps. Empty: grafana_dashboard: "1".
+  labels: {}
+  # Annotations of the ConfigMap, such as the one that names a folder.
+  annotations: {}
 
 # Lines of server.properties, such as num.partitions: 6. A change causes a rolling restart.
 settings: {}

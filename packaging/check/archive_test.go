@@ -15,6 +15,7 @@ func TestArchiveHasProgramsManualsAndLicences(t *testing.T) {
 		Run(t, "bash", "-ec", `. "$0/share/bash-completion/completions/$1"; complete -p "$1"`, dir, program)
 	}
 	Contains(t, Read(t, dir+"/share/chronik/monitoring/alerts.yml"), "ChronikNodeDown")
+	Contains(t, Read(t, dir+"/share/chronik/monitoring/dashboard.json"), `"uid": "chronik"`)
 	Contains(t, Read(t, dir+"/share/doc/chronik/third-party-licences"), "go.etcd.io/raft")
 	Contains(t, Read(t, Released(t, ForHost+".cdx.json")), "pkg:golang/go.etcd.io/raft")
 	Contains(t, Read(t, Released(t, ForHost+".cdx.json")), "pkg:npm/preact@")

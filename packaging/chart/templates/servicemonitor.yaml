@@ -6,6 +6,8 @@
   "serverName" (printf "%s-0.%s" (include "chronik.name" $) (include "chronik.domain" $))) }}
 {{- end }}
 # Only the headless Service has the port admin, and it also lists the pods that are not ready.
+# The Operator labels the targets with that Service's name as job, and with namespace. The dashboard and the alert rules
+# tell clusters apart by these two.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:

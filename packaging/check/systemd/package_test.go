@@ -45,6 +45,7 @@ func TestDebIsInstalledUpgradedAndRemoved(t *testing.T) {
 		t.Error(complaints)
 	}
 	m.prints("ChronikNodeDown", "cat /usr/share/chronik/monitoring/alerts.yml")
+	m.prints("Nodes serving", "cat /usr/share/chronik/monitoring/dashboard.json")
 	m.shell("dpkg --purge chronik; test ! -e /etc/chronik")
 	m.isRemoved()
 }

@@ -3,6 +3,7 @@ sasl: {secretName: admin}
 external: {type: NodePort}
 rackLabel: topology.kubernetes.io/zone
 serviceMonitor: {enabled: true}
+dashboard: {enabled: true}
 # As OpenShift assigns them.
 podSecurityContext: {runAsUser: 1000680000, runAsGroup: 0, fsGroup: 1000680000}
 apply:
