@@ -109,6 +109,7 @@ func suites() []suite {
 		{name: "assignors", install: toolchain.InstallKafka, run: decisions.RunAssignors, stage: ownNodes, nightly: true},
 		{name: "bring", install: dropin.Install, run: dropin.Run, stage: ownNodes, nightly: true},
 		{name: "pages", install: manual.InstallPages, run: manual.RunPages, stage: ownNodes},
+		{name: "monitoring", install: monitoring.InstallPrometheus, run: monitoring.RunOwnDashboard, stage: ownNodes},
 		{name: "dashboards", install: monitoring.InstallPrometheus, run: monitoring.RunDashboards, stage: ownNodes, nightly: true},
 		{name: "moves", install: toolchain.InstallKafkaAndKcat, run: operations.RunMoves, stage: ownNodes, nightly: true},
 		{name: "membership", install: toolchain.InstallKafkaAndKcat, run: operations.RunMembership, stage: ownNodes, nightly: true},

@@ -99,8 +99,9 @@ func (w *monitoredCluster) checks() {
 		c.NoError(errors.Join(w.Node(1).Kill(), w.Node(2).Kill()))
 		w.raises(c, "ChronikClusterDown")
 	})
-	// This is last: it takes a while, and some panels show only what has happened in the last minute.
+	// These are last: they take a while, and some panels show only what has happened in the last minute.
 	w.Check("promtool passes the example and the alerts", promtoolPasses)
+	w.Check("the example, unchanged, scrapes chronik-server dev", scrapesDev)
 }
 
 // startLoad writes and reads in rounds. The group commits before it reads, so it stays a round behind.

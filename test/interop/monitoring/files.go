@@ -25,7 +25,7 @@ type grafanaPanel struct {
 	Panels  []grafanaPanel // of a collapsed row
 }
 
-type grafanaTarget struct{ Expr string }
+type grafanaTarget struct{ Expr, LegendFormat string }
 
 // queryingPanels returns the panels that have an expression, also those inside of rows.
 func queryingPanels(panels []grafanaPanel) (all []grafanaPanel) {

@@ -38,8 +38,10 @@ func (s panelSeries) selector(job string) string {
 	if job == "reporter" {
 		metric = cmp.Or(s.reporterMetric, metric)
 	}
-	matchers := `namespace!="", container="kafka", strimzi_io_cluster="chronik", strimzi_io_name="chronik-kafka", ` +
-		`kubernetes_pod_name=~"chronik-.+"`
+	matchers := `namespace!="", container="kafka", strimzi_io_cluster="chronik", strimzi_io_name="chronik-kafka"`
+	if s.dashboard != "Kafka Exporter" { // its series are of the whole cluster
+		matchers += `, kubernetes_pod_name=~"chronik-.+"`
+	}
 	for label := range strings.FieldsSeq(s.labels) {
 		matchers += ", " + label + `!=""`
 	}

@@ -3,12 +3,14 @@ package monitoring
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -43,23 +45,35 @@ func namings() []string { return []string{"jmx", "strimzi", "reporter"} }
 // prometheus is the address of a running Prometheus.
 type prometheus string
 
-// startPrometheus has admin listeners scraped every second. Its jobs are copies of the example's,
-// so that the labels that users are given are those that are tested.
-func startPrometheus(c *harness.Check, programs *cluster.Cluster, admins []string, jobs ...string) prometheus {
+// startPrometheus has admin listeners scraped by one job for each naming.
+func startPrometheus(c *harness.Check, programs *cluster.Cluster, admins []string, namings ...string) prometheus {
+	var jobs string
+	for _, names := range namings {
+		jobs += exampleJob(c, admins, "job_name: chronik", "job_name: "+names, "[strimzi]", "["+names+"]")
+	}
+	return startJobs(c, programs, jobs)
+}
+
+// exampleJob is the job of monitoring/prometheus.yml with other targets, and with pairs of texts replaced. So the
+// labels that users are given are those that are tested.
+func exampleJob(c *harness.Check, admins []string, replaced ...string) string {
 	_, job, _ := strings.Cut(c.ReadFile(monitoringFile(c.Tools, "prometheus.yml")), "scrape_configs:\n")
 	const targets = `"localhost:19092", "localhost:19093", "localhost:19094"`
 	c.Matches(job, `targets: \[`+targets+`\]`)
-	config := fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [%q]\nscrape_configs:\n",
-		monitoringFile(c.Tools, "alerts.yml"))
-	for _, names := range jobs {
-		config += strings.NewReplacer("job_name: chronik", "job_name: "+names, "[strimzi]", "["+names+"]",
-			targets, `"`+strings.Join(admins, `", "`)+`"`).Replace(job)
-	}
-	dir := filepath.Join(programs.Dir, "prometheus-"+strings.Join(jobs, "-"))
-	file, addr := dir+".yml", c.FreeAddress("127.0.0.1")
-	c.WriteFile(file, config)
+	return strings.NewReplacer(append(replaced, targets, `"`+strings.Join(admins, `", "`)+`"`)...).Replace(job)
+}
+
+// startJobs starts a Prometheus that has the alert rules, and scrapes every second.
+func startJobs(c *harness.Check, programs *cluster.Cluster, jobs string) prometheus {
+	config := fmt.Sprintf("global: {scrape_interval: 1s, evaluation_interval: 1s}\nrule_files: [%q]\nscrape_configs:\n%s",
+		monitoringFile(c.Tools, "alerts.yml"), jobs)
+	return startConfigured(c, programs, c.WriteFile(filepath.Join(programs.Dir, fmt.Sprint("prometheus", len(programs.Nodes), ".yml")), config))
+}
+
+func startConfigured(c *harness.Check, programs *cluster.Cluster, file string) prometheus {
+	addr := c.FreeAddress("127.0.0.1")
 	server := programs.AddProgram(addr, nil, filepath.Join(c.Tools.Prometheus, "prometheus"), "--config.file", file,
-		"--web.listen-address", addr, "--storage.tsdb.path", dir)
+		"--web.listen-address", addr, "--storage.tsdb.path", fmt.Sprint("samples", len(programs.Nodes)))
 	c.NoError(server.Start())
 	return prometheus(addr)
 }
@@ -86,16 +100,39 @@ func (p prometheus) get(ctx context.Context, path string, data any) error {
 	return err
 }
 
-// query returns the labels of each series of an expression.
-func (p prometheus) query(ctx context.Context, expression string) (series []map[string]string, err error) {
+// sample is the present value of a series.
+type sample struct {
+	labels map[string]string
+	value  float64
+}
+
+// query returns the series of an expression.
+func (p prometheus) query(ctx context.Context, expression string) (series []sample, err error) {
 	var data struct {
-		Result []struct{ Metric map[string]string }
+		Result []struct {
+			Metric map[string]string
+			Value  [2]any // the time, and the value as text
+		}
 	}
-	err = p.get(ctx, "query?query="+url.QueryEscape(expression), &data)
+	if err := p.get(ctx, "query?query="+url.QueryEscape(expression), &data); err != nil {
+		return nil, err
+	}
 	for _, r := range data.Result {
-		series = append(series, r.Metric)
+		value, err := strconv.ParseFloat(fmt.Sprint(r.Value[1]), 64)
+		if err != nil {
+			return nil, err
+		}
+		series = append(series, sample{r.Metric, value})
 	}
-	return series, err
+	return series, nil
+}
+
+// awaits waits until an expression has a series, for as long as a busy machine may need.
+func (p prometheus) awaits(c *harness.Check, expression string) {
+	c.Within(harness.SettleTimeout, 200*time.Millisecond, func() error {
+		series, err := p.query(c.Ctx, expression)
+		return errors.Join(err, harness.ErrorUnless(len(series) > 0, "no series of %s", expression))
+	})
 }
 
 // finds waits until an expression has a series in each of the jobs.
@@ -106,7 +143,7 @@ func (p prometheus) finds(c *harness.Check, expression string, jobs ...string) {
 			return err
 		}
 		for _, job := range jobs {
-			if !slices.ContainsFunc(series, func(labels map[string]string) bool { return labels["job"] == job }) {
+			if !slices.ContainsFunc(series, func(s sample) bool { return s.labels["job"] == job }) {
 				return fmt.Errorf("names=%s has no series of %s", job, expression)
 			}
 		}

@@ -27,7 +27,12 @@ var (
 
 // fill replaces the variables that it knows.
 func (v variableValues) fill(template string) string {
-	return variableUse.ReplaceAllStringFunc(template, func(use string) string { return cmp.Or(v[strings.Trim(use, "${}")], use) })
+	return variableUse.ReplaceAllStringFunc(template, func(use string) string {
+		if value, known := v[strings.Trim(use, "${}")]; known {
+			return value
+		}
+		return use
+	})
 }
 
 // choose fills the menus by their own queries. It takes "All" where there is that, else the first entry.
@@ -67,10 +72,10 @@ func (p prometheus) menu(ctx context.Context, v grafanaVariable, values variable
 		return nil, err
 	}
 	var entries []string
-	for _, labels := range series {
-		entry := labelsText(labels)
+	for _, s := range series {
+		entry := labelsText(s.labels)
 		if label := query[3]; label != "" {
-			entry = labels[label]
+			entry = s.labels[label]
 		}
 		if match := pattern.FindStringSubmatch(entry); match != nil {
 			entries = append(entries, match[len(match)-1])

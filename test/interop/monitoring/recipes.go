@@ -1,0 +1,64 @@
+package monitoring
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+
+	"github.com/chronik/chronik/internal/tools/nodes"
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/command"
+	"github.com/chronik/chronik/internal/tools/setup"
+	"github.com/chronik/chronik/test/interop/harness"
+)
+
+// startSecured takes the steps of docs/operate/monitoring.md for three nodes of "chronik-server init".
+func startSecured(c *harness.Check, programs *cluster.Cluster) prometheus {
+	var above []int
+	for _, port := range []setup.Port{setup.SSLPort, setup.ClusterPort, setup.SASLPort} {
+		for i := range cluster.Size {
+			above = append(above, int(port)+i)
+		}
+	}
+	port, err := nodes.FreePort(above[1:]...)
+	c.NoError(err)
+	dir := filepath.Join(programs.Dir, "secure")
+	c.Exec(command.Line{Args: []string{c.ServerPath(), "init", "--dir", dir, "--nodes", "3", "--kafka-port", strconv.Itoa(port)}})
+	for i := range cluster.Size {
+		file := filepath.Join(dir, fmt.Sprint("node", i+1), setup.ServerFile)
+		c.NoError(programs.AddProgram(harness.LocalAddress(port+i), nil, c.ServerPath(), "--config", file).Start())
+	}
+	config := filepath.Join(dir, setup.PrometheusFile)
+	c.WriteFile(filepath.Join(filepath.Dir(config), "alerts.yml"), c.ReadFile(monitoringFile(c.Tools, "alerts.yml")))
+	return startConfigured(c, programs, config)
+}
+
+// showsSecured also covers the default names of the metrics, and targets without a namespace.
+func (p prometheus) showsSecured(c *harness.Check) {
+	p.awaits(c, "sum(up) == 3 and count(up) == 3")
+	var rules struct{ Groups []struct{ Name string } }
+	c.NoError(p.get(c.Ctx, "rules", &rules))
+	c.Equal("groups of rules", rules.Groups, "[{chronik}]")
+	p.open(c, "chronik", "").showsFixed(c, map[string]lines{
+		"Active controllers": {"": exactly(1)}, "Nodes serving": {"": exactly(3)}, "Nodes not scraped": {"": exactly(0)},
+		"Under-replicated": {"": exactly(0)},
+	})
+}
+
+// scrapesDev runs in namespaces of its own, because the example names the default ports.
+func scrapesDev(c *harness.Check) {
+	dir, err := os.MkdirTemp("", "chronik-dev-")
+	c.NoError(err)
+	defer os.RemoveAll(dir)
+	const script = `cd "$1" && ip link set lo up || exit
+		"$2" dev &
+		"$3/prometheus" --config.file "$4" --web.listen-address localhost:9090 &
+		for _ in $(seq 120); do
+			"$3/promtool" query instant http://localhost:9090 'sum(up)' | grep '=> 3 ' && exit
+			sleep 1
+		done
+		exit 1`
+	c.Exec(command.Line{Args: []string{"unshare", "--net", "--pid", "--fork", "--kill-child", "sh", "-c", script, "sh",
+		dir, c.ServerPath(), c.Tools.Prometheus, monitoringFile(c.Tools, "prometheus.yml")}})
+}
