@@ -52,7 +52,7 @@ linters:
     generated: lax
     rules:
       # Programs print.
-      - path: ^(cmd|test)/
+      - path: ^(cmd|examples|test)/
         linters: [forbidigo]
       # A test that cannot close something fails elsewhere; its helpers take what they may
       # need, and it may look at the very error that it caused.

@@ -3,6 +3,7 @@
 GOLANGCI_LINT_VERSION := v2.15.0
 ACTIONLINT_VERSION := v1.7.12
 RUFF_VERSION := 0.17.8
+MYPY_VERSION := 2.5.0
 GOVULNCHECK_VERSION := v1.11.0
 
 # How long each fuzz target runs, and how often the crash test kills the broker.
@@ -56,6 +57,7 @@ LONG ?=
 
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 RUFF := .cache/ruff-$(RUFF_VERSION)/bin/ruff
+MYPY := .cache/mypy-$(MYPY_VERSION)/bin/mypy
 
 .DEFAULT_GOAL := help
 .PHONY: help build release packages test race structure lint format web web-check console screenshots interop acceptance \
@@ -82,16 +84,19 @@ race: ## run the tests with the race detector: PACKAGES=folder
 	CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
 
 format: ## format the sources
-	gofmt -w chroniktest cmd internal packaging test
+	gofmt -w chroniktest cmd examples internal packaging test
 
 structure: ## check formatting, layers, sizes and links
-	@unformatted=$$(gofmt -l chroniktest cmd internal packaging test); [ -z "$$unformatted" ] || { echo "not formatted: $$unformatted"; exit 1; }
+	@unformatted=$$(gofmt -l chroniktest cmd examples internal packaging test); [ -z "$$unformatted" ] || { echo "not formatted: $$unformatted"; exit 1; }
 	go test ./internal/testkit/archtest
 
-lint: structure $(LINT) $(RUFF) ## check the sources and the workflow (golangci-lint, ruff and actionlint, pinned; installed on first use)
-	$(LINT) run ./... ./test/...
+lint: structure $(LINT) $(RUFF) $(MYPY) ## check the sources and the workflow (golangci-lint, ruff, mypy and actionlint, pinned; installed on first use)
+	$(LINT) run ./... ./test/... ./examples/go/...
 	cd packaging && CGO_ENABLED=0 GOFLAGS=-trimpath ../$(LINT) run ./...
 	$(RUFF) check --no-cache --isolated --select E4,E9,F packaging test
+	$(RUFF) check --no-cache examples/python
+	$(RUFF) format --no-cache --diff examples/python
+	$(MYPY) --strict --cache-dir .cache/mypy examples/python
 	GOFLAGS=-trimpath go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
 
 $(LINT):
@@ -102,6 +107,12 @@ $(LINT):
 $(RUFF):
 	python3 -m venv .cache/ruff-$(RUFF_VERSION)
 	.cache/ruff-$(RUFF_VERSION)/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION)
+
+# mypy reads the types of the examples' libraries.
+$(MYPY): examples/python/requirements.txt
+	python3 -m venv .cache/mypy-$(MYPY_VERSION)
+	.cache/mypy-$(MYPY_VERSION)/bin/pip install --quiet --disable-pip-version-check --no-compile mypy==$(MYPY_VERSION) -r $<
+	touch $@
 
 .PHONY: vulncheck
 vulncheck: ## look for known vulnerabilities in Go and in the three modules' dependencies: ARGS="-db URL"
@@ -117,8 +128,9 @@ $(NODE_MODULES): web/package-lock.json
 web: $(NODE_MODULES) ## build the console's files from web/ into internal/gateway/console/dist (needs Node)
 	cd web && npm run build
 
-web-check: $(NODE_MODULES) ## check the sources in web/, and that internal/gateway/console/dist was built from them
+web-check: $(NODE_MODULES) ## check the sources in web/ and examples/node, and that internal/gateway/console/dist was built from them
 	cd web && npm run check
+	cd examples/node && ../../web/node_modules/.bin/biome check --error-on-warnings --config-path ../../web *.ts
 	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && cp -R internal/gateway/console/dist "$$before" && $(MAKE) -s web && \
 	{ diff -rq "$$before/dist" internal/gateway/console/dist || { echo 'internal/gateway/console/dist was out of date, and is now rebuilt: commit it'; exit 1; }; }
 

@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/test/interop/decisions"
 	"github.com/chronik/chronik/test/interop/differential"
 	"github.com/chronik/chronik/test/interop/dropin"
+	"github.com/chronik/chronik/test/interop/examples"
 	"github.com/chronik/chronik/test/interop/groups"
 	"github.com/chronik/chronik/test/interop/harness"
 	"github.com/chronik/chronik/test/interop/harness/sites"
@@ -89,6 +90,7 @@ func suites() []suite {
 		{name: "retries-outage", install: groups.Install, run: groups.RunLongOutage, stage: ownNodes, nightly: true},
 		{name: "shares", install: groups.Install, run: groups.RunShares, stage: ownNodes, nightly: true},
 		{name: "security", install: security.Install, run: security.Run, stage: ownNodes},
+		{name: "examples", install: examples.Install, run: examples.Run, stage: ownNodes},
 		{name: "kerberos", install: security.InstallKerberos, run: security.RunKerberos, stage: ownNodes},
 		{name: "apply", install: toolchain.InstallKafka, run: apply.Run, stage: ownNodes},
 		{name: "tenants", install: toolchain.InstallNothing, run: tenants.Run, stage: ownNodes},

@@ -29,7 +29,7 @@ func layers() [][]string {
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "flaghelp kubernetes nodes setup", "bench cli localcluster"),
 		folder("testkit", "inprocess lazygc logtest minio require", "kafkadir", "archtest brokertest modeltest sim sweep virtual", "explore"),
-		[][]string{{"chroniktest", "cmd", "packaging", "test"}},
+		[][]string{{"chroniktest", "cmd", "examples", "packaging", "test"}},
 	)
 }
 
@@ -65,12 +65,13 @@ func restrictions() []Restriction {
 		},
 		{Imports: []string{ours}, In: []string{"packaging", "internal/testkit/archtest", "internal/testkit/sim/mistakes"},
 			Why: "it works on the sources, and must not depend on them"},
+		{Imports: []string{modulePath}, In: []string{"examples"}, Why: "users copy an example out of the repository"},
 		{Imports: []string{"go.etcd.io/raft/v3"}, Except: []string{"internal/metadata/quorum"}, Why: "the rest knows images, not Raft"},
 		{Imports: []string{"github.com/spf13/cobra"}, Except: []string{"cmd", "internal/tools/cli"}, Why: "commands are thin"},
 		{
 			Imports: []string{"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm"},
 			Except: []string{"internal/client", "internal/gateway", "internal/mirror", "internal/tools", "internal/testkit/brokertest",
-				"internal/testkit/modeltest", "internal/testkit/sweep", "internal/testkit/virtual", "chroniktest", "packaging/check", "test"},
+				"internal/testkit/modeltest", "internal/testkit/sweep", "internal/testkit/virtual", "chroniktest", "examples", "packaging/check", "test"},
 			Why: "a broker is a client only of a mirror's source",
 		},
 		{

@@ -38,7 +38,7 @@ func RunGoTest(s *harness.Suite) {
 		defer os.RemoveAll(module)
 		c.WriteFile(filepath.Join(module, "go.mod"), fmt.Sprintf(userModule, userSarama, root))
 		c.WriteFile(filepath.Join(module, "go.sum"), c.ReadFile(filepath.Join(root, "test", "go.sum")))
-		c.NoError(os.CopyFS(filepath.Join(module, "examples"), os.DirFS(filepath.Join(root, "test", "examples"))))
+		c.NoError(os.CopyFS(filepath.Join(module, "embedding"), os.DirFS(filepath.Join(root, "test", "embedding"))))
 		for _, name := range []string{"example_test.go", "standin_test.go"} {
 			c.WriteFile(filepath.Join(module, name), c.ReadFile(filepath.Join(root, "chroniktest", name)))
 		}

@@ -1,0 +1,21 @@
+// Prints orders until Ctrl+C.
+import { Consumer, stringDeserializers } from "@platformatic/kafka";
+import { settings } from "./connection.js";
+
+const consumer = new Consumer({
+  ...settings(),
+  groupId: "shop",
+  deserializers: stringDeserializers,
+  autocommit: false,
+  maxWaitTime: 500,
+});
+try {
+  const records = await consumer.consume({ topics: ["orders"], mode: "committed", fallbackMode: "earliest" });
+  process.on("SIGINT", () => records.close());
+  for await (const record of records) {
+    console.log(record.key, record.value);
+    await record.commit();
+  }
+} finally {
+  await consumer.close(true);
+}

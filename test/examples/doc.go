@@ -1,3 +1,0 @@
-// Package examples shows chroniktest with sarama and kafka-go. These tests are not beside chroniktest, whose users
-// would otherwise inherit our versions of both clients.
-package examples

@@ -1,0 +1,67 @@
+package examples
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+const checkout = "../../.."
+
+func read(t *testing.T, path ...string) string {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join(path...))
+	require.NoError(t, err)
+	return string(text)
+}
+
+func TestReadmeGivesTheCommandsThatAreRun(t *testing.T) {
+	readme := read(t, checkout, "examples", "README.md")
+	commands := []string{avroProducer, avroConsumer, worker, exactlyOnce}
+	for _, f := range folders() {
+		commands = append(commands, f.install, f.producer, f.consumer)
+	}
+	for _, c := range commands {
+		if !strings.Contains(readme, "`"+c+"`") {
+			t.Errorf("examples/README.md lacks `%s`", c)
+		}
+	}
+}
+
+// A block of code quotes the file that the line before it links to. Only go-tests.md has other code, which has its own suite.
+func TestTheManualQuotesTheExamples(t *testing.T) {
+	block := regexp.MustCompile("(.*)\n\n```(?:python|java|ts|go)\n((?s:.*?))```")
+	link := regexp.MustCompile(`\]\((\.\./\.\./examples/[^)]+)\)`)
+	indentation := regexp.MustCompile(`(?m)^[ \t]+`)
+	pages, err := filepath.Glob(filepath.Join(checkout, "docs", "applications", "*.md"))
+	require.NoError(t, err)
+	quotes := 0
+	for _, page := range append(pages, filepath.Join(checkout, "docs", firstApplication)) {
+		if filepath.Base(page) == "go-tests.md" {
+			continue
+		}
+		for _, found := range block.FindAllStringSubmatch(read(t, page), -1) {
+			quotes++
+			target, code := link.FindStringSubmatch(found[1]), found[2]
+			if target == nil {
+				t.Errorf("%s: no link to an example in %q", page, found[1])
+				continue
+			}
+			// The excerpt may be less indented than the file, but all its lines by the same amount.
+			source, quoted := read(t, filepath.Dir(page), target[1]), false
+			for _, indent := range append(indentation.FindAllString(source, -1), "") {
+				quoted = quoted || strings.Contains("\n"+source, "\n"+regexp.MustCompile(`(?m)^(.)`).ReplaceAllString(code, indent+"$1"))
+			}
+			if !quoted {
+				t.Errorf("%s: %s does not have these lines:\n%s", page, target[1], code)
+			}
+		}
+	}
+	if quotes == 0 {
+		t.Error("the manual quotes no example")
+	}
+}
