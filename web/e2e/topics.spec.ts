@@ -67,6 +67,7 @@ test("a topic's settings show the rules of its policy", async ({ page, cluster }
   await page.goto(cluster.url(`/changes?changes.filter=${prefix}`));
   await expect(row(page, "retention.ms.max")).toContainText("to 30 d");
   await expect(row(page, "segment.bytes").getByTitle("20971520")).toHaveText("20 MiB");
+  await expect(row(page, "Topic created")).toContainText("retention.ms=no limit");
   await screenshots(page, "changes-units");
 });
 

@@ -35,13 +35,25 @@ const labels = new Map([
   ["new", "to"],
 ]);
 
-/** Shows an old or new value in the unit of its setting, policy rule or quota. The node may have added " (default)". */
-function Changed({ of = "", text }: { of?: string; text: string }) {
-  const value = text.replace(/ \(default\)$/, "");
+/** Shows a fact, with units for settings, policy rules and quotas. `subject` is the one whose old or new value it may be. */
+function Value({ fact: { name, value }, subject }: { fact: Fact; subject?: string }) {
+  if (name === "settings") {
+    // The parts come in threes: other text, the name of a numeric setting, and its value.
+    const parts = value.split(/(?<=^| )([a-z0-9.]+)=(-?\d+)(?= |$)/);
+    return (
+      <>
+        {parts.map((part, i) =>
+          i % 3 === 2 ? <Amount key={i} name={parts[i - 1]} value={part} /> : <Text key={i} value={i % 3 === 1 ? `${part}=` : part} />,
+        )}
+      </>
+    );
+  }
+  if (!subject || !labels.has(name)) return <Text value={value} />;
+  const plain = value.replace(/ \(default\)$/, "");
   return (
     <>
-      <Amount name={of.replace(/\.(min|max|allowed)$/, "")} value={value} />
-      {text.slice(value.length)}
+      <Amount name={subject.replace(/\.(min|max|allowed)$/, "")} value={plain} />
+      {value.slice(plain.length)}
     </>
   );
 }
@@ -51,11 +63,10 @@ function Details({ facts }: { facts: Fact[] }) {
   return (
     <div class="cluster-details">
       {facts.map(
-        ({ name, value }) =>
-          value && (
-            <span key={name}>
-              <span class="hint">{labels.get(name) ?? name.replaceAll("_", " ")}</span>{" "}
-              {labels.has(name) ? <Changed of={subject} text={value} /> : <Text value={value} />}{" "}
+        (fact) =>
+          fact.value && (
+            <span key={fact.name}>
+              <span class="hint">{labels.get(fact.name) ?? fact.name.replaceAll("_", " ")}</span> <Value fact={fact} subject={subject} />{" "}
             </span>
           ),
       )}

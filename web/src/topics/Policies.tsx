@@ -31,11 +31,12 @@ export function Policies({ topic }: { topic: string }) {
   if (!found.error && !found.data?.policies.length) return null;
   return (
     <Card title="Policies">
-      <p class="muted">A change that violates one of these rules, or makes a violation worse, is refused. chronik policy changes them.</p>
+      <p class="muted">A change that violates one of these rules, or makes a violation worse, is refused. <code>chronik policy</code> changes them.</p>
       <Loaded of={found}>
         {({ policies }) => (
           <Table<Row>
             id="policies"
+            stacked
             label="Policies"
             rows={policies.flatMap((policy) => Object.entries(policy.rules).map(([rule, bound]) => ({ policy, rule, bound })))}
             rowKey={(row) => `${row.policy.prefix} ${row.rule}`}

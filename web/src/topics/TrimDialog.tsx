@@ -82,6 +82,9 @@ export function TrimDialog({ topic: { name, id }, onClose }: { topic: Target; on
         {(data) => <Plan {...data} />}
       </Preview>
       {possible && <NameConfirmation value={typed} onChange={(text) => confirm({ plan, typed: text })} />}
+      {plan && plan.offsets > 0 && (
+        <Table id="trim" label="Partitions to trim" rows={plan.partitions} rowKey={(p) => p.partition} columns={columns} empty="" />
+      )}
     </FormDialog>
   );
 }
@@ -110,7 +113,6 @@ function Plan({ offsets, withheld, partitions, compacted, denied, erasure, ...re
       {compacted && <Notice tone="warn">The topic is compacted: keys without a later record lose their value.</Notice>}
       {held}
       {erasure && <Notice>{erasure}</Notice>}
-      <Table id="trim" label="Partitions to trim" rows={partitions} rowKey={(p) => p.partition} columns={columns} empty="" />
     </>
   );
 }
@@ -158,7 +160,7 @@ function UnreadBy({ unread_by = [], more_groups }: TrimmedPartition) {
 const columns: Column<TrimmedPartition>[] = [
   { title: "Partition", numeric: true, cell: (p) => p.partition, sort: (p) => p.partition },
   { title: "Offsets", numeric: true, minor: true, cell: span },
-  { title: "Deleted", numeric: true, cell: (p) => count(going(p)), sort: going },
-  { title: "Kept", numeric: true, cell: (p) => count(p.end - p.to), sort: (p) => p.end - p.to },
+  { title: "To delete", numeric: true, cell: (p) => count(going(p)), sort: going },
+  { title: "To keep", numeric: true, cell: (p) => count(p.end - p.to), sort: (p) => p.end - p.to },
   { title: "Not read by", cell: (p) => <UnreadBy {...p} /> },
 ];

@@ -24,7 +24,6 @@ const columns: Column<ListedAcl>[] = [
     title: "Permission",
     cell: (acl) => (acl.permission === "ALLOW" ? <Badge tone="good">Allow</Badge> : <Badge tone="bad">Deny</Badge>),
     sort: (acl) => acl.permission,
-    minor: true,
   },
   { title: "Operation", cell: (acl) => <code>{acl.operation}</code>, sort: (acl) => acl.operation, minor: true },
 ];
