@@ -50,10 +50,7 @@ test("a record with a schema has columns too, without the wrappers of unions", a
     { name: "to", type: ["null", to] },
   ];
   await cluster.register(`${topic}-value`, { type: "record", name: "Parcel", fields });
-  await cluster.chronik(
-    `topic produce ${topic} --schema ${topic}-value`,
-    '{"id":9223372036854775807,"to":{"Address":{"city":"Oslo"}}}\n',
-  );
+  await cluster.chronik(`topic produce ${topic} --schema ${topic}-value`, '{"id":9223372036854775807,"to":{"Address":{"city":"Oslo"}}}\n');
   await page.goto(cluster.url(`/topics/${topic}`));
   await choose(page, "to.city", "id");
   await expect(cells(page)).toHaveText(["Oslo", "9223372036854775807"]);

@@ -1,6 +1,6 @@
 import { execFileSync } from "node:child_process";
 import type { Page } from "@playwright/test";
-import { bytes, count, duration, shellWord } from "../src/app/format";
+import { bytes, count, duration, shellWord, withUnit } from "../src/app/format";
 import { expect, hostile, hostileTexts, screenshots, unique } from "./fixtures";
 import { violations } from "./fixtures/axe";
 import { pages, test, visit } from "./fixtures/pages";
@@ -161,6 +161,23 @@ test("figures are rounded into the right unit", () => {
   expect([null, 0.44, 999.6, -1234567].map(count)).toEqual(["–", "0.4", "1,000", "-1,234,567"]);
   expect([0, 1023, 1536, 2 ** 20 - 1].map(bytes)).toEqual(["0 B", "1023 B", "1.5 KiB", "1 MiB"]);
   expect([0, 250, 1500, 59_900, 200_000, 86_460_000].map(duration)).toEqual(["0 s", "250 ms", "1.5 s", "1 min", "3 min 20 s", "1 d"]);
+});
+
+test("a setting's name gives its value a unit", () => {
+  const cases = [
+    ["log.retention.hours", "168", "7 d"],
+    ["remote.copy.lag.ms", "0", "0 s"],
+    ["local.retention.ms", "-2", "as the retention"],
+    ["log.dir.reserve.bytes", "-1", "automatic"],
+    ["http.max.bytes.per.user", "33554432", "32 MiB"],
+    ["leader.replication.throttled.rate", "9223372036854775807", "no limit"],
+    ["producer_byte_rate", "1536", "1.5 KiB/s"],
+    ["controller_mutation_rate", "0.25", "0.25/s"],
+    ["request_percentage", "50", "50%"],
+    ["compression.gzip.level", "-1", null],
+    ["retention.ms", "(not set)", null],
+  ] as const;
+  expect(cases.map(([name, value]) => [name, value, withUnit(name, value)])).toEqual(cases);
 });
 
 test("a shell reads each quoted word back unchanged", () => {

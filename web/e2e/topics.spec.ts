@@ -154,7 +154,8 @@ test("a topic on a dead node is offline, and has no figures", async ({ page, sta
   await expect(button(page, "Create topic")).toBeDisabled();
   await link(page, "1 offline").click();
   await expect(page.getByRole("table", { name: "Partitions" }).getByRole("row")).toHaveCount(2);
-  await expect(button(page, "Delete records")).toBeDisabled();
+  await page.goto(cluster.url("/topics/fragile/settings"));
+  await expect(button(page, "Delete records")).toHaveAttribute("title", /read-only/);
 });
 
 test("a reader sees its topics only, and is told which rights it lacks", async ({ page, secured }) => {

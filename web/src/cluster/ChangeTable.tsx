@@ -66,7 +66,10 @@ function Details({ facts }: { facts: Fact[] }) {
         (fact) =>
           fact.value && (
             <span key={fact.name}>
-              <span class="hint">{labels.get(fact.name) ?? fact.name.replaceAll("_", " ")}</span> <Value fact={fact} subject={subject} />{" "}
+              <span class="hint">{labels.get(fact.name) ?? fact.name.replaceAll("_", " ")}</span> <Value
+                fact={fact}
+                subject={subject}
+              />{" "}
             </span>
           ),
       )}

@@ -44,7 +44,7 @@ function Details({ of }: { of: Description }) {
             ["Groups", count(of.groups)],
             ["Schemas", of.schemas === null ? "not followed" : `${plural(of.schemas, "version")}, read-only until the promotion`],
             ["Fenced at the source", plural(fenced.size, "topic")],
-            ["Lag", plural(of.lag_records, "record")],
+            ["Lag in records", count(of.lag_records)],
             ["Behind by", <Duration key="Behind by" ms={of.lag_ms} />],
             ["Checkpoint age", <Duration key="Checkpoint age" ms={of.checkpoint_age_ms} />],
           ]}

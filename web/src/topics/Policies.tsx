@@ -31,7 +31,9 @@ export function Policies({ topic }: { topic: string }) {
   if (!found.error && !found.data?.policies.length) return null;
   return (
     <Card title="Policies">
-      <p class="muted">A change that violates one of these rules, or makes a violation worse, is refused. <code>chronik policy</code> changes them.</p>
+      <p class="muted">
+        A change that violates one of these rules, or makes a violation worse, is refused. <code>chronik policy</code> changes them.
+      </p>
       <Loaded of={found}>
         {({ policies }) => (
           <Table<Row>

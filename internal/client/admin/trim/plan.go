@@ -37,7 +37,7 @@ var (
 const SharedBatches = "Trimmed records that share a batch with a kept record stay in the store until the whole batch is deleted"
 
 // reportTimeout bounds the question whether a topic is mirrored. Without an answer, the leaders refuse later.
-const reportTimeout = 2 * time.Second
+const reportTimeout = 5 * time.Second
 
 // Plan is what a trim deletes. It counts offsets, of which transaction markers and compacted ones have no record.
 type Plan struct {

@@ -22,8 +22,8 @@ import (
 )
 
 const (
-	// groupsTimeout is how long a preview waits for a coordinator.
-	groupsTimeout = 4 * time.Second
+	// trimStepTimeout is how long a preview waits for a coordinator, or for what the nodes know of the object store.
+	trimStepTimeout = 4 * time.Second
 	// namedGroupsMax is how many groups the preview names for each partition. It counts the others.
 	namedGroupsMax = 3
 )
@@ -80,7 +80,7 @@ func previewTrim(ctx context.Context, c endpoint.Call) (*trimPreview, error) {
 	p := &trimPreview{Offsets: plan.Offsets, Withheld: plan.Withheld, Compacted: plan.Compacted, Denied: plan.Denied}
 	if plan.Offsets > 0 {
 		p.GroupsProblem = endpoint.Explain(plan.AddGroups(ctx, groups.Client{
-			Cluster: c.Cluster, Timeout: groupsTimeout, Home: c.Cluster.Broker(c.Node),
+			Cluster: c.Cluster, Timeout: trimStepTimeout, Home: c.Cluster.Broker(c.Node),
 		}))
 		p.Erasure = trimErasure(ctx, c.Cluster, plan)
 	}
@@ -93,7 +93,7 @@ func previewTrim(ctx context.Context, c endpoint.Call) (*trimPreview, error) {
 }
 
 func trimErasure(ctx context.Context, c *client.Cluster, plan *trim.Plan) string {
-	ctx, cancel := context.WithTimeout(ctx, controllerTimeout)
+	ctx, cancel := context.WithTimeout(ctx, trimStepTimeout)
 	defer cancel()
 	erasure := survey.AskErasure(ctx, c, plan.Topic)
 	sentences := erasure.Sentences("of the deletion")
