@@ -212,7 +212,7 @@ func eachHost(f *Facts, out *findings, look func(*Node, *findings)) {
 	for i := range f.Nodes {
 		n := &f.Nodes[i]
 		if errors.Is(n.HostErr, ErrHostWithheld) {
-			out.unread(n, n.HostErr.Error(), "The user needs DESCRIBE and DESCRIBE_CONFIGS on the cluster, and the node release 0.6 or later.")
+			out.unread(n, n.HostErr.Error(), "The user needs DESCRIBE and DESCRIBE_CONFIGS on the cluster. Releases before 0.6 do not report it.")
 			continue
 		}
 		if n.HostErr != nil {

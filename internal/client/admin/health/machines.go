@@ -107,7 +107,8 @@ func (e *examination) checkAlarms(node int32, alarms []nodeinfo.Alarm) (closed [
 	last := make(map[nodeinfo.AlarmKind]*Finding) // it also stands for those that it counts
 	for _, a := range alarms {
 		name := model.TopicPartition{Topic: a.Topic, Partition: model.Partition(a.Partition)}
-		if seen[a.Kind]++; seen[a.Kind] <= namedMax {
+		seen[a.Kind]++
+		if seen[a.Kind] <= namedMax {
 			what := alarmWords(a.Kind)
 			if a.Topic != "" {
 				what += " in partition " + name.String()

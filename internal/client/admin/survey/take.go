@@ -83,7 +83,9 @@ func (s *State) complete(ctx context.Context, node kmsg.Requestor, metadata *kms
 	if silent && s.Lost == nil { // leaders may have changed while we waited
 		if newer, err := kmsg.NewPtrMetadataRequest().RequestWith(ctx, node); err == nil {
 			metadata = newer
-		} else if s.Lost = client.LostQuorum(ctx, node); s.Lost == nil {
+		} else if lost := client.LostQuorum(ctx, node); lost != nil {
+			s.Lost = lost
+		} else {
 			s.PartitionsErr = fmt.Errorf("ask for the metadata again: %w", err)
 		}
 	}
@@ -105,7 +107,9 @@ func (s *State) askQuorum(ctx context.Context, node kmsg.Requestor, timeout time
 		asking, cancel := context.WithTimeout(ctx, timeout)
 		q, err := client.QuorumAt(asking, node)
 		cancel()
-		if s.QuorumErr = err; err != nil {
+		s.QuorumErr = err
+		if err != nil {
+			s.Leader = -1
 			return
 		}
 		s.AddQuorum(q)
