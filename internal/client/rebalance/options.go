@@ -47,6 +47,8 @@ const (
 	// movesMax bounds how many partitions are copied at a time. ordersMax bounds the replica reorderings or elections in
 	// one request, each of which adds a record or two to the metadata log.
 	movesMax, ordersMax = 50, 200
+	// batchMax bounds the topics whose throttle one request changes, and the moves that Start or Cancel put in one.
+	batchMax = 500
 	// One roomShare-th of each disk is left free.
 	roomShare = 20
 )

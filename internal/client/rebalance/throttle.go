@@ -13,7 +13,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/balance"
 	"github.com/chronik/chronik/internal/platform/printable"
@@ -72,10 +74,8 @@ func (t *throttle) set(ctx context.Context, moves []*balance.Move, up []int32) e
 	}
 	rate := strconv.FormatInt(t.BytesPerSecond, 10)
 	err := t.alterBrokers(ctx, kadm.SetConfig, rate)
-	for _, topic := range t.topics {
-		if err == nil {
-			err = t.alterTopic(ctx, topic, kadm.SetConfig, replicaList(sends[topic]), replicaList(receives[topic]))
-		}
+	if err == nil {
+		err = t.alterTopics(ctx, sends, receives)
 	}
 	if errors.Is(err, kerr.InvalidConfig) || errors.Is(err, kerr.InvalidRequest) {
 		t.printf("Note: the brokers do not throttle replication (the settings %v). "+
@@ -112,11 +112,7 @@ func (t *throttle) remove(ctx context.Context) error {
 	if len(t.brokers) == 0 {
 		return nil
 	}
-	err := t.alterBrokers(ctx, kadm.DeleteConfig, "")
-	for _, topic := range t.topics {
-		err = errors.Join(err, t.alterTopic(ctx, topic, kadm.DeleteConfig, "", ""))
-	}
-	if err != nil {
+	if err := errors.Join(t.alterBrokers(ctx, kadm.DeleteConfig, ""), t.alterTopics(ctx, nil, nil)); err != nil {
 		return fmt.Errorf("remove the throttle: %w", err)
 	}
 	return nil
@@ -152,16 +148,8 @@ func EndThrottle(ctx context.Context, options Options) error {
 		return fmt.Errorf("ask for the metadata: %w", err)
 	}
 	t.brokers = metadata.Brokers.NodeIDs()
-	all, err := o.admin.DescribeTopicConfigs(ctx, metadata.Topics.Names()...)
-	if err != nil {
+	if t.topics, err = o.throttledTopics(ctx, metadata.Topics.Names()); err != nil {
 		return fmt.Errorf("ask for the settings of topics: %w", err)
-	}
-	for _, topic := range all {
-		for _, c := range topic.Configs {
-			if (c.Key == leaderReplicas || c.Key == followerReplicas) && c.MaybeValue() != "" && !slices.Contains(t.topics, topic.Name) {
-				t.topics = append(t.topics, topic.Name)
-			}
-		}
 	}
 	if err := t.remove(ctx); err != nil {
 		return err
@@ -170,35 +158,70 @@ func EndThrottle(ctx context.Context, options Options) error {
 	return nil
 }
 
-func (t *throttle) alterBrokers(ctx context.Context, op kadm.IncrementalOp, rate string) error {
-	answers, err := t.admin.AlterBrokerConfigs(ctx, configs(op, leaderRate, rate, followerRate, rate), t.brokers...)
-	return firstAlterError(answers, err)
-}
-
-func (t *throttle) alterTopic(ctx context.Context, topic string, op kadm.IncrementalOp, sends, receives string) error {
-	answers, err := t.admin.AlterTopicConfigs(ctx, configs(op, leaderReplicas, sends, followerReplicas, receives), topic)
-	return firstAlterError(answers, err)
-}
-
-// configs builds setting changes from pairs of names and values.
-func configs(op kadm.IncrementalOp, pairs ...string) []kadm.AlterConfig {
-	var all []kadm.AlterConfig
-	for i := 0; i < len(pairs); i += 2 {
-		c := kadm.AlterConfig{Op: op, Name: pairs[i]}
-		if op == kadm.SetConfig {
-			c.Value = kadm.StringPtr(pairs[i+1])
+// throttledTopics returns those of the topics that list throttled replicas.
+func (o *session) throttledTopics(ctx context.Context, topics []string) (throttled []string, _ error) {
+	for some := range slices.Chunk(topics, batchMax) {
+		ask := kmsg.NewPtrDescribeConfigsRequest()
+		for _, topic := range some {
+			ask.Resources = append(ask.Resources, kmsg.DescribeConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic, ConfigNames: []string{leaderReplicas, followerReplicas},
+			})
 		}
-		all = append(all, c)
+		answer, err := ask.RequestWith(ctx, o.admin)
+		if err != nil {
+			return nil, err
+		}
+		for _, r := range answer.Resources {
+			if slices.ContainsFunc(r.Configs, func(c kmsg.DescribeConfigsResponseResourceConfig) bool { return c.Value != nil && *c.Value != "" }) {
+				throttled = append(throttled, r.ResourceName)
+			}
+		}
 	}
-	return all
+	return throttled, nil
 }
 
-// firstAlterError returns err, or else the first error in the responses.
-func firstAlterError(answers kadm.AlterConfigsResponses, err error) error {
+func (t *throttle) alterBrokers(ctx context.Context, op kadm.IncrementalOp, rate string) error {
+	changes := []kadm.AlterConfig{{Op: op, Name: leaderRate}, {Op: op, Name: followerRate}}
+	if op == kadm.SetConfig {
+		changes[0].Value, changes[1].Value = &rate, &rate
+	}
+	answers, err := t.admin.AlterBrokerConfigs(ctx, changes, t.brokers...)
 	for _, a := range answers {
 		if a.Err != nil && err == nil {
 			err = fmt.Errorf("of %s: %w %s", a.Name, a.Err, a.ErrMessage)
 		}
 	}
 	return err
+}
+
+// alterTopics sets the topics' lists of throttled replicas, or deletes them if sends is nil. It goes on after a topic that
+// fails, and returns the first error. kadm would need a request for each topic.
+func (t *throttle) alterTopics(ctx context.Context, sends, receives map[string][]string) (first error) {
+	change := func(name string, replicas []string) kmsg.IncrementalAlterConfigsRequestResourceConfig {
+		if sends == nil {
+			return kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Op: kmsg.IncrementalAlterConfigOpDelete}
+		}
+		return kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: name, Value: new(replicaList(replicas))}
+	}
+	for some := range slices.Chunk(t.topics, batchMax) {
+		ask := kmsg.NewPtrIncrementalAlterConfigsRequest()
+		for _, topic := range some {
+			ask.Resources = append(ask.Resources, kmsg.IncrementalAlterConfigsRequestResource{
+				ResourceType: kmsg.ConfigResourceTypeTopic, ResourceName: topic,
+				Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
+					change(leaderReplicas, sends[topic]), change(followerReplicas, receives[topic]),
+				},
+			})
+		}
+		answer, err := ask.RequestWith(ctx, t.admin)
+		if err != nil {
+			return cmp.Or(first, err)
+		}
+		for _, r := range answer.Resources {
+			if err := client.ResponseError(r.ErrorCode, r.ErrorMessage); err != nil && first == nil {
+				first = fmt.Errorf("of %s: %w", r.ResourceName, err)
+			}
+		}
+	}
+	return first
 }

@@ -50,6 +50,25 @@ func RatesOf(image *meta.Image, node model.NodeID) Rates {
 	return r
 }
 
+// InForce returns the lowest rate of any broker, and how many topics list throttled replicas. That number is 0 if no broker
+// has a rate, since the lists then have no effect.
+func InForce(image *meta.Image) (lowest int64, topics int) {
+	lowest = Unlimited
+	for b := range image.Brokers.All() {
+		lowest = min(lowest, rate(image, b.ID, leaderRate), rate(image, b.ID, followerRate))
+	}
+	if lowest == Unlimited {
+		return lowest, 0
+	}
+	for resource, values := range image.Configs.All() {
+		listed := values["leader.replication.throttled.replicas"] != "" || values["follower.replication.throttled.replicas"] != ""
+		if listed && resource.Type == meta.TopicResource && image.Topics.ByName(resource.Name) != nil {
+			topics++
+		}
+	}
+	return lowest, topics
+}
+
 // rate returns a rate setting of a broker, or the default of all brokers.
 func rate(image *meta.Image, node model.NodeID, name string) int64 {
 	e, ok := settings.Layers{

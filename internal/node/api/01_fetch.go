@@ -70,7 +70,10 @@ func startFetch(h *Handler, _ context.Context, req *server.Request, kreq kmsg.Re
 			return nil, err
 		}
 		dst = appendFetchResponse(req.Grow(dst, f.overhead()), req, resp, lent)
-		h.observeLatency(req)
+		took := h.observeLatency(req)
+		if f.bytes > 0 {
+			h.fetchWork.Observe(int64(took - f.idled))
+		}
 		return dst, nil
 	}, nil
 }
@@ -155,6 +158,8 @@ type fetch struct {
 	awaitsStore bool                     // a partition's records are being downloaded, or that has failed
 	growBuffer  func([]byte, int) []byte // recordBuffers.grow, which would be allocated for each read
 	hurries     bool                     // the request has extension.UnpacedFetchTag
+	idles       bool                     // it waits for new records, and not for the object store
+	idled       time.Duration            // from its arrival until that wait last ended
 	onWritten   func()                   // finish, allocated once like growBuffer
 
 	resp           kmsg.FetchResponse
@@ -169,6 +174,7 @@ func (f *fetch) poll(ctx context.Context) error {
 	}
 	f.partitions.startWatching()
 	wait := longPoll{watch: f.partitions.watch, waitMillis: f.request.MaxWaitMillis, stopping: f.handler.Stopping.Done()}
+	f.idles = !f.needsStore()
 	if f.needsStore() {
 		wait.waitMillis = f.handler.storeWaitMillis(wait.waitMillis)
 	}
@@ -176,6 +182,9 @@ func (f *fetch) poll(ctx context.Context) error {
 }
 
 func (f *fetch) readAgain(ctx context.Context, last bool) (done bool, err error) {
+	if f.idles {
+		f.idled = time.Since(f.req.Received)
+	}
 	if err := f.read(ctx); err != nil || last || f.enough() {
 		return true, err
 	}

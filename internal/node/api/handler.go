@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/node/change"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/node/telemetry"
+	"github.com/chronik/chronik/internal/platform/histogram"
 	"github.com/chronik/chronik/internal/platform/logging"
 	"github.com/chronik/chronik/internal/security/quota"
 )
@@ -31,6 +32,7 @@ type Handler struct {
 	byKey             [keyEnd]*entry
 	sessions          *fetchSessions
 	requests          [keyEnd]*requestCounts
+	fetchWork         *histogram.Histogram // nanoseconds of the fetches with records, without their wait for new ones
 	topics            topicTable
 	produceStates     produceStatePool
 	fetches           sync.Pool // of *fetch
@@ -71,7 +73,7 @@ func New(s Services) *Handler {
 	h.topics.image = s.Image
 	h.Telemetry = telemetry.New(s.TelemetryBytesMax, func() *meta.Subscriptions { return s.Image().Configs.Subscriptions() })
 	table := apiTable()
-	h.requests = newRequestCounts(table)
+	h.requests, h.fetchWork = newRequestCounts(table), histogram.New(histogram.Durations())
 	for i := range table {
 		h.byKey[table[i].key] = &table[i]
 	}

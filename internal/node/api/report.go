@@ -8,7 +8,10 @@ import (
 	"sync"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/cluster/throttle"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -25,6 +28,7 @@ type ReportSources struct {
 	Timeline    *timeline.Timeline
 	Machine     func() *nodeinfo.Machine
 	Host        func() host.Page
+	Process     func() *nodeinfo.Load // without the latency of requests
 	Quorum      func() *nodeinfo.Quorum
 	Connections iter.Seq[server.Connection]
 	// Store and Remote return nil where there is nothing to report.
@@ -60,6 +64,14 @@ func (c call) report(q nodeinfo.Request) *nodeinfo.Report {
 	}
 	if q.Traffic {
 		r.Traffic = c.reportTraffic()
+	}
+	if q.Load {
+		r.Load = c.reportLoad()
+	}
+	if q.Throttle && c.hasRight(acl.DescribeConfigs, acl.Cluster, acl.ClusterName) {
+		if rate, topics := throttle.InForce(c.image); topics > 0 {
+			r.Throttle = &nodeinfo.Throttle{BytesPerSecond: rate, Topics: topics}
+		}
 	}
 	if q.Stalls {
 		r.Stalls = c.reportStalls(q)
@@ -272,6 +284,14 @@ func (c call) reportTraffic() *nodeinfo.Traffic {
 		}
 	}
 	return t
+}
+
+func (c call) reportLoad() *nodeinfo.Load {
+	l, produce, fetch := c.h.Report.Process(), c.h.requests[kmsg.Produce].latency.Snapshot(), c.h.fetchWork.Snapshot()
+	l.Started = c.h.Report.Started.UnixMilli()
+	l.Produce = nodeinfo.Latency{Bounds: produce.Bounds, Counts: produce.Counts}
+	l.Fetch = nodeinfo.Latency{Bounds: fetch.Bounds, Counts: fetch.Counts}
+	return l
 }
 
 // reportedBytesMax bounds the text of the changes in a report. Ordinary changes take a fifth of it.

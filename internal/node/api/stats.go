@@ -50,8 +50,10 @@ func (c *requestCounts) begun(version int16) { c.versions[version].Add(1) }
 
 // observeLatency records how long a request took, from its last byte until its response was built. The time that the
 // client takes to read the response is not included.
-func (h *Handler) observeLatency(req *server.Request) {
-	h.requests[req.Key].latency.Observe(int64(time.Since(req.Received)))
+func (h *Handler) observeLatency(req *server.Request) (took time.Duration) {
+	took = time.Since(req.Received)
+	h.requests[req.Key].latency.Observe(int64(took))
+	return took
 }
 
 // RequestStats has the counts and the latency of the requests of one API.

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"runtime"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
@@ -22,6 +23,7 @@ func (b *Broker) self() api.ReportSources {
 		Started: started, Timeline: b.timeline, Quorum: b.reportQuorum, Store: b.storeReporter(), Remote: b.reportRemote,
 		Machine:     func() *nodeinfo.Machine { return b.reportMachine(started) },
 		Host:        b.hostPage,
+		Process:     b.reportProcess,
 		Connections: func(yield func(server.Connection) bool) { b.server.Connections(yield) }, // the server is built later
 	}
 }
@@ -57,6 +59,15 @@ func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
 		m.Disks = append(m.Disks, d)
 	}
 	return m
+}
+
+func (b *Broker) reportProcess() *nodeinfo.Load {
+	system, syncs := host.This(), b.disk.CommitStats().Took
+	return &nodeinfo.Load{
+		Cores: system.Cores(runtime.GOMAXPROCS(0)), CPUMillis: system.CPUTime().Milliseconds(),
+		MemoryBytes: system.Memory().UsedBytes, MemoryLimitBytes: b.config.Memory.AvailableBytes,
+		Fsync: nodeinfo.Latency{Bounds: syncs.Bounds, Counts: syncs.Counts},
+	}
 }
 
 func (b *Broker) reportQuorum() *nodeinfo.Quorum {

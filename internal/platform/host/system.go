@@ -3,6 +3,7 @@ package host
 import (
 	"io/fs"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"time"
@@ -36,6 +37,32 @@ func (s System) Memory() Memory {
 	return Memory{
 		LimitBytes: numberAfter(machine, "MemTotal:") << 10, AvailableBytes: numberAfter(machine, "MemAvailable:") << 10,
 		UsedBytes: numberAfter(process, "RssAnon:") << 10, SwappedBytes: numberAfter(process, "VmSwap:") << 10,
+	}
+}
+
+// CPUTime returns the CPU time that the process has used, in user mode and in the kernel.
+func (s System) CPUTime() time.Duration {
+	const user, kernel, tick = 11, 12, 10 * time.Millisecond // fields after the program's name, which may have any character
+	stat := s.read("proc/self/stat")
+	fields := strings.Fields(stat[strings.LastIndex(stat, ")")+1:])
+	if len(fields) <= kernel {
+		return 0
+	}
+	return time.Duration(numberOf(fields[user])+numberOf(fields[kernel])) * tick
+}
+
+// Cores returns how many cores the process may use: those that Go uses, or the quota of its cgroup (v2) if that is less.
+// Go rounds a quota up, and to at least two.
+func (s System) Cores(usedByGo int) float64 {
+	cores := float64(usedByGo)
+	for dir := path.Clean("/" + strings.TrimSpace(lineAfter(s.read("proc/self/cgroup"), "0::"))); ; dir = path.Dir(dir) {
+		quota, period, _ := strings.Cut(s.read(path.Join("sys/fs/cgroup", dir, "cpu.max")), " ")
+		if numberOf(quota) > 0 && numberOf(period) > 0 {
+			cores = min(cores, float64(numberOf(quota))/float64(numberOf(period)))
+		}
+		if dir == "/" {
+			return cores
+		}
 	}
 }
 

@@ -136,7 +136,19 @@ func (p *Plan) Join(s *survey.State, ids []int32, vote *bool, balance bool) {
 	case len(ids)+len(others(func(n survey.Node) bool { return n.Address != "" })) == 2:
 		p.Note("partitions stay where they are, since two nodes are no safer than one: join a third, or run chronik cluster balance")
 	default:
-		p.Add(Balance, NoNode, "rebalance the partitions, and add the replicas that default.replication.factor asks for")
+		p.Balance(s)
+	}
+}
+
+// Balance plans to even the cluster out.
+func (p *Plan) Balance(s *survey.State) {
+	p.noteHidden(s)
+	p.Add(Balance, NoNode, "rebalance the partitions, and add the replicas that default.replication.factor asks for")
+}
+
+func (p *Plan) noteHidden(s *survey.State) {
+	if s.Hidden > 0 {
+		p.Note("the replicas of topics that you may not describe (%d) are not moved", s.Hidden)
 	}
 }
 
@@ -186,10 +198,8 @@ func (p *Plan) Drain(s *survey.State, id int32) error {
 
 // empty plans to move all replicas off a node.
 func (p *Plan) empty(s *survey.State, id int32) error {
+	p.noteHidden(s)
 	n := s.Node(id)
-	if s.Hidden > 0 {
-		p.Note("the replicas of topics that you may not describe (%d) are not moved", s.Hidden)
-	}
 	if n.Replicas == 0 {
 		return nil
 	}

@@ -14,14 +14,17 @@ type node struct {
 	Address string `json:"address"`
 	Rack    string `json:"rack"`
 	// State is survey.Up, Down or Unreachable, and Role is one of the client.Role constants.
-	State     string            `json:"state"`
-	Role      *string           `json:"role"`
-	Cordoned  bool              `json:"cordoned"`
-	DownSince *nodeinfo.Since   `json:"down_since"`
-	Replicas  int               `json:"replicas"`
-	Leaders   int               `json:"leaders"`
-	OutOfSync int               `json:"out_of_sync"`
-	Machine   *nodeinfo.Machine `json:"machine"`
+	State     string          `json:"state"`
+	Role      *string         `json:"role"`
+	Cordoned  bool            `json:"cordoned"`
+	DownSince *nodeinfo.Since `json:"down_since"`
+	Replicas  int             `json:"replicas"`
+	Leaders   int             `json:"leaders"`
+	OutOfSync int             `json:"out_of_sync"`
+	// Leaving counts the replicas that are being moved off the node, and Coming those that are being moved to it.
+	Leaving int               `json:"leaving"`
+	Coming  int               `json:"coming"`
+	Machine *nodeinfo.Machine `json:"machine"`
 }
 
 // nodes returns all nodes with their states, roles and replica counts, sorted by id.
@@ -52,6 +55,11 @@ func (v *view) nodes() []*node {
 		}
 		for _, id := range p.Replicas {
 			of(id).Replicas++
+			if slices.Contains(p.Removing, id) {
+				of(id).Leaving++
+			} else if slices.Contains(p.Adding, id) {
+				of(id).Coming++
+			}
 			if !slices.Contains(p.InSync, id) && !slices.Contains(p.Adding, id) {
 				of(id).OutOfSync++
 			}

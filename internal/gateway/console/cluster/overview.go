@@ -31,6 +31,9 @@ type overview struct {
 	Moves   []move            `json:"moves"`
 	Events  []event           `json:"events"`
 	Changes []nodeinfo.Change `json:"changes"`
+	// Progress sums up all moves. Throttle is nil if replication is not throttled.
+	Progress progress           `json:"progress"`
+	Throttle *nodeinfo.Throttle `json:"throttle"`
 	// Store is nil if the cluster has no object store.
 	Store *survey.Store `json:"store,omitempty"`
 }
@@ -59,7 +62,7 @@ type event struct {
 
 func getOverview(ctx context.Context, c endpoint.Call) (*overview, error) {
 	q := survey.Question()
-	q.Logs, q.Moving, q.Changes = true, true, shownMax
+	q.Logs, q.Moving, q.Throttle, q.Changes = true, true, true, shownMax
 	v, err := fetchView(ctx, c, q)
 	if err != nil {
 		return nil, err
@@ -77,6 +80,7 @@ func (v *view) overview() *overview {
 	o := &overview{
 		ClusterID: l.ClusterID, Limited: v.described.Limited, HiddenTopics: l.Hidden, Nodes: v.nodes(), Partitions: len(v.partitions),
 		States: v.tallies(), Moves: v.moves(), Events: v.events(), Changes: v.changes(shownMax), Store: survey.StoreOf(v.reports),
+		Progress: v.progress(), Throttle: v.own().Throttle,
 	}
 	for _, t := range l.Topics {
 		if !t.Internal { // the list of topics hides them too

@@ -1,5 +1,5 @@
 // Package cluster serves the console's pages about the whole cluster: its health, nodes, partitions, throughput,
-// clients and changes. It also moves partitions, and elects their leaders.
+// clients and changes. It also cordons and drains nodes, balances, moves partitions, and elects their leaders.
 //
 // It asks each node for its report (package nodeinfo), and keeps nothing between calls. Its goroutines end before a call
 // returns.
@@ -17,6 +17,12 @@ func Routes() []endpoint.Route {
 		endpoint.Get("partitions/logs", getLogs),
 		endpoint.Get("changes", getChanges),
 		endpoint.Ask("clients", getClients),
+		endpoint.Get("node/load", getLoad),
+		endpoint.Get("moves/plan", getPlan),
+		endpoint.Post("node/cordon", setCordon),
+		endpoint.Post("moves/start", startMoves),
+		endpoint.Post("moves/cancel", cancelMoves),
+		endpoint.Post("moves/unthrottle", endThrottle),
 		endpoint.Post("partition/move", reassign),
 		endpoint.Post("partitions/elect", elect),
 	}

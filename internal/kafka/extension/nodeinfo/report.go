@@ -11,7 +11,7 @@ type Report struct {
 	Led   bool   `json:"led"`
 	// Watching is the time since which the node has followed the cluster without a break; 0 while it is fenced.
 	Watching int64 `json:"watching"`
-	// Limited is set for a client without DESCRIBE on the cluster. It gets no Machine, Traffic,
+	// Limited is set for a client without DESCRIBE on the cluster. It gets no Machine, Traffic, Load, Throttle,
 	// Changes, Stalls, Store, Connections or Quorum, and no sizes, followers or moves.
 	Limited bool `json:"limited,omitempty"`
 	// NoMirrors is set if the cluster has no mirror, which spares a client the question. Release 0.4 never sets it.
@@ -24,6 +24,9 @@ type Report struct {
 	Changes []Change `json:"changes,omitempty"` // the newest first
 	Stalls  []Stall  `json:"stalls,omitempty"`
 	Store   *Store   `json:"store,omitempty"`
+	Load    *Load    `json:"load,omitempty"`
+	// Throttle is nil if there is none, or the client lacks DESCRIBE_CONFIGS on the cluster.
+	Throttle *Throttle `json:"throttle,omitempty"`
 
 	// Host also needs DESCRIBE_CONFIGS on the cluster. Releases before 0.6 have it only on their admin listeners.
 	Host *host.Page `json:"host,omitempty"`
@@ -32,6 +35,14 @@ type Report struct {
 	DeadLetters []DeadLetterProblem `json:"dead_letters,omitempty"`
 	// Discards comes with Machine.
 	Discards []Discards `json:"discards,omitempty"`
+}
+
+// Throttle is a limit on replication, by Kafka's settings: some node has a rate, and some topic lists replicas for it.
+type Throttle struct {
+	// BytesPerSecond is the lowest rate of any node.
+	BytesPerSecond int64 `json:"bytes_per_second"`
+	// Topics counts those that list replicas.
+	Topics int `json:"topics"`
 }
 
 // Discards counts the records that have reached the delivery limit on a node, in a share group that has neither back-off

@@ -28,6 +28,9 @@ type Request struct {
 	Store   bool `json:"store,omitempty"`
 	// Host asks for the facts that the doctor checks.
 	Host bool `json:"host,omitempty"`
+	// Load and Throttle are ignored by release 0.5.
+	Load     bool `json:"load,omitempty"`
+	Throttle bool `json:"throttle,omitempty"`
 	// Connections asks who is connected.
 	Connections *ConnectionQuery `json:"connections,omitempty"`
 	// DeadLetters asks which share groups' dead letters are not written.
