@@ -100,7 +100,7 @@ test("a cordoned node is marked", async ({ page, startCluster }) => {
   await page.goto(cluster.url("/"));
   await expect(rows(page, "Nodes")).toContainText("Cordoned");
   await page.goto(cluster.url("/nodes/1"));
-  await expect(region(page, "About")).toContainText("chronik node uncordon 1");
+  await expect(region(page, "About")).toContainText("until it is uncordoned");
 });
 
 test("nodes hang, die and come back while one looks", async ({ page, startCluster }) => {
@@ -110,8 +110,8 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
   const health = region(page, "Health");
   const since = (text: string) => finding(page, text).locator("time");
   await page.goto(cluster.url("/"));
-  await link(page, /^Controller Node/).click();
-  await expect(region(page, "About")).toContainText("it leads the quorum");
+  await link(page, /^Active controller Node/).click();
+  await expect(region(page, "About")).toContainText("Active controller");
   const controller = Number(page.url().at(-1));
   const [own, other] = [1, 2, 3].filter((id) => id !== controller);
 
@@ -207,7 +207,7 @@ test("a person with few rights sees their topics, and which right is missing", a
   await secured.createUser(user, "reader-secret", `--consumer --topic ${open} --group ${user}`);
   await page.goto(secured.url("/"));
   await logIn(page, user, "reader-secret");
-  await expect(page.getByText("DESCRIBE on the cluster to see the controller")).toBeVisible();
+  await expect(page.getByText("DESCRIBE on the cluster to see the active controller")).toBeVisible();
   await link(page, "Partitions 1").click();
   await expect(rows(page, "Partitions")).toContainText([open]);
   await page.getByRole("link", { name: "Changes" }).click();

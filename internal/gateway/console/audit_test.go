@@ -29,6 +29,7 @@ func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 		"records/produce", // writes are not recorded
 		// These need a failure first. Their requests, ElectLeaders and WriteTxnMarkers, are recorded whoever sends them.
 		"partitions/elect", "transaction/abort-hanging",
+		"moves/start", "moves/cancel", "moves/unthrottle", // these need several nodes: see TestADrainIsKeptByTheCluster
 	}
 	f := func(route, want, body string, args ...any) {
 		t.Helper()
@@ -70,6 +71,8 @@ func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 	f("transaction/abort", "Transaction aborted", `{"id":"job","began":%d}`, open["job"].StartTimestamp)
 
 	f("topic/trim", "Records deleted", `{"name":"t","id":"%s","starts":{"0":1}}`, id)
+	f("node/cordon", "Setting altered", `{"node":%d,"cordoned":true}`, topics["t"].Partitions[0].Leader)
+	f("node/cordon", "Setting altered", `{"node":%d,"cordoned":false}`, topics["t"].Partitions[0].Leader)
 	f("topic/add-partitions", "Partitions added", `{"name":"t","id":"%s","partitions":2}`, id)
 	f("topic/delete", "Topic deleted", `{"name":"t","id":"%s"}`, id)
 	f("topic/undelete", "Topic undeleted", `{"name":"t","id":"%s"}`, id)

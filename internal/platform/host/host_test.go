@@ -59,3 +59,19 @@ func TestTurnoverKeepsTheLatestChanges(t *testing.T) {
 		t.Errorf("%v", controllers)
 	}
 }
+
+func TestCPUTimeAndCores(t *testing.T) {
+	s := System{fstest.MapFS{
+		"proc/self/stat":                {Data: []byte("7 (a) b) S 1 7 7 0 -1 4194304 100 0 0 0 120 30 9 9 20 0 8\n")},
+		"proc/self/cgroup":              {Data: []byte("0::/pod/app\n")},
+		"sys/fs/cgroup/pod/app/cpu.max": {Data: []byte("max 100000\n")},
+		"sys/fs/cgroup/pod/cpu.max":     {Data: []byte("50000 100000\n")},
+	}}
+	if used, cores := s.CPUTime(), s.Cores(2); used != 1500*time.Millisecond || cores != 0.5 {
+		t.Errorf("%v of %v cores", used, cores)
+	}
+	s = System{fstest.MapFS{}}
+	if used, cores := s.CPUTime(), s.Cores(4); used != 0 || cores != 4 {
+		t.Errorf("without /proc: %v of %v cores", used, cores)
+	}
+}

@@ -2,7 +2,7 @@ import { expect, screenshots } from "../fixtures";
 import { pages, test, visit } from "../fixtures/pages";
 
 // Charts start collecting when their page is opened, so these pages stay open for a minute first.
-const watched = ["overview", "group-classic"];
+const watched = ["overview", "node", "group-classic"];
 
 for (const one of pages) {
   test(one.name, async ({ page, shop }) => {
@@ -26,6 +26,9 @@ const dialogs = [
   { name: "reset", route: "/groups/nightly-report", button: "Reset offsets", fill: {}, shows: "140" },
   { name: "setting", route: "/topics/orders/settings", button: "Edit retention.ms", fill: { "New value": "2h" }, shows: "2 h" },
   { name: "acl", route: "/acls", button: /^Add/, fill: { User: "shipping", Topic: "orders" }, shows: "orders" },
+  { name: "cordon", route: "/nodes/3", button: "Cordon", fill: {}, shows: "gets no new ones" },
+  { name: "drain-refused", route: "/nodes/3", button: "Drain", fill: {}, shows: "Nothing was changed" },
+  { name: "balance", route: "/nodes", button: "Balance", fill: {}, shows: "Replicas" },
 ];
 
 for (const { name, route, button, fill, shows } of dialogs) {

@@ -4,7 +4,7 @@ import type { Overview, State } from "./api";
 import { NodeLink } from "./phrases";
 import { sentence } from "./states";
 
-const happenings = { controller: "became the controller", dropout: "went down" };
+const happenings = { controller: "became the active controller", dropout: "went down" };
 
 export function Elections({ overview }: { overview: Overview }) {
   const { states, controller, events } = overview;
@@ -12,7 +12,7 @@ export function Elections({ overview }: { overview: Overview }) {
   return (
     <Card title="Elections">
       <ul class="cluster-list">
-        {controller === null && <li>The voters are trying to elect a controller.</li>}
+        {controller === null && <li>The voters are trying to elect an active controller.</li>}
         {states.offline.count > 0 && <li>{link("offline")}. One is elected as soon as enough in-sync replicas answer.</li>}
         {controller !== null && states.offline.count === 0 && <li>No election is in progress.</li>}
         {states.elected.count > 0 && (

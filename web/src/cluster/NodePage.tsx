@@ -6,12 +6,15 @@ import { Card, Facts, Loaded, Notice, Page, Stat, Stats, Tabs, Time } from "../u
 import { type Journal, type Node, type Overview, refreshMs } from "./api";
 import { Disks } from "./Disks";
 import { Findings } from "./HealthSummary";
+import { LoadCards } from "./LoadCards";
+import { Moves } from "./Moves";
+import { BalanceButton, NodeActions } from "./NodeActions";
 import { NodeState, NodeTable, nodeCounts } from "./NodeTable";
 import { NeedsDescribe } from "./phrases";
 import { TrafficCards } from "./TrafficCards";
 import { useTraffic } from "./traffic";
 
-const roles = { leader: "Controller: it leads the quorum", voter: "Voter", learner: "Learner: it is not a voter" };
+const roles = { leader: "Active controller", voter: "Voter", learner: "Non-voter" };
 
 function journalUse(journal?: Journal): string {
   if (!journal) return "Not in use: each partition has its own fsyncs";
@@ -23,8 +26,15 @@ export function NodesPage() {
   const resource = useResource<Overview>("overview", {}, refreshMs);
   const traffic = useTraffic();
   return (
-    <Page title="Nodes">
-      <Loaded of={resource}>{(overview) => <NodeTable overview={overview} traffic={traffic} />}</Loaded>
+    <Page title="Nodes" actions={<BalanceButton />}>
+      <Loaded of={resource}>
+        {(overview) => (
+          <>
+            <NodeTable overview={overview} traffic={traffic} />
+            {!overview.limited && <Moves overview={overview} />}
+          </>
+        )}
+      </Loaded>
     </Page>
   );
 }
@@ -38,6 +48,7 @@ export function NodePage({ id, tab }: { id: string; tab?: string }) {
       title={`Node ${id}`}
       crumbs={[{ label: "Nodes", href: href(["nodes"]) }]}
       badge={node && !resource.error && <NodeState node={node} />}
+      actions={node && <NodeActions key={id} node={node} />}
     >
       <Tabs
         items={[
@@ -48,7 +59,7 @@ export function NodePage({ id, tab }: { id: string; tab?: string }) {
       <Loaded of={resource}>
         {(overview) => {
           if (!node) return <Notice tone="warn">The cluster has no such node.</Notice>;
-          return settings ? <SettingsTable kind="node" name={id} /> : <NodeStatus node={node} overview={overview} />;
+          return settings ? <SettingsTable kind="node" name={id} /> : <NodeStatus key={id} node={node} overview={overview} />;
         }}
       </Loaded>
     </Page>
@@ -71,12 +82,14 @@ function NodeStatus({ node, overview }: { node: Node; overview: Overview }) {
           <Stat key={field} label={label} value={count(node[field])} href={href(["partitions"], { node: id, as })} />
         ))}
       </Stats>
+      {!overview.limited && (node.cordoned || node.leaving + node.coming > 0 || overview.throttle) && <Moves overview={overview} />}
+      {!overview.limited && <LoadCards node={node} />}
       <Card title="About">
         <Facts
           items={[
             ["Address", node.address || "Unknown"],
             node.rack !== "" && ["Rack", node.rack],
-            node.cordoned && ["Cordoned", `It gets no new partitions until you run chronik node uncordon ${node.id}.`],
+            node.cordoned && ["Cordoned", "It gets no new partitions until it is uncordoned."],
             ["Metadata quorum", node.role ? roles[node.role] : "Unknown"],
             ["Version", machine?.version ?? "Unknown"],
             ["Started", machine ? <Time key="started" ms={machine.started} /> : "Unknown"],
@@ -86,7 +99,7 @@ function NodeStatus({ node, overview }: { node: Node; overview: Overview }) {
       </Card>
       {machine && <TrafficCards traffic={traffic} node={id} />}
       {machine && <Disks disks={machine.disks} />}
-      {overview.limited && <NeedsDescribe what="the version, traffic and disks" />}
+      {overview.limited && <NeedsDescribe what="the version, latency, CPU, memory, traffic and disks" />}
       {!machine && !overview.limited && node.state === "up" && (
         <Notice>This node runs an older release, which does not report traffic and disks.</Notice>
       )}

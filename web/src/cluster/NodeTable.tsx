@@ -23,7 +23,7 @@ export function NodeState({ node }: { node: Node }) {
   const { tone, label } = nodeStates[node.state];
   return (
     <span class="cluster-inline">
-      <Badge tone={tone}>{label}</Badge> {node.role === "leader" && <Badge>Controller</Badge>}
+      <Badge tone={tone}>{label}</Badge> {node.role === "leader" && <Badge>Active controller</Badge>}
       {node.cordoned && <Badge tone="warn">Cordoned</Badge>}
     </span>
   );

@@ -33,7 +33,7 @@ export function OverviewPage() {
               <NodeTable overview={overview} traffic={traffic} />
             </Card>
             {overview.limited ? (
-              <NeedsDescribe what="the controller, throughput, disks, reassignments and changes" />
+              <NeedsDescribe what="the active controller, throughput, disks, reassignments and changes" />
             ) : (
               <>
                 <TrafficCards traffic={traffic} />
@@ -60,8 +60,8 @@ function Figures({ overview }: { overview: Overview }) {
   return (
     <Stats>
       <Stat label="Nodes up" value={`${up} of ${nodes.length}`} href={href(["nodes"])} tone={up < nodes.length ? "warn" : "neutral"} />
-      {controller !== null && <Stat label="Controller" value={`Node ${controller}`} href={href(["nodes", controller])} />}
-      {controller === null && !limited && <Stat label="Controller" value="None" href={href(["nodes"])} tone="bad" />}
+      {controller !== null && <Stat label="Active controller" value={`Node ${controller}`} href={href(["nodes", controller])} />}
+      {controller === null && !limited && <Stat label="Active controller" value="None" href={href(["nodes"])} tone="bad" />}
       <Stat label="Topics" value={count(overview.topics)} href={href(["topics"])} />
       <Stat label="Partitions" value={count(overview.partitions)} href={href(["partitions"])} />
       {(["out-of-sync", "offline"] as const).map((state) => {

@@ -1,4 +1,4 @@
-import { count } from "../app/format";
+import { bytes, count } from "../app/format";
 import { href } from "../app/router";
 import { Card, Chart, type Column, Columns, Table, Text } from "../ui";
 import type { Counts } from "./api";
@@ -28,6 +28,8 @@ export function TrafficCards({ traffic, node }: { traffic: Measured; node?: numb
   const totals = traffic.points.map((point) => chosen(point.nodes)).map((all) => (all.length > 0 ? sum(all) : null));
   const latest = totals.at(-1);
   const recent = chosen(traffic.recent);
+  const counted = chosen(new Map(traffic.answer?.nodes.map((one) => [one.node, one.total])));
+  const ever = sum(counted);
   const series = [
     { label: "In", values: totals.map((total) => total?.bytes_in ?? null) },
     { label: "Out", values: totals.map((total) => total?.bytes_out ?? null) },
@@ -36,7 +38,12 @@ export function TrafficCards({ traffic, node }: { traffic: Measured; node?: numb
     <Columns>
       <Card title="Throughput" actions={latest && <span class="hint">Records in: {count(latest.records_in)}/s</span>}>
         <Chart label="Client throughput" times={traffic.points.map((point) => point.time)} series={series} format={byteRate} />
-        {node === undefined && traffic.gaps && <Missing gaps={traffic.gaps} what="figures" />}
+        <p class="hint">
+          The chart fills while this page is open.
+          {counted.length > 0 &&
+            ` Since ${counted.length === 1 ? "the node" : "the nodes"} started: ${bytes(ever.bytes_in)} in, ${bytes(ever.bytes_out)} out.`}
+        </p>
+        {node === undefined && traffic.answer && <Missing gaps={traffic.answer} what="figures" />}
       </Card>
       <Card title="Busiest topics" actions={<span class="hint">Average of about 10 s</span>}>
         <Table

@@ -23,6 +23,9 @@ export type Node = {
   replicas: number;
   leaders: number;
   out_of_sync: number;
+  /** How many replicas are being moved off the node, and to it. */
+  leaving: number;
+  coming: number;
   machine: { version: string; started: number; disks: Disk[]; journal?: Journal } | null;
 };
 
@@ -113,6 +116,9 @@ export type Overview = {
   partitions: number;
   states: Record<State, Tally>;
   moves: Move[];
+  /** Sums up all moves. `unknown` counts the partitions whose size is missing from it. */
+  progress: { bytes: number; left_bytes: number; unknown: number };
+  throttle: { bytes_per_second: number; topics: number } | null;
   events: { kind: "controller" | "dropout"; node: number; time: number }[];
   changes: Change[];
   store?: Store;
@@ -123,6 +129,36 @@ export type Counts = { records_in: number; bytes_in: number; bytes_out: number }
 export type NodeTraffic = { node: number; time: number; started: number; total: Counts; topics: (Counts & { topic: string })[] };
 
 export type Traffic = Gaps & { nodes: NodeTraffic[] };
+
+/** A histogram. The last count is of durations above all bounds. */
+export type Latency = { bounds_ns: number[]; counts: number[] };
+
+/** A node's counters since it started. A figure of the CPU or the memory is 0 if its system does not report it. */
+export type Load = {
+  started: number;
+  cores: number;
+  cpu_ms: number;
+  memory_bytes: number;
+  memory_limit_bytes: number;
+  produce: Latency;
+  fetch: Latency;
+  fsync: Latency;
+};
+
+export type LoadAnswer = Gaps & { time: number; load: Load | null };
+
+export type Planned = [before: number, after: number];
+
+/** `moves` has only the first of all `partitions`. */
+export type Plan = {
+  cordons: boolean;
+  partitions: number;
+  bytes: number;
+  nodes: { id: number; rack: string; replicas: Planned; leaders: Planned; bytes: Planned }[];
+  moves: { topic: string; partition: number; from: number[]; to: number[]; bytes: number; reason: string }[];
+  notes: string[];
+  digest: string;
+};
 
 export const refreshMs = 2000;
 

@@ -1,7 +1,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { useResource } from "../app/api";
 import { bytes } from "../app/format";
-import { type Counts, type Gaps, refreshMs, type Traffic } from "./api";
+import { type Counts, refreshMs, type Traffic } from "./api";
 import { type Rates, ratesBetween } from "./rates";
 
 // A rate needs two samples and a chart line needs three, so the first samples are taken sooner.
@@ -14,7 +14,7 @@ const rankedAnswers = 6;
 type Point = { time: number; nodes: Map<number, Counts> };
 
 /** The maps are keyed by node. `latest` is computed from the last two samples, and `recent` over about ten seconds. */
-export type Measured = { points: Point[]; latest: Map<number, Rates>; recent: Map<number, Rates>; gaps?: Gaps };
+export type Measured = { points: Point[]; latest: Map<number, Rates>; recent: Map<number, Rates>; answer?: Traffic };
 
 const nothing: Measured & { answers: Traffic[] } = { points: [], latest: new Map(), recent: new Map(), answers: [] };
 
@@ -36,7 +36,7 @@ function withAnswer({ answers: earlier, points }: typeof nothing, answer: Traffi
       answers.flatMap((a) => a.nodes),
       answer.nodes,
     ),
-    gaps: answer,
+    answer,
   };
 }
 

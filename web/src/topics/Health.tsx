@@ -21,7 +21,7 @@ export function Health({ topic }: { topic: Topic }) {
   if (!topic.health) {
     return (
       <a href={href([])}>
-        <Badge tone="warn">Unknown: no controller</Badge>
+        <Badge tone="warn">Unknown: no active controller</Badge>
       </a>
     );
   }
