@@ -9,7 +9,9 @@ const rows = (page: Page, name: string) => page.getByRole("table", { name }).loc
 test("a drain outlasts its console's node, can be cancelled, and leaves its throttle in sight", async ({ page, startCluster }) => {
   const cluster = await startCluster({ size: 3, settings: writable });
   await cluster.createTopic("orders", { partitions: 3, replicas: 2 });
-  await cluster.fill("orders", 90_000);
+  // The lowest throttle passes one such batch in ten seconds, so the moves last for minutes.
+  const batches = [0, 1, 2].map((partition) => ({ value: "x".repeat(40_000), partition }));
+  for (let i = 0; i < 30; i++) await cluster.produce("orders", batches);
   const [dialog, moves] = [page.getByRole("dialog"), region(page, "Reassignments")];
 
   async function drain() {

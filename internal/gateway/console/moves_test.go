@@ -101,7 +101,8 @@ func TestADrainIsKeptByTheCluster(t *testing.T) {
 	awaitAnswer(b, "overview", func(o shownMoves) bool { return o.Nodes[id-1].Replicas == 0 })
 	awaitAnswer(b, "changes", func(a struct{ Changes []nodeinfo.Change }) bool {
 		count := func(what string) int {
-			return len(slices.DeleteFunc(slices.Clone(a.Changes), func(c nodeinfo.Change) bool { return c.What != what || c.Client != "chronik-console" }))
+			other := func(c nodeinfo.Change) bool { return c.What != what || c.Client != "chronik-console" }
+			return len(slices.DeleteFunc(slices.Clone(a.Changes), other))
 		}
 		return count("Partitions reassigned") == 3 && count("Setting altered") > 1
 	})
@@ -117,7 +118,8 @@ func TestADrainIsKeptByTheCluster(t *testing.T) {
 func TestARefusedDrainChangesNothing(t *testing.T) {
 	node := brokertest.Start(t, t.TempDir(), "node.id=1", "authorizer.class.name="+settings.StandardAuthorizer,
 		"allow.everyone.if.no.acl.found=true")
-	b, admin, ctx := open(t, anonymous(consoleconfig.Anonymous{Changes: true}), node.Addr), kadm.NewClient(node.Client()), brokertest.Context(t)
+	b := open(t, anonymous(consoleconfig.Anonymous{Changes: true}), node.Addr)
+	admin, ctx := kadm.NewClient(node.Client()), brokertest.Context(t)
 	b.expect(postJSON(b, "topic/create", `{"name":"t"}`), http.StatusOK, "")
 	b.expect(b.ask("GET moves/plan?node=1", ""), http.StatusConflict, "chronik node replace 1 NEW")
 	b.expect(postJSON(b, "moves/start", `{"node":1,"throttle":5}`), http.StatusConflict, "can take the replicas of t-0")
