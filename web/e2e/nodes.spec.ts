@@ -64,13 +64,14 @@ test("a drain outlasts its console's node, can be cancelled, and leaves its thro
     await cluster.settle();
     await page.goto(cluster.url("/nodes", 2));
     await button(page, "Balance").click();
-    await expect(rows(page, "Nodes before and after").last()).toContainText(/Node 3.*0 → 2/);
+    await expect(rows(page, "Nodes before and after").last()).toContainText(/Node 3.*0 → 3/);
+    await expect(dialog).toContainText("get more replicas, as the cluster's settings ask for: orders (2 → 3)");
     await dialog.getByLabel("Throttle").fill("1000");
     await dialog.getByText("The moves").click();
     await screenshots(page, "nodes-balance");
     await button(page, "Start moves").click();
     await expect(moves).toContainText("Replication of 1 topic is still throttled to 1000 MiB/s.");
-    await expect(rows(page, "Nodes").last().getByRole("cell").nth(4)).toHaveText("2");
+    await expect(rows(page, "Nodes").last().getByRole("cell").nth(4)).toHaveText("3");
     await screenshots(page, "nodes-throttled");
   });
 });

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/metadata/balance"
 )
 
@@ -28,6 +29,14 @@ func Propose(ctx context.Context, options Options) (*Proposal, error) {
 	s, plan, err := o.propose(ctx)
 	if err != nil {
 		return nil, err
+	}
+	if len(s.short) > 0 { // Run prints these as a table
+		var raised []string
+		for _, x := range s.short {
+			raised = append(raised, fmt.Sprintf("%s (%d → %d)", x.Topic, x.Copies, x.Wanted))
+		}
+		plan.Remarks = append(plan.Remarks, "these topics get more replicas, as the cluster's settings ask for: "+survey.Some(raised)+
+			". To leave them as they are, run chronik cluster balance --replication-factor 1 instead")
 	}
 	return &Proposal{Plan: plan, session: o, up: s.up}, nil
 }

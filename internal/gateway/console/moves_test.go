@@ -70,6 +70,7 @@ func TestADrainIsKeptByTheCluster(t *testing.T) {
 		records = append(records, &kgo.Record{Topic: "t", Value: make([]byte, 20<<10)})
 	}
 	require.NoError(t, producer.ProduceSync(ctx, records...).FirstErr())
+	require.Until(t, "node 1 knows the topic", func() bool { return c.Nodes[0].Image().Topics.ByName("t") != nil })
 	id := c.Nodes[0].Image().Topics.ByName("t").Partitions[0].Replicas[0]
 	path := fmt.Sprint("moves/plan?node=", id)
 	start := func(cordons bool, throttle int) shownPlan {

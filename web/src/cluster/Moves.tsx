@@ -100,8 +100,8 @@ function CancelDialog({ throttled, onClose }: { throttled: boolean; onClose: () 
   return (
     <FormDialog title="Cancel all moves" submit="Cancel all moves" danger onSubmit={cancel} onClose={onClose}>
       <p>
-        Partitions that are still moving keep the replicas that they had, and their unfinished copies are deleted. Those that have arrived
-        stay, and a cordoned node stays cordoned.{throttled && " All replication throttles are removed."}
+        Partitions that are still moving keep the replicas that they had, perhaps in another order, and their unfinished copies are deleted.
+        Those that have arrived stay, and a cordoned node stays cordoned.{throttled && " All replication throttles are removed."}
       </p>
       <p>If a command or the automatic balancer has begun the moves, stop it first. Otherwise it goes on with its next ones.</p>
     </FormDialog>

@@ -45,7 +45,7 @@ export function PlanDialog({ node, onClose }: { node?: number; onClose: () => vo
       {plan && plan.bytes > 0 && (
         <Field
           label="Throttle, in MiB/s for each node"
-          hint="Empty copies at full speed. A throttle has to be above what producers write to these partitions, and stays until you remove it."
+          hint="Optional. It has to be above what producers write to these partitions, and it stays until you remove it."
         >
           <input type="number" min="0.001" max="1000000" step="any" value={throttle} onInput={(e) => setThrottle(e.currentTarget.value)} />
         </Field>

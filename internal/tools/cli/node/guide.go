@@ -59,7 +59,7 @@ func (g *guide) check(ctx context.Context, fill func(*survey.State) error) (err 
 		g.plan.Add(nodeplan.EndThrottle, nodeplan.NoNode, "remove all replication throttles, also those of an interrupted run")
 	}
 	move := g.plan.Find(nodeplan.Drain, nodeplan.Balance)
-	if move == nil || g.plan.Find(nodeplan.AwaitNode) != nil || moving(s, move) > 0 {
+	if move == nil || g.plan.Find(nodeplan.AwaitNode, nodeplan.Uncordon) != nil || moving(s, move) > 0 {
 		return nil // disk space is then checked before the first move
 	}
 	o := g.plan.MoveOptions(g.cluster, move, g.throttle)
