@@ -70,7 +70,8 @@ func (p *Proposal) Start(ctx context.Context) error {
 		}
 		answers, err := p.session.admin.AlterPartitionAssignments(ctx, ask)
 		if err != nil { // these moves may have begun, so the throttle stays
-			return fmt.Errorf("%d of %d moves are known to have started: %w", started, len(moves), err)
+			return fmt.Errorf("only %d of %d moves are known to have started; when those are done, plan again for the rest: %w",
+				started, len(moves), err)
 		}
 		n, err := accepted(answers)
 		started, refusal = started+n, cmp.Or(refusal, err)

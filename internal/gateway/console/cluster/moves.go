@@ -131,7 +131,7 @@ func startMoves(ctx context.Context, c endpoint.Call, asked start) (*moved, erro
 		err = explainSettingsDenial(p.proposal.Start(ctx), throttleRights)
 	}
 	if err != nil && p.cordon != nil {
-		return nil, fmt.Errorf("node %d is cordoned, but not drained. %w", p.cordon.Node, err)
+		return nil, fmt.Errorf("node %d is cordoned, but will not be fully drained: %w", p.cordon.Node, err)
 	}
 	return &moved{p.Partitions}, err
 }
