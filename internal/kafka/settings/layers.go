@@ -1,6 +1,7 @@
 package settings
 
 import (
+	"cmp"
 	"strconv"
 	"strings"
 
@@ -29,6 +30,8 @@ type Layers struct {
 	Broker        map[string]string // altered at run time for this broker
 	BrokerDefault map[string]string // altered at run time for all brokers
 	Static        map[string]string // file, environment and flags
+	// Defaults has the defaults that a node computes for broker settings. They take the place of those in the table.
+	Defaults map[string]string
 	// ReplicationFactor is the topic's replication factor; 0 counts as 1. min.insync.replicas defaults to a majority of it.
 	ReplicationFactor int
 }
@@ -181,7 +184,7 @@ func (l Layers) appendBrokerSynonyms(to []Synonym, names []string) []Synonym {
 	}
 	for _, name := range names {
 		if d, ok := LookupBroker(name); ok && !d.Null {
-			to = append(to, Synonym{name, d.Default, FromDefault})
+			to = append(to, Synonym{name, cmp.Or(l.Defaults[name], d.Default), FromDefault})
 		}
 	}
 	return to

@@ -81,6 +81,8 @@ type Services struct {
 	Dynamic DynamicSettings
 	// Static holds the settings from file, environment and flags.
 	Static map[string]string
+	// Defaults holds the defaults that this node has computed, as in settings.Layers.
+	Defaults map[string]string
 	// AutoCreateTopics, DefaultPartitions and DefaultReplicationFactor are auto.create.topics.enable, num.partitions
 	// and default.replication.factor.
 	AutoCreateTopics         bool
@@ -205,5 +207,6 @@ func (h *Handler) brokerLayers(image *meta.Image, node model.NodeID) settings.La
 		Broker:        image.Configs.Of(meta.Resource{Type: meta.BrokerResource, Name: strconv.Itoa(int(node))}),
 		BrokerDefault: image.Configs.Of(meta.Resource{Type: meta.BrokerResource}),
 		Static:        h.Static,
+		Defaults:      h.Defaults,
 	}
 }

@@ -146,6 +146,24 @@ func (b *Broker) describedStatic() map[string]string {
 	return static
 }
 
+// computedDefaults returns the defaults that depend on this node's peers, memory or disks, for DescribeConfigs. A limit that is
+// given has not been computed, and keeps the table's -1 as its default.
+func (b *Broker) computedDefaults() map[string]string {
+	c := b.config
+	defaults := map[string]string{"default.replication.factor": strconv.Itoa(c.DerivedReplicationFactor())}
+	for name, limit := range map[string]int64{
+		"queued.max.request.bytes":          c.Limits.RequestMemoryBytesMax,
+		"coordinator.max.bytes.per.user":    c.CoordinatorUserBytesMax,
+		"producer.state.max.bytes.per.user": b.producerUserBytesMax(),
+		"max.replicas.per.user":             int64(b.replicasMax()),
+	} {
+		if given := c.Static[name]; given == "" || given == "-1" {
+			defaults[name] = strconv.FormatInt(limit, 10)
+		}
+	}
+	return defaults
+}
+
 // apiServices returns the components and settings that the request handlers use.
 func (b *Broker) apiServices() api.Services {
 	c := b.config
@@ -165,6 +183,7 @@ func (b *Broker) apiServices() api.Services {
 		LogDirs:          b.logDirs(),
 		Report:           b.self(),
 		Static:           b.describedStatic(),
+		Defaults:         b.computedDefaults(),
 		Dynamic:          b.dynamic,
 		AutoCreateTopics: c.Topics.AutoCreate, DeleteTopicsAllowed: c.Topics.AllowDelete,
 		DefaultPartitions: c.Topics.DefaultPartitions, DefaultReplicationFactor: -1, // the controller knows how many nodes there are

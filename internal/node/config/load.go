@@ -120,12 +120,19 @@ func (c *Config) setDefaultReplicationFactor(g given) {
 	if g.hasAny("default.replication.factor") || c.Cluster == nil {
 		return
 	}
-	nodes := 1 + len(c.Cluster.Peers)
-	if !c.Cluster.Bootstrap && !c.Cluster.Agreement { // --peers need not name all nodes
-		nodes = max(nodes, defaultReplicas)
-	}
-	c.Topics.DefaultReplicationFactor = int16(min(defaultReplicas, nodes))
+	c.Topics.DefaultReplicationFactor = int16(c.DerivedReplicationFactor())
 	c.Static["default.replication.factor"] = strconv.Itoa(int(c.Topics.DefaultReplicationFactor))
+}
+
+// DerivedReplicationFactor returns the value that default.replication.factor has if it is not given.
+func (c *Config) DerivedReplicationFactor() int {
+	switch {
+	case c.Cluster == nil:
+		return 1
+	case !c.Cluster.Bootstrap && !c.Cluster.Agreement: // --peers need not name all nodes
+		return defaultReplicas
+	}
+	return min(defaultReplicas, 1+len(c.Cluster.Peers))
 }
 
 // defaultReplicas is the smallest replication factor that keeps a majority after the loss of one node.
