@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/node/config"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/release"
 	"github.com/chronik/chronik/internal/tools/flaghelp"
 )
@@ -19,7 +20,10 @@ import (
 const description = `chronik-server is a Kafka-compatible message broker: existing Kafka clients and
 tools use it unchanged. Without flags it listens on localhost:9092 and keeps its data
 in ./data. It acknowledges a record only after fsync. Ctrl+C shuts it down cleanly.
+Topics, groups and users are managed with the program chronik.`
 
+// conventions ends the help of the root command.
+const conventions = `
 --advertised-addr makes it accept clients from other machines too, without authentication:
 use that only in a trusted network, or start with "chronik-server init".
 
@@ -27,10 +31,22 @@ Settings have Kafka's names where Kafka has the same setting. In order of preced
 setting comes from a flag (below), --override, an environment variable (CHRONIK_ and the
 name in upper case, with _ for dots: CHRONIK_NUM_PARTITIONS), a variable of Apache Kafka's
 Docker image (KAFKA_NUM_PARTITIONS), or a file in the format of Kafka's server.properties.
-"chronik-server config describe" explains all of them.`
+"chronik-server config describe" explains all of them.
+`
+
+// tasks groups the commands in the help, which lists them in this order.
+var tasks = []flaghelp.Task{
+	{Title: "Set up and run a cluster", Commands: "dev init raft-cluster config"},
+	{Title: "Take over or recover data", Commands: "adopt recover"},
+	{Title: "Older forms of chronik's commands", Commands: "balance quorum"},
+	{Title: "Use this program", Commands: "completion version help"},
+}
 
 const examples = `  # a broker on localhost:9092, data in ./data
   chronik-server
+
+  # a cluster of three nodes on this machine
+  chronik-server dev
 
   # with a file in the format of Kafka's server.properties, and one setting changed
   echo "log.retention.hours=24" > chronik.properties
@@ -48,9 +64,6 @@ const examples = `  # a broker on localhost:9092, data in ./data
   # reachable from other machines as broker.example:9093, for clients with a certificate (mTLS)
   chronik-server -o listeners=SSL://:9093 -o advertised.listeners=SSL://broker.example:9093 \
     -o ssl.keystore.location=broker.pem -o ssl.client.auth=required -o ssl.truststore.location=broker.pem
-
-  # a cluster of three nodes on this machine
-  chronik-server dev
 
   # the first of three nodes by hand; raft-cluster --help shows the others
   chronik-server --node-id 1 --kafka-port 9092 --data-dir ./data/node1 \
@@ -72,6 +85,7 @@ func newRootCommand(p process) *cobra.Command {
 	root.RunE = func(cmd *cobra.Command, _ []string) error {
 		return serve(cmd, flags, p)
 	}
+	root.SetUsageTemplate(flaghelp.ByTask(root.UsageTemplate(), tasks, conventions))
 	root.SetUsageFunc(flaghelp.Plain(root.UsageFunc()))
 	root.SetFlagErrorFunc(flagError)
 	root.SetVersionTemplate("chronik-server {{.Version}}\n")
@@ -121,7 +135,17 @@ func noCommand(cmd *cobra.Command, args []string) error {
 	if lacksValue(cmd) {
 		return noArguments(cmd, args)
 	}
-	return &usageError{fmt.Errorf("unknown command %q%s", args[0], didYouMean(cmd.SuggestionsFor(args[0])))}
+	hint := didYouMean(cmd.SuggestionsFor(args[0]))
+	switch {
+	case cmd.HasParent():
+	case strings.HasSuffix(args[0], ".properties"): // as for kafka-server-start.sh
+		hint = didYouMean([]string{printable.Command("--config %s", args[0])})
+	case slices.Contains([]string{"start", "run", "serve", "format"}, args[0]):
+		hint = "; chronik-server starts a node without a command, and formats an empty data directory by itself"
+	case hint == "":
+		hint = "; topics, groups and users are managed with the program chronik"
+	}
+	return &usageError{fmt.Errorf("unknown command %q%s", args[0], hint)}
 }
 
 // noArguments is the argument check of a command that takes no arguments.
@@ -153,8 +177,11 @@ func didYouMean(words []string) string {
 	return "; did you mean " + strings.Join(words, " or ") + "?"
 }
 
-// flagError adds a suggestion to an unknown flag.
+// flagError adds a suggestion to an unknown flag. If an unknown command comes before the flag, it reports that instead.
 func flagError(cmd *cobra.Command, err error) error {
+	if unknown := cmd.ValidateArgs(cmd.Flags().Args()); unknown != nil && cmd.HasSubCommands() {
+		return unknown
+	}
 	if unknown := (*pflag.NotExistError)(nil); errors.As(err, &unknown) && unknown.GetSpecifiedShortnames() == "" {
 		names := make(map[string]bool)
 		cmd.Flags().VisitAll(func(f *pflag.Flag) { names[f.Name] = true })

@@ -54,7 +54,7 @@ func newQuorumCommand() *cobra.Command {
 		Args:    noArguments,
 		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
-	c.AddCommand(newQuorumStep("describe", "Show the voters and learners of the metadata quorum, and their lag", "", "",
+	c.AddCommand(newQuorumStep("describe", "Show the voters and non-voters of the metadata quorum, and their lag", "", "",
 		func(cmd *cobra.Command, cluster *client.Cluster, _ model.NodeID) error {
 			return describeQuorum(cmd.Context(), cmd.OutOrStdout(), cluster)
 		}))
@@ -105,7 +105,7 @@ func (q *quorumFlags) open(ctx context.Context) (*client.Cluster, error) {
 	return client.Open(ctx, o)
 }
 
-// describeQuorum prints a table of the voters and learners of the metadata quorum.
+// describeQuorum prints a table of the voters and non-voters of the metadata quorum.
 func describeQuorum(ctx context.Context, out io.Writer, cluster *client.Cluster) error {
 	q, err := cluster.Quorum(ctx)
 	if err != nil {

@@ -27,9 +27,20 @@ import (
 	"github.com/chronik/chronik/internal/tools/flaghelp"
 )
 
-const description = `chronik inspects and manages a chronik or Apache Kafka cluster.
+const description = "chronik inspects and manages a chronik or Apache Kafka cluster."
 
-It connects to the first of these that is set: --brokers or --profile; CHRONIK_BROKERS
+const examples = `  chronik topic create orders -p 6
+  echo paid | chronik topic produce orders -k customer-42
+  chronik topic consume orders -e
+  chronik group list
+  chronik cluster health
+
+  # find a command by a word, also by its name in rpk or Kafka's scripts
+  chronik cheat reassign`
+
+// conventions ends the help of the root command.
+const conventions = `
+chronik connects to the first of these that is set: --brokers or --profile; CHRONIK_BROKERS
 or CHRONIK_PROFILE; bootstrap.servers in --command-config; the current profile;
 localhost:9092. It refuses a mix that names two clusters, unless --brokers is a tunnel.
 A command that deletes or overwrites also refuses empty and conflicting flags.
@@ -37,7 +48,18 @@ A command that deletes or overwrites also refuses empty and conflicting flags.
 Durations and sizes, also in settings, may have units: 90s, 7d, 20MiB, 1GB.
 
 The exit code is 0 on success, 1 on failure and 2 for a usage error, unless a
-command's help says otherwise.`
+command's help says otherwise.
+`
+
+// tasks groups the commands in the help, which lists them in this order.
+var tasks = []flaghelp.Task{
+	{Title: "Work with records", Commands: "topic group schema txn"},
+	{Title: "Run the cluster", Commands: "cluster node doctor client log"},
+	{Title: "Control access", Commands: "user acl quota policy"},
+	{Title: "Declare resources in files", Commands: "plan apply export"},
+	{Title: "Copy and recover data", Commands: "backup restore mirror"},
+	{Title: "Use this program", Commands: "profile cheat completion version help"},
+}
 
 // destructiveCommands are those that can delete or overwrite something, or take it out of service.
 var destructiveCommands = []string{
@@ -60,8 +82,10 @@ func newRoot(env *cli.Env) *cobra.Command {
 		Use:     "chronik",
 		Short:   "The command line for chronik and Apache Kafka",
 		Long:    description,
+		Example: examples,
 		Version: release.Describe(),
 	}
+	root.SetUsageTemplate(flaghelp.ByTask(root.UsageTemplate(), tasks, conventions))
 	root.SetUsageFunc(flaghelp.Plain(root.UsageFunc()))
 	root.SetVersionTemplate("chronik {{.Version}}\n")
 	env.AddFlags(root)

@@ -48,7 +48,7 @@ func (s settings) bearer(options settings) (sasl.Mechanism, error) {
 	return oauth.Oauth(func(ctx context.Context) (oauth.Auth, error) {
 		token, err := source(ctx)
 		if err != nil {
-			return oauth.Auth{}, loginErrorf("no token from %s of --command-config: %w", tokenURL, err)
+			return oauth.Auth{}, loginErrorf("no token from %s: %w", tokenURL, err)
 		}
 		return oauth.Auth{Token: token, Extensions: extensions}, nil
 	}), nil

@@ -25,7 +25,8 @@ const diagnosisTimeout = 3 * time.Second
 // kafkaPort is the default port for an address without one.
 const kafkaPort = "9092"
 
-// diagnose explains what is wrong with each server after a connection has failed. If a server works now, it returns failure.
+// diagnose explains what is wrong with the servers after a connection has failed, and says a fault that they share once. If a server
+// works now, it returns failure.
 func (o Options) diagnose(ctx context.Context, failure error) error {
 	if o.Dial != nil || errors.As(failure, new(loginError)) { // there is no address, or no token, to try with
 		return failure
@@ -38,7 +39,8 @@ func (o Options) diagnose(ctx context.Context, failure error) error {
 		looking.Go(func() { found[i] = o.probe(ctx, server) })
 	}
 	looking.Wait()
-	var all []string
+	var faults []string // each once, in the order of the servers
+	servers := map[string][]string{}
 	for i, err := range found {
 		switch {
 		case err == nil:
@@ -46,9 +48,19 @@ func (o Options) diagnose(ctx context.Context, failure error) error {
 		case len(found) == 1, errors.As(err, new(loginError)):
 			return err
 		}
-		all = append(all, fmt.Sprintf("%s: %s", o.Servers[i], err))
+		fault := err.Error()
+		if servers[fault] == nil {
+			faults = append(faults, fault)
+		}
+		servers[fault] = append(servers[fault], o.Servers[i])
 	}
-	return errors.New(strings.Join(all, "; "))
+	if len(faults) == 1 {
+		return found[0]
+	}
+	for i, fault := range faults {
+		faults[i] = strings.Join(servers[fault], ",") + ": " + fault
+	}
+	return errors.New(strings.Join(faults, "; "))
 }
 
 // probe repeats a client's first steps one at a time (TCP, TLS, ApiVersions, SASL), and explains the first that fails.
@@ -70,16 +82,16 @@ func (o Options) probe(ctx context.Context, server string) error {
 		secured := tls.Client(conn, config)
 		if err := secured.HandshakeContext(ctx); err != nil {
 			if errors.As(err, new(x509.UnknownAuthorityError)) {
-				return errors.Join(append([]error{explainHandshake(err)}, o.Dropped...)...)
+				return errors.Join(append([]error{o.explainHandshake(err)}, o.Dropped...)...)
 			}
-			return explainHandshake(err)
+			return o.explainHandshake(err)
 		}
 		conn = secured
 	}
 	until, _ := ctx.Deadline()
 	served, err := ask[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest(), until)
 	if err != nil {
-		return explainFirstRequest(err, o.TLS != nil)
+		return o.explainFirstRequest(err)
 	}
 	return o.probeLogin(ctx, conn, server, served)
 }
@@ -99,45 +111,44 @@ func explainDial(err error) error {
 }
 
 // explainHandshake explains why a TLS handshake failed.
-func explainHandshake(err error) error {
-	const inTheClear = "it does not speak TLS: is this the port of a listener without? security.protocol in --command-config is " +
-		"PLAINTEXT or SASL_PLAINTEXT for that"
+func (o Options) explainHandshake(err error) error {
+	inTheClear := fmt.Errorf("it does not speak TLS, which security.protocol in %s asks for", o.settings())
 	certificate, elsewhere := (*tls.CertificateVerificationError)(nil), x509.HostnameError{}
 	var invalid x509.CertificateInvalidError
 	switch {
 	case errors.As(err, new(tls.RecordHeaderError)), closedByPeer(err):
-		return errors.New(inTheClear)
+		return inTheClear
 	case errors.As(err, &elsewhere):
 		return fmt.Errorf("its certificate is for another host; "+
-			"an empty ssl.endpoint.identification.algorithm in --command-config turns hostname verification off: %w", elsewhere)
+			"an empty ssl.endpoint.identification.algorithm in %s turns hostname verification off: %w", o.settings(), elsewhere)
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return fmt.Errorf("its certificate needs renewal, or a clock is wrong: %w", invalid)
 	case errors.As(err, &certificate):
-		return fmt.Errorf("its certificate is not trusted; ssl.truststore.location of --command-config names the trusted CAs: %w",
-			certificate.Err)
+		return fmt.Errorf("its certificate is not trusted; ssl.truststore.location of %s names the trusted CAs: %w",
+			o.settings(), certificate.Err)
 	case isTLSAlert(err):
-		return refusesCertificate(err)
+		return o.refusesCertificate(err)
 	case timedOut(err):
-		return errors.New(inTheClear)
+		return inTheClear
 	}
 	return err
 }
 
-func refusesCertificate(err error) error {
-	return fmt.Errorf("it requires a different client certificate; ssl.keystore.location of --command-config names it: %w", err)
+func (o Options) refusesCertificate(err error) error {
+	return fmt.Errorf("it requires a different client certificate; ssl.keystore.location of %s names it: %w", o.settings(), err)
 }
 
 // explainFirstRequest explains why the ApiVersions request failed.
-func explainFirstRequest(err error, secured bool) error {
-	notKafka := (*notKafkaError)(nil)
+func (o Options) explainFirstRequest(err error) error {
+	secured, notKafka := o.TLS != nil, (*notKafkaError)(nil)
 	switch {
 	case errors.As(err, &notKafka) && notKafka.http():
 		return errors.New("a web server answers there: is this the port of Kafka's protocol?")
 	case !secured && errors.As(err, &notKafka) && notKafka.tls(), !secured && closedByPeer(err):
-		return errors.New("it closes connections that do not use TLS: " +
-			"say so with --command-config, and security.protocol=SSL or SASL_SSL in the file; or is this another port?")
+		return fmt.Errorf("it closes connections that do not use TLS: %s needs security.protocol=SSL or SASL_SSL; or is this another port?",
+			o.settings())
 	case isTLSAlert(err): // in TLS 1.3 a client certificate is rejected after the handshake
-		return refusesCertificate(err)
+		return o.refusesCertificate(err)
 	case timedOut(err):
 		return fmt.Errorf("it accepts connections, but does not answer within %s: a node that starts does so until it has "+
 			"recovered its logs and found a quorum, as its log tells; or is this not the port of Kafka's protocol?", diagnosisTimeout)

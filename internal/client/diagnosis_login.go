@@ -42,13 +42,13 @@ func (o Options) probeLogin(ctx context.Context, conn net.Conn, server string, s
 	case o.SASL == nil && len(offered) == 0:
 		return nil
 	case o.SASL == nil:
-		return loginErrorf("it wants a login: give --command-config a file with %s=SASL_%s, %s=%s, and %s",
-			protocol, transport, mechanism, strings.Join(offered, " or "), jaasLine)
+		return loginErrorf("it wants a login: %s needs %s=SASL_%s, %s=%s, and %s",
+			o.settings(), protocol, transport, mechanism, strings.Join(offered, " or "), jaasLine)
 	case len(offered) == 0:
-		return loginErrorf("it takes no login at this port: write %s=%s in --command-config, or is it another port?", protocol, transport)
+		return loginErrorf("it takes no login at this port: write %s=%s in %s, or is it another port?", protocol, transport, o.settings())
 	case !slices.Contains(offered, request.Mechanism):
-		return loginErrorf("it takes no login by %s: write %s=%s in --command-config",
-			request.Mechanism, mechanism, strings.Join(offered, " or "))
+		return loginErrorf("it takes no login by %s: write %s=%s in %s",
+			request.Mechanism, mechanism, strings.Join(offered, " or "), o.settings())
 	}
 	return o.logIn(ctx, conn, server)
 }
@@ -70,12 +70,12 @@ func (o Options) logIn(ctx context.Context, conn net.Conn, server string) error 
 			if o.SASL.Name() == gssapi {
 				return loginErrorf("it refuses the Kerberos ticket, and its log says why: %w", refusal)
 			}
-			return loginErrorf("it refuses the login in %s of --command-config: %w", jaasLine, refusal)
+			return loginErrorf("it refuses the login in %s of %s: %w", jaasLine, o.settings(), refusal)
 		}
 		if o.SASL.Name() == "OAUTHBEARER" && len(answer.SASLAuthBytes) > 0 { // RFC 7628, 3.2.2
-			return loginErrorf("it refuses the token from %s of --command-config; "+
+			return loginErrorf("it refuses the token from %s of %s; "+
 				"are issuer, audience and scope those that it expects? It says %.200s",
-				tokenURL, answer.SASLAuthBytes)
+				tokenURL, o.settings(), answer.SASLAuthBytes)
 		}
 		if done {
 			break

@@ -9,12 +9,23 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// The roles of the quorum's members.
+// The roles of the quorum's members, as JSON has them.
 const (
 	RoleLeader  = "leader"
 	RoleVoter   = "voter"
 	RoleLearner = "learner"
 )
+
+// RoleName returns the manual's term for a role. It is one word, so that a table keeps its columns for awk.
+func RoleName(role string) string {
+	switch role {
+	case RoleLeader:
+		return "active-controller"
+	case RoleLearner:
+		return "non-voter"
+	}
+	return role
+}
 
 // Member is a node that replicates the metadata log. LogEnd and Lag are -1 if the leader does not know them.
 type Member struct {
@@ -25,7 +36,7 @@ type Member struct {
 	Directory string `json:"directory"`
 }
 
-// Members lists the voters, and then the learners.
+// Members lists the voters, and then the non-voters.
 func Members(q *Quorum) []Member {
 	members := []Member{}
 	for i, r := range slices.Concat(q.CurrentVoters, q.Observers) {
@@ -54,7 +65,7 @@ func MemberTable(members []Member) [][]string {
 		if m.LogEnd >= 0 {
 			end, lag = strconv.FormatInt(m.LogEnd, 10), strconv.FormatInt(m.Lag, 10)
 		}
-		rows = append(rows, []string{strconv.Itoa(int(m.Node)), m.Role, end, lag, m.Directory})
+		rows = append(rows, []string{strconv.Itoa(int(m.Node)), RoleName(m.Role), end, lag, m.Directory})
 	}
 	return rows
 }

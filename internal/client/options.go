@@ -22,6 +22,8 @@ type Options struct {
 	SASL    sasl.Mechanism // nil means no SASL
 	ID      string         // the client id; the default is chronik
 	Origin  string         // where Servers came from, for errors; the default is --bootstrap-servers
+	// SettingsOrigin says where TLS and SASL came from, for errors. The default is --command-config.
+	SettingsOrigin string
 	// Dropped says why entries of the truststore are not used. Bundles made for Java have some, so that is only
 	// reported if a server's CA is unknown.
 	Dropped []error
@@ -37,6 +39,8 @@ type Options struct {
 func backoff(failures int) time.Duration { return 5 * time.Millisecond << min(failures, 8) }
 
 func (o Options) origin() string { return cmp.Or(o.Origin, "--bootstrap-servers") }
+
+func (o Options) settings() string { return cmp.Or(o.SettingsOrigin, "--command-config") }
 
 // Kafka returns the equivalent options for a kgo client.
 func (o Options) Kafka() []kgo.Opt {

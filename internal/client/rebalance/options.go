@@ -19,8 +19,9 @@ type Options struct {
 	Out     io.Writer
 	// EndThrottleBy is the command that an interrupted run suggests for removing its throttle. The default is chronik-server's.
 	EndThrottleBy string
-	// Planned, if set, gets the plan with all remarks before anything moves. Its error ends the run.
-	Planned func(*balance.Plan) error
+	// Check and Planned, if set, get the plan with all remarks: Check before it is printed, and Planned after that, before anything
+	// moves. An error ends the run.
+	Check, Planned func(*balance.Plan) error
 	// Progress, if set, gets the number of finished moves after every poll.
 	Progress func(done, all int)
 	// DryRun plans, and changes nothing.

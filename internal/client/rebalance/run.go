@@ -35,6 +35,11 @@ func Run(ctx context.Context, options Options) error {
 	if err != nil {
 		return err
 	}
+	if o.Check != nil {
+		if err := o.Check(plan); err != nil {
+			return err
+		}
+	}
 	o.printPlan(s, plan)
 	if o.Planned != nil {
 		if err := o.Planned(plan); err != nil {

@@ -52,6 +52,6 @@ func Options(servers []string, login mirrorjob.Login) (o client.Options, err err
 	}
 	o.Servers = servers
 	o.ID = ClientID
-	o.Origin = "--source"
+	o.Origin, o.SettingsOrigin = "--source", "--source-config"
 	return o, o.Check()
 }

@@ -63,3 +63,19 @@ func TestFlagsAcceptUnitsAndBareNumbers(t *testing.T) {
 	f("rate", "100KiB", "")
 	f("count", "1KiB", "")
 }
+
+func TestValuesAreExplained(t *testing.T) {
+	for setting, want := range map[string]string{
+		"retention.ms=2592000000": " (30d)", "segment.ms=90061500": " (1d1h1m1.5s)", "log.retention.hours=168": " (7d)", "flush.ms=500": "",
+		"retention.ms=-1": " (no limit)", "log.retention.bytes=-1": " (no limit)", "queued.max.request.bytes=-1": "",
+		"max.compaction.lag.ms=9223372036854775807": " (no limit)", "flush.ms=9223372036854775807": " (not in use)",
+		"retention.ms=9223372036854775806": "", "local.retention.ms=-2": " (as retention.ms)", "log.roll.hours=-2147483648": "",
+		"segment.bytes=1073741824": " (1.00 GiB)", "producer_byte_rate=10485760": " (10.0 MiB/s)", "retention.bytes=100": "",
+		"num.partitions=5000": "", "retention.ms.max=60000": " (1m)", "cleanup.policy=delete": "",
+	} {
+		name, value, _ := strings.Cut(setting, "=")
+		if got := Explain(name, value); got != value+want {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}

@@ -91,6 +91,7 @@ func TestOpenSaysWhatIsWrong(t *testing.T) {
 	f(trusting, "it requires a different client certificate", strict)
 	f(nil, "a web server answers there", web)
 	f(trusting, "it does not speak TLS", web)
+	f(trusting, web+": nobody answers as a Kafka broker: it does not speak TLS", plain, web) // said once for both
 	f(nil, refused+": connection refused: nothing listens there; is the broker running, and is this its port?; "+web+
 		": a web server answers", refused, web)
 }
@@ -198,7 +199,7 @@ func TestOpenLogsInOrSaysWhyNot(t *testing.T) {
 	f(loginFile("OAUTHBEARER", `clientId="app" clientSecret="app-secret"`)+endpoint, "", secured)
 
 	const wrong = `username="alice" password="hunter2"`
-	f("", "it wants a login: give --command-config a file with security.protocol=SASL_PLAINTEXT, sasl.mechanism=OAUTHBEARER or PLAIN "+
+	f("", "it wants a login: --command-config needs security.protocol=SASL_PLAINTEXT, sasl.mechanism=OAUTHBEARER or PLAIN "+
 		"or SCRAM-SHA-512", secured)
 	f(loginFile("PLAIN", wrong), "it takes no login at this port: write security.protocol=PLAINTEXT", open)
 	f(loginFile("SCRAM-SHA-256", wrong), "it takes no login by SCRAM-SHA-256", secured)

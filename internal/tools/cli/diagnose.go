@@ -29,6 +29,29 @@ func (e *Env) withLostQuorum(ctx context.Context, err error) error {
 	return err
 }
 
+// noteChoice follows a failure to connect. It says what has chosen the cluster if the command line does not show that, and how
+// to choose another.
+func (e *Env) noteChoice() {
+	t := e.found.target
+	switch {
+	case !e.cluster.unreached, t.profileOrigin == "--profile":
+	case t.profileOrigin != "":
+		e.Notef("%s has chosen profile %s. If you mean another cluster, unset that variable, or add -b HOST:PORT.", t.profileOrigin, t.profile)
+	case t.profile != "":
+		e.Notef("Profile %s is in use because it is the current one, in %s.\n"+
+			"If you mean another cluster, add -b HOST:PORT, or run chronik profile use NAME. chronik profile use --none returns to %s.",
+			t.profile, profilesPath(), defaultBroker)
+	case t.origin == "":
+		e.Notef("No flag, variable or profile names a cluster. Name one with -b HOST:PORT, or start a node here with chronik-server.")
+	case t.settingsOrigin == "":
+		// Brokers that are named alone get no profile's TLS and login.
+		if all, _ := LoadProfiles(); len(all.Named[all.Current].Settings) > 0 && client.ShareServer(t.Brokers, all.Named[all.Current].Brokers) {
+			e.Notef("With %s, the TLS and login of the current profile are not used. To use them, add %s.",
+				t.origin, printable.Command("--profile %s", all.Current))
+		}
+	}
+}
+
 // Suggest adds the flags that have chosen this run's cluster to a chronik command line, so that it goes to the same
 // cluster when it is pasted. It returns the command line of another program unchanged.
 func (e *Env) Suggest(command string) string {

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"strings"
@@ -45,6 +46,7 @@ type Env struct {
 	cluster struct {
 		sync.Mutex // held while connecting, so that callers share one client
 		open       *client.Cluster
+		unreached  bool // the last attempt has reached no broker, or was refused
 	}
 }
 
@@ -85,10 +87,11 @@ func (e *Env) optionsOf(t target) (client.Options, error) {
 		return o, fmt.Errorf("%s: %w", t.settingsOrigin, err)
 	}
 	o.Servers, o.Origin, o.Timeout = t.Brokers, t.origin, e.Timeout()
+	o.SettingsOrigin = t.settingsOrigin
 	if strings.Contains(t.origin, " ") { // a profile or a file, which the addresses follow
 		o.Origin += " at"
 	} else if t.origin == "" {
-		o.Origin = "--brokers"
+		o.Origin = "the default address"
 	}
 	return o, nil
 }
@@ -106,6 +109,7 @@ func (e *Env) Connect(ctx context.Context) (*client.Cluster, error) {
 		return nil, err
 	}
 	c, err := openFromHere(ctx, o)
+	e.cluster.unreached = err != nil && !errors.As(err, new(*client.NoQuorumError))
 	if err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/units"
+	"github.com/chronik/chronik/internal/tools/cli/familiar"
 )
 
 const (
@@ -42,15 +43,26 @@ func (e *Env) Run(ctx context.Context, root *cobra.Command, args []string) int {
 	defer e.close()
 	e.interrupted = ctx.Done()
 	root.SilenceErrors, root.SilenceUsage = true, true
-	root.SetArgs(args)
 	root.SetIn(e.In)
 	root.SetOut(e.Out)
 	root.SetErr(e.Err)
 	root.InitDefaultCompletionCmd()
+	root.InitDefaultHelpCmd()
+	root.SetFlagErrorFunc(flagError)
 	started := false // cobra's usage errors have no type, but all of them occur before RunE
-	e.prepare(root, args, &started)
+	e.prepare(root, &args, &started)
+	args, err := familiar.Resolve(root, args, IsDestructive)
+	if err != nil {
+		e.Notef("%s: %v", root.Name(), err)
+		return exitUsage
+	}
+	root.SetArgs(args)
 	cmd, err := root.ExecuteContextC(ctx)
-	if code, ok := errors.AsType[exitError](err); ok || err == nil {
+	if err == nil {
+		return 0
+	}
+	if code, ok := errors.AsType[exitError](err); ok {
+		e.noteChoice()
 		return int(code)
 	}
 	if ctx.Err() != nil {
@@ -58,6 +70,7 @@ func (e *Env) Run(ctx context.Context, root *cobra.Command, args []string) int {
 		return exitInterrupted
 	}
 	e.Notef("%s: %v", root.Name(), e.withLostQuorum(ctx, err))
+	e.noteChoice()
 	if !started || errors.As(err, new(usageError)) {
 		e.Notef("See %s --help.", cmd.CommandPath())
 		return exitUsage
@@ -66,19 +79,21 @@ func (e *Env) Run(ctx context.Context, root *cobra.Command, args []string) int {
 }
 
 // prepare wraps a command and its subcommands, so that all accept units, reject bad arguments in the same way, and set
-// *started when they run. line is the whole command line.
-func (e *Env) prepare(c *cobra.Command, line []string, started *bool) {
+// *started when they run. *line is the whole command line by then.
+func (e *Env) prepare(c *cobra.Command, line *[]string, started *bool) {
 	units.Accept(c.Flags())
 	units.Accept(c.PersistentFlags())
 	for _, below := range c.Commands() {
 		e.prepare(below, line, started)
 	}
-	if !c.Runnable() { // for an unknown subcommand, cobra would print the help and succeed
+	if c.HasSubCommands() {
 		c.Args = knownCommand
+	}
+	if !c.Runnable() { // for an unknown subcommand, cobra would print the help and succeed
 		c.RunE = func(c *cobra.Command, _ []string) error { return c.Help() }
 		return
 	}
-	if check := c.Args; check != nil {
+	if check := c.Args; check != nil && !c.HasSubCommands() {
 		c.Args = func(c *cobra.Command, args []string) error {
 			if err := check(c, args); err != nil {
 				return fmt.Errorf("%w\nUsage: %s", err, c.UseLine())
@@ -91,23 +106,11 @@ func (e *Env) prepare(c *cobra.Command, line []string, started *bool) {
 			if err := e.checkFlags(c.Flags()); err != nil {
 				return err
 			}
-			if err := checkSlips(c, line, args); err != nil {
+			if err := checkSlips(c, *line, args); err != nil {
 				return err
 			}
 			*started, e.destructive = true, IsDestructive(c)
 			return run(c, args)
 		}
 	}
-}
-
-// knownCommand is the argument check of a command that only has subcommands: any argument is an unknown command.
-func knownCommand(c *cobra.Command, args []string) error {
-	if len(args) == 0 {
-		return nil
-	}
-	c.SuggestionsMinimumDistance = 2
-	if near := c.SuggestionsFor(args[0]); len(near) > 0 {
-		return Usagef("unknown command %q; did you mean %s?", args[0], strings.Join(near, " or "))
-	}
-	return Usagef("unknown command %q", args[0])
 }

@@ -14,8 +14,10 @@ const defaultBroker = "localhost:9092"
 // target is the cluster that a command talks to, and where its addresses and client settings came from.
 type target struct {
 	Profile
-	origin         string // where the brokers were named; "" for the default
-	settingsOrigin string
+	origin         string  // where the brokers were named; "" for the default
+	settingsOrigin string  // "" if there are no settings
+	profile        string  // the name of the profile in use, or ""
+	profileOrigin  string  // the flag or variable that names it; "" for the current profile
 	overruled      *target // the chosen profile, if other brokers replace its own
 	registryDoubt  error   // why the settings do not decide which schema registry is meant
 	registryOwner  *target // the profile or file that names the registry, if other brokers replace its own
@@ -54,6 +56,12 @@ func (e *Env) findTarget() (t target, err error) {
 		return t, err
 	}
 	byDefault := name == "" && len(given.brokers) == 0
+	if name != "" {
+		t.profileOrigin = "CHRONIK_PROFILE"
+		if byFlags {
+			t.profileOrigin = "--profile"
+		}
+	}
 	if name != "" || len(given.brokers) == 0 {
 		if name, t.Profile, err = chooseProfile(name, file); err != nil {
 			return t, err
@@ -82,7 +90,10 @@ func (e *Env) findTarget() (t target, err error) {
 		}
 	}
 	t.registryOwner, t.registryDoubt = e.doubtRegistry(chosen, profile, t.Settings, file, settings)
-	t.Brokers, t.origin, t.settingsOrigin = chosen.brokers, chosen.origin, profile.origin
+	t.Brokers, t.origin, t.profile = chosen.brokers, chosen.origin, name
+	if name != "" {
+		t.settingsOrigin = profile.origin
+	}
 	if len(t.Brokers) == 0 {
 		t.Brokers = []string{defaultBroker}
 	}

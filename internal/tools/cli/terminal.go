@@ -48,14 +48,14 @@ func (e *Env) Confirm(question string) error {
 
 func (e *Env) confirm(question string) error {
 	if !IsTerminal(e.In) {
-		return fmt.Errorf("%s There is no terminal to ask on: confirm with --yes", question)
+		return fmt.Errorf("%s Nothing is changed, since there is no terminal to ask on: confirm with --yes", question)
 	}
 	answer, err := e.ask(question+" [y/N] ", func() ([]byte, error) { return bufio.NewReader(e.In).ReadBytes('\n') })
 	if err != nil && !errors.Is(err, io.EOF) {
 		return err
 	}
 	if answer = strings.ToLower(strings.TrimSpace(answer)); answer != "y" && answer != "yes" {
-		return errors.New("not confirmed")
+		return errors.New("not confirmed, so nothing is changed")
 	}
 	return nil
 }

@@ -1,4 +1,4 @@
-// Package flaghelp shapes the list of flags in the help of all programs.
+// Package flaghelp shapes the lists of commands and flags in the help of all programs.
 package flaghelp
 
 import "github.com/spf13/pflag"

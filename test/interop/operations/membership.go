@@ -114,7 +114,7 @@ func (n *membership) removesLeader(c *harness.Check) {
 	c.Produce(topic, checks.Text(checks.Numbers(1, 10)))
 	c.Matches(n.quorumCommand(c, "add-controller", "--controller-id", strconv.Itoa(leader)), fmt.Sprintf(`^Node %d votes\.$`, leader))
 	c.Eventually(func() error { return n.hasRole(c, leader, "Follower", "Leader") })
-	c.Matches(n.quorumCommand(c, "describe"), `^NODE\s+ROLE\s+LOG END\s+LAG\s+DIRECTORY$`, `^4\s+learner\s+\d+\s+\d+\s+\S{22}$`)
+	c.Matches(n.quorumCommand(c, "describe"), `^NODE\s+ROLE\s+LOG END\s+LAG\s+DIRECTORY$`, `^4\s+non-voter\s+\d+\s+\d+\s+\S{22}$`)
 }
 
 // quorumCommand runs chronik-server quorum.

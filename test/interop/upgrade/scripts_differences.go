@@ -34,6 +34,26 @@ func scriptDifferences() map[string][]difference {
 				`stdout '^CRITICAL node 1: has a damaged replica.*\n.*\n  - .* without a leader:`},
 			{"chronik/remedies_single", "remedy health 'journalctl", "# remedy health 'journalctl"},
 			{"chronik/remedies_cluster", "remedy health 'chronik topic describe'", "# remedy health 'chronik topic describe'"},
+			// Reworded: the manual says "active controller".
+			{"chronik/node", `eventually '( up +(voter|leader)`, `eventually '( up +(voter|active-controller)`},
+			{"chronik/node", `eventually '\A.*\n([345] .* up +(voter|leader)`,
+				`eventually '\A.*\n([345] .* up +(voter|active-controller)`},
+			// Reworded: tables show sizes and durations with their units.
+			{"chronik/apply_consequences", `stdout '~ retention.ms: -1 ->`, `stdout '~ retention.ms: -1 \(no limit\) ->`},
+			{"chronik/examples_apply", "cmp stdout first.txt", `stdout '^  \+ retention.ms: 604800000 \(7d\)$'`},
+			{"chronik/backup", `stdout 'orders +2 +3 +\d+ +-\nprices +1 +3 +\d+`, `stdout 'orders +2 +3 +\d+ B +-\nprices +1 +3 +\d+ B`},
+			{"chronik/cluster", `eventually '1000000 +cluster +1,3 .*\n.* 2000000 +node +2 +1000000 \(`,
+				`eventually '1000000 \(977 KiB\) +cluster +1,3 .*\n.* 2000000 \(1.91 MiB\) +node +2 +1000000 \(977 KiB, `},
+			{"chronik/examples_policy", `stdout '^payments.old +retention.ms.max=2592000000 +-1`,
+				`stdout '^payments.old +retention.ms.max=2592000000 \(30d\) +-1 \(no limit\)`},
+			{"chronik/examples_tiered", `eventually '^0 +0 +10 +[1-9]\d* +[1-9]\d* +0 `,
+				`eventually '^0 +0 +10 +[1-9]\S* \S*B +[1-9]\S* \S*B +0 B `},
+			{"chronik/examples_tiered", `eventually '^0 +0 +10 +[1-9]\d* +[1-9]\d* +[1-9]\d* `,
+				`eventually '^0 +0 +10( +[1-9]\S* \S*B){3} `},
+			{"chronik/examples_tiered", `eventually '^0 +[1-9]\d* +31599 +\d+ +[1-9]\d{6} +0 `,
+				`eventually '^0 +[1-9]\d* +31599 +\S+ \S*B +\d\.\d\d MiB +0 B `},
+			{"chronik/queue", `stdout 'share.retry.backoff.max.ms +900000`, `stdout 'share.retry.backoff.max.ms +900000 \(15m\)`},
+			{"chronik/queue", `stdout 'share.retry.backoff.ms +600000`, `stdout 'share.retry.backoff.ms +600000 \(10m\)`},
 		},
 		"0.4": {
 			// Corrected: a cluster whose object store fails was called healthy.

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -76,7 +77,7 @@ func onQuotas(
 		return env.Print(append([]access.Quota{}, all...), func(p *cli.Page) {
 			rows := table(p, cmd, "entity", "quota", "value")
 			for _, q := range all {
-				rows.Row(q.Entity, q.Name, strconv.FormatFloat(q.Value, 'f', -1, 64))
+				rows.Row(q.Entity, q.Name, units.Explain(q.Name, strconv.FormatFloat(q.Value, 'f', -1, 64)))
 			}
 		})
 	}

@@ -3,6 +3,7 @@ package apply
 import (
 	"strings"
 
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/apply/plan"
 )
@@ -35,11 +36,11 @@ func addStep(page *cli.Page, s *plan.Step) {
 	for _, c := range s.Changes {
 		switch {
 		case c.From == nil:
-			page.Line("  + %s: %s", c.Name, *c.To)
+			page.Line("  + %s: %s", c.Name, units.Explain(c.Name, *c.To))
 		case c.To == nil:
-			page.Line("  - %s: %s", c.Name, *c.From)
+			page.Line("  - %s: %s", c.Name, units.Explain(c.Name, *c.From))
 		default:
-			page.Line("  ~ %s: %s -> %s", c.Name, *c.From, *c.To)
+			page.Line("  ~ %s: %s -> %s", c.Name, units.Explain(c.Name, *c.From), units.Explain(c.Name, *c.To))
 		}
 	}
 	for _, warning := range s.Warnings {

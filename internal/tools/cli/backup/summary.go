@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -66,7 +67,7 @@ func (s *summary) page(p *cli.Page) {
 	if len(s.Topics) > 0 {
 		rows := p.Table("topic", "partitions", "records", "bytes", "groups")
 		for _, t := range s.Topics {
-			rows.Row(t.Topic, t.Partitions, t.Records, t.Bytes, t.Groups)
+			rows.Row(t.Topic, t.Partitions, t.Records, printable.Bytes(t.Bytes), t.Groups)
 		}
 	}
 	for i, count := range []*int{s.Users, s.ACLs, s.Quotas, s.Schemas} {

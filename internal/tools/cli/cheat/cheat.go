@@ -3,7 +3,6 @@ package cheat
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -20,21 +19,23 @@ type entry struct {
 // Command is "chronik cheat".
 func Command(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:     "cheat [WORD...]",
-		Short:   "Show examples: all, those of a command, or those with some words",
+		Use:   "cheat [WORD...]",
+		Short: "Show examples: all, those of a command, or those with some words",
+		Long: `Show the examples of all commands, or of the command that the first words name. Other words
+search the commands, whose best matches come first. The names in rpk and Kafka's scripts count too.`,
 		Example: "  chronik cheat group\n  chronik cheat password",
 		Args:    cobra.ArbitraryArgs,
 		ValidArgsFunction: func(cmd *cobra.Command, args []string, _ string) (names []cobra.Completion, _ cobra.ShellCompDirective) {
 			from, _ := scope(cmd.Root(), args)
 			for _, c := range from.Commands() {
-				if len(collect(c, nil)) > 0 {
+				if len(search(c, nil)) > 0 {
 					names = append(names, c.Name())
 				}
 			}
 			return names, cobra.ShellCompDirectiveNoFileComp
 		},
 		RunE: func(cmd *cobra.Command, args []string) error {
-			sheet := collect(scope(cmd.Root(), args))
+			sheet := search(scope(cmd.Root(), args))
 			if len(sheet) == 0 {
 				return fmt.Errorf("no example has %q; chronik cheat shows all", strings.Join(args, " "))
 			}
@@ -59,18 +60,4 @@ func scope(root *cobra.Command, args []string) (*cobra.Command, []string) {
 		return from, words
 	}
 	return root, args
-}
-
-// collect returns the examples of c and its subcommands that contain all the words.
-func collect(c *cobra.Command, words []string) (sheet []entry) {
-	text := strings.ToLower(c.Short + "\n" + c.Example)
-	lacks := func(word string) bool { return !strings.Contains(text, strings.ToLower(word)) }
-	if c.Example != "" && !c.HasSubCommands() && !slices.ContainsFunc(words, lacks) {
-		example := strings.NewReplacer("\n\n  ", "\n", "\n  ", "\n").Replace(strings.TrimSpace(c.Example))
-		sheet = append(sheet, entry{c.CommandPath(), c.Short, example})
-	}
-	for _, below := range c.Commands() {
-		sheet = append(sheet, collect(below, words)...)
-	}
-	return sheet
 }

@@ -24,8 +24,8 @@ origins, in order of precedence:
 
   node     set with --node
   cluster  set without --node, for all nodes
-  static   given at the node's start, by a flag, a variable or a file
-  default  not set anywhere
+  static   given at the node's start by a flag, a variable or a file, or derived from those
+  default  not set anywhere; some defaults follow the node's memory, disks or peers
 
 Nodes with the same value share a row. Secrets are never shown.`
 
@@ -64,7 +64,6 @@ func configCommand(env *cli.Env) *cobra.Command {
 			if err != nil {
 				return err
 			}
-			env.NoteRetention(values)
 			return s.alter(ctx, values)
 		}),
 	}, &cobra.Command{
@@ -155,8 +154,14 @@ func (s *configScope) get(ctx context.Context, names []string) error {
 	if err = cmp.Or(err, rows.checkKnown(names...)); err != nil {
 		return err
 	}
-	rows = rows.named(names...)
-	return s.env.Print(rows, rows.page)
+	asked := rows.named(names...)
+	if err := s.env.Print(asked, asked.page); err != nil || !rows.areChroniks() {
+		return err
+	}
+	for _, note := range asked.openDefaults() {
+		s.env.Notef("%s", note)
+	}
+	return nil
 }
 
 // alter sets the values, unsets those that are nil, and then prints the values in effect.
@@ -184,6 +189,7 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 	if err != nil {
 		return err
 	}
+	s.env.NoteRetention(values)
 	altered := configs.Cluster
 	if s.only != nil {
 		altered = configs.Node

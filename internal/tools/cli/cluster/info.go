@@ -6,6 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/health"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -72,6 +73,6 @@ func NodeTable(p *cli.Page, nodes []survey.Node) {
 		} else if n.State == survey.Up {
 			state = cli.Good(n.State)
 		}
-		t.Row(n.ID, n.Address, n.Rack, state, n.Role, n.Replicas, n.Leaders, n.OutOfSync)
+		t.Row(n.ID, n.Address, n.Rack, state, client.RoleName(n.Role), n.Replicas, n.Leaders, n.OutOfSync)
 	}
 }

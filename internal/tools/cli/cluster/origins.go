@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -15,6 +16,20 @@ type settingRows []configs.Setting
 
 func (rows settingRows) named(names ...string) settingRows {
 	return slices.DeleteFunc(slices.Clone(rows), func(r configs.Setting) bool { return !slices.Contains(names, r.Name) })
+}
+
+// areChroniks reports whether the settings of a node are chronik's, and not Apache Kafka's.
+func (rows settingRows) areChroniks() bool { return len(rows.named("balancer.enable")) > 0 }
+
+// openDefaults explains the defaults that have no single value, such as one that depends on the topic or the disk.
+func (rows settingRows) openDefaults() (notes []string) {
+	for _, r := range rows {
+		open := r.Value == nil && len(r.Fallbacks) == 0 || r.Value != nil && (*r.Value == "-1" || *r.Value == "2147483647")
+		if d, known := settings.LookupBroker(r.Name); known && open && r.Origin == configs.Default {
+			notes = append(notes, r.Name+": "+d.Doc)
+		}
+	}
+	return slices.Compact(notes)
 }
 
 // checkKnown fails if no node has a setting with one of the names, and suggests a similar name.
@@ -52,11 +67,12 @@ func (rows settingRows) page(p *cli.Page) {
 		if r.Sensitive {
 			value = "(secret)"
 		} else if r.Value != nil {
-			value = *r.Value
+			value = units.Explain(r.Name, *r.Value)
 		}
 		if len(r.Fallbacks) > 0 && r.Fallbacks[0].Value != nil && *r.Fallbacks[0].Value != "" {
 			f := r.Fallbacks[0]
-			fallback = fmt.Sprintf("%s (%s)", *f.Value, f.Origin)
+			fallback = fmt.Sprintf("%s (%s)", units.Explain(f.Name, *f.Value), f.Origin)
+			fallback = strings.Replace(fallback, ") (", ", ", 1) // one pair of brackets
 			if f.Name != r.Name {
 				fallback = f.Name + "=" + fallback
 			}

@@ -11,8 +11,8 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
-const quorumDescription = `Show the voters and learners (observers) of the metadata quorum. The metadata can only change
-while a majority of the voters is up.
+const quorumDescription = `Show the voters and non-voters (Kafka's observers) of the metadata quorum. One voter is the
+active controller. The metadata can only change while a majority of the voters is up.
 
 The subcommands are single steps. chronik node join, remove and replace run
 them in the right order.`
@@ -24,7 +24,7 @@ func quorumCommand(env *cli.Env) *cobra.Command {
 		Example: "  chronik cluster quorum", Args: cobra.NoArgs, RunE: describe,
 	}
 	c.AddCommand(&cobra.Command{
-		Use: "describe", Short: "Show the voters and learners of the metadata quorum, and their lag",
+		Use: "describe", Short: "Show the voters and non-voters of the metadata quorum, and their lag",
 		Example: "  chronik cluster quorum describe", Args: cobra.NoArgs, RunE: describe,
 	})
 	for _, change := range client.MemberChanges() {
@@ -94,7 +94,7 @@ func NeedChronik(ctx context.Context, c *client.Cluster) error {
 		return err
 	}
 	rows, err := (&configScope{cluster: c, nodes: []int32{metadata.Controller}}).describe(ctx)
-	if err == nil && len(rows.named("balancer.enable")) == 0 {
+	if err == nil && !rows.areChroniks() {
 		return errors.New("changing voters and removing nodes needs chronik; " +
 			"with Apache Kafka, use chronik node drain, kafka-metadata-quorum and kafka-cluster")
 	}

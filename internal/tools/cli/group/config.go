@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -169,7 +170,11 @@ func (s session) printSettings(rows groups.Settings, sentences []string) error {
 	return s.env.Print(rows, func(p *cli.Page) {
 		t := p.Table("name", "value", "origin", "nodes")
 		for _, r := range rows {
-			t.Row(r.Name, orDash(r.Value), r.Origin, r.Nodes)
+			var value string
+			if r.Value != nil {
+				value = units.Explain(r.Name, *r.Value)
+			}
+			t.Row(r.Name, value, r.Origin, r.Nodes)
 		}
 		for _, sentence := range sentences {
 			p.Line("%s", sentence)

@@ -17,14 +17,21 @@ type plan struct {
 	Moves  []groups.Move `json:"moves"`
 }
 
+// checkEmpty refuses a group with members. It comes before the preview, which would read like a result. A dry run only gets a note.
+func (s session) checkEmpty(g *groups.Summary, dryRun bool) error {
+	err := g.CheckEmpty()
+	if err != nil && dryRun {
+		s.env.Notef("Without --dry-run this is refused: %v.", withHint(err))
+		return nil
+	}
+	return err
+}
+
 // applyPlan prints the planned offset changes, and applies them if the user confirms.
 func (s session) applyPlan(ctx context.Context, planned *groups.Plan, dryRun bool) error {
 	g := planned.Group
 	p := plan{g.Group, dryRun, planned.Moves}
 	if err := s.env.Print(p, p.page); err != nil || dryRun {
-		return err
-	}
-	if err := g.CheckEmpty(); err != nil {
 		return err
 	}
 	undoing, err := s.confirm(ctx, g.Group, fmt.Sprintf("Move the offsets of group %q?", g.Group))
@@ -69,7 +76,7 @@ func (p plan) page(page *cli.Page) {
 		}
 	}
 	if counted > 0 {
-		page.Line("Records read again: %d. Records skipped: %d.", again, skipped)
+		page.Line("This is a preview. Records that would be read again: %d. Records skipped: %d.", again, skipped)
 	}
 	if reset > 0 {
 		page.Line("In %s of the partitions auto.offset.reset will decide: there is no offset, or the log does not have it.",

@@ -71,9 +71,6 @@ func (o *seekFlags) parse(to string, topics []string) (err error) {
 }
 
 func (s session) seek(ctx context.Context, id string, o seekFlags) error {
-	if o.to != nil {
-		s.env.Notef("Seeking to %s.", o.to.Describe(time.Now()))
-	}
 	g, err := s.groups.Find(ctx, id)
 	if errors.Is(err, groups.ErrNoGroup) && (o.toGroup != "" || o.to != nil && len(o.chosen) > 0) {
 		s.env.Notef("Group %q does not exist yet.", id)
@@ -90,6 +87,12 @@ func (s session) seek(ctx context.Context, id string, o seekFlags) error {
 	planned, err := s.groups.PlanSeek(ctx, g, source, groups.Seek{To: o.to, By: o.by, Chosen: o.chosen})
 	if err != nil {
 		return err
+	}
+	if err := s.checkEmpty(g, o.dryRun); err != nil {
+		return err
+	}
+	if o.to != nil {
+		s.env.Notef("Seeking to %s.", o.to.Describe(time.Now()))
 	}
 	return s.applyPlan(ctx, planned, o.dryRun)
 }

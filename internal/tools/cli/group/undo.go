@@ -33,6 +33,11 @@ its number from "chronik group history".`,
 
 func (s session) undo(ctx context.Context, id string, number int64, dryRun bool) error {
 	u, err := s.groups.PlanUndo(ctx, id, number)
+	if err == nil {
+		if err := s.checkEmpty(u.Plan.Group, dryRun); err != nil {
+			return err
+		}
+	}
 	if saved := u.Change; saved != nil {
 		s.env.Notef("Change %d: %s at %s, by client %q.", saved.Number, saved.Reason, saved.Time.Local().Format(time.DateTime), saved.ClientID)
 	}

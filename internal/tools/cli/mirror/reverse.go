@@ -157,13 +157,13 @@ func (o *reverseFlags) run(ctx context.Context, env *cli.Env) error {
 		return err
 	}
 	defer r.Close()
+	if err := r.Check(); err != nil && !o.dryRun { // before the plan, which would read like a result
+		return err
+	}
 	if o.dryRun || env.Format() == cli.Table {
 		if err := env.Print(reverseOutput{Plan: r.Plan}, func(p *cli.Page) { o.planPage(p, r.Plan) }); err != nil || o.dryRun {
 			return err
 		}
-	}
-	if err := r.Check(); err != nil {
-		return err
 	}
 	question := fmt.Sprintf("Make these topics read-only at %s, as a mirror of this cluster?", joinNames(r.Plan.Old))
 	if r.Plan.Copy != nil {

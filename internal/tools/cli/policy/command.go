@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/policies"
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -96,7 +97,7 @@ func list(ctx context.Context, env *cli.Env, node kmsg.Requestor, _ []string) er
 		for _, p := range all {
 			var rules []string
 			for _, name := range slices.Sorted(maps.Keys(p.Rules)) {
-				rules = append(rules, name+"="+p.Rules[name])
+				rules = append(rules, name+"="+units.Explain(name, p.Rules[name]))
 			}
 			rows.Row(p.Prefix, p.Partitions, strings.Join(rules, " "))
 		}
@@ -137,7 +138,7 @@ func describe(ctx context.Context, env *cli.Env, node kmsg.Requestor, args []str
 		}
 		rules := page.Table("rule", "value")
 		for _, name := range slices.Sorted(maps.Keys(p.Rules)) {
-			rules.Row(name, p.Rules[name])
+			rules.Row(name, units.Explain(name, p.Rules[name]))
 		}
 		if len(p.Violations) == 0 {
 			return
@@ -145,7 +146,7 @@ func describe(ctx context.Context, env *cli.Env, node kmsg.Requestor, args []str
 		page.Line("%s", cli.Warn("These topics violate the policy. They keep working, and may be changed in ways that are no worse."))
 		rows := page.Table("topic", "violates", "with")
 		for _, v := range p.Violations {
-			rows.Row(v.Topic, v.Rule+"="+v.Bound, v.Value)
+			rows.Row(v.Topic, v.Rule+"="+units.Explain(v.Rule, v.Bound), units.Explain(v.Rule, v.Value))
 		}
 	})
 }
@@ -172,7 +173,7 @@ func remove(ctx context.Context, env *cli.Env, node kmsg.Requestor, args []strin
 	p.Rules = deleted
 	return env.Print(p, func(page *cli.Page) {
 		for _, name := range slices.Sorted(maps.Keys(deleted)) {
-			page.Line("Deleted %s=%s from the policy for %q.", name, deleted[name], p.Prefix)
+			page.Line("Deleted %s=%s from the policy for %q.", name, units.Explain(name, deleted[name]), p.Prefix)
 		}
 	})
 }

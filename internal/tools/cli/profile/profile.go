@@ -134,18 +134,29 @@ func describeCommand(env *cli.Env) *cobra.Command {
 }
 
 func useCommand(env *cli.Env) *cobra.Command {
-	return &cobra.Command{
-		Use:               "use NAME",
-		Short:             "Make a profile the current one",
-		Example:           "  chronik profile use local",
-		Args:              cobra.ExactArgs(1),
+	none := false
+	c := &cobra.Command{
+		Use:     "use (NAME | --none)",
+		Short:   "Make a profile the current one",
+		Example: "  chronik profile use local\n  chronik profile use --none",
+		Args: func(c *cobra.Command, args []string) error {
+			if none {
+				return cobra.ExactArgs(0)(c, args)
+			}
+			return cobra.ExactArgs(1)(c, args)
+		},
 		ValidArgsFunction: cli.CompleteProfiles,
 		RunE: change(env, "Chose", func(all *cli.Profiles, name string) error {
 			all.Current = name
+			if none {
+				return nil
+			}
 			_, err := all.Get(name)
 			return err
 		}),
 	}
+	c.Flags().BoolVar(&none, "none", false, "have no current profile, so that commands go to localhost:9092")
+	return c
 }
 
 func deleteCommand(env *cli.Env) *cobra.Command {
@@ -173,7 +184,8 @@ func change(env *cli.Env, verb string, edit func(all *cli.Profiles, name string)
 		if err != nil {
 			return err
 		}
-		if err := edit(&all, args[0]); err != nil {
+		name := strings.Join(args, "") // there is none with --none
+		if err := edit(&all, name); err != nil {
 			return err
 		}
 		if err := all.Save(); err != nil {
@@ -182,8 +194,12 @@ func change(env *cli.Env, verb string, edit func(all *cli.Profiles, name string)
 		return env.Print(struct {
 			Name    string `json:"name"`
 			Current string `json:"current_profile"`
-		}{args[0], all.Current}, func(p *cli.Page) {
-			p.Line("%s profile %s. The current one is %s.", verb, args[0], cmp.Or(all.Current, "not set"))
+		}{name, all.Current}, func(p *cli.Page) {
+			if name == "" {
+				p.Line("No profile is the current one.")
+				return
+			}
+			p.Line("%s profile %s. The current one is %s.", verb, name, cmp.Or(all.Current, "not set"))
 		})
 	}
 }

@@ -56,7 +56,6 @@ reassignments continue, and the same command does the rest once they have ended.
 				return err
 			}
 			o.settings = settings
-			env.NoteRetention(settings)
 			for _, name := range slices.Sorted(maps.Keys(settings)) {
 				o.changes = append(o.changes, kadm.AlterConfig{Op: kadm.SetConfig, Name: name, Value: settings[name]})
 			}
@@ -104,6 +103,7 @@ func (o alterFlags) run(ctx context.Context, env *cli.Env, names []string) error
 		outcomes[i] = outcomeOf(name, "valid", nil)
 		noteUnchecked(ctx, env, c, name, o.settings)
 	}
+	env.NoteRetention(o.settings)
 	if len(o.changes) > 0 {
 		set := map[string]*string{}
 		for _, change := range o.changes {

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -160,7 +161,7 @@ func (a analysis) page(p *cli.Page) {
 	}
 	p.Field("Topic", a.Topic)
 	p.Field("Records", fmt.Sprintf("%d, %.1f a second", a.Records, a.RecordsPerSecond))
-	p.Field("Bytes", a.Bytes)
+	p.Field("Bytes", printable.Bytes(a.Bytes))
 	p.Field("Record bytes", fmt.Sprintf("p50 %d, p99 %d, max %d", a.RecordBytesP50, a.RecordBytesP99, a.RecordBytesMax))
 	p.Field("Keys", fmt.Sprintf("%s%d distinct, %d null", about, a.DistinctKeys, a.NullKeys))
 	p.Field("Tombstones", a.Tombstones)
@@ -168,11 +169,11 @@ func (a analysis) page(p *cli.Page) {
 	rows := p.Table("partition", "records", "share", "bytes", "oldest", "newest")
 	for _, one := range a.Partitions {
 		if one.Records == 0 {
-			rows.Row(one.Partition, 0, "0.0%", 0, nil, nil)
+			rows.Row(one.Partition, 0, "0.0%", printable.Bytes(0), nil, nil)
 			continue
 		}
-		rows.Row(one.Partition, one.Records, fmt.Sprintf("%.1f%%", 100*float64(one.Records)/float64(a.Records)), one.Bytes,
-			one.format(one.Oldest), one.format(one.Newest))
+		rows.Row(one.Partition, one.Records, fmt.Sprintf("%.1f%%", 100*float64(one.Records)/float64(a.Records)),
+			printable.Bytes(one.Bytes), one.format(one.Oldest), one.format(one.Newest))
 	}
 	if len(a.TopKeys) > 0 {
 		rows = p.Table("frequent-key", records)

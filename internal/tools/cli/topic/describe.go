@@ -16,6 +16,8 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -155,13 +157,13 @@ func (d description) page(p *cli.Page) {
 			leader = cli.Bad("none")
 		}
 		rows.Row(one.Partition, leader, one.LeaderEpoch, one.Replicas, one.ISR, known(one.StartOffset), known(one.EndOffset),
-			known(one.Bytes))
+			knownSize(one.Bytes))
 	}
 	d.tiers(p)
 	if len(d.Settings) > 0 {
 		rows = p.Table("setting", "value", "source")
 		for _, s := range d.Settings {
-			rows.Row(s.Name, s.Value, s.Source)
+			rows.Row(s.Name, units.Explain(s.Name, s.Value), s.Source)
 		}
 	}
 }
@@ -175,7 +177,7 @@ func (d description) tiers(p *cli.Page) {
 	for _, one := range d.Partitions {
 		r := one.Remote
 		if r == nil {
-			rows.Row(one.Partition, nil, nil, known(one.Bytes), nil, nil, nil, nil)
+			rows.Row(one.Partition, nil, nil, knownSize(one.Bytes), nil, nil, nil, nil)
 			continue
 		}
 		var end, since any
@@ -185,8 +187,16 @@ func (d description) tiers(p *cli.Page) {
 		if r.WaitingSince > 0 {
 			since = time.UnixMilli(r.WaitingSince).Format(time.RFC3339)
 		}
-		rows.Row(one.Partition, r.LocalStart, end, known(one.Bytes), r.Bytes, r.WaitingBytes, since, r.Reason)
+		rows.Row(one.Partition, r.LocalStart, end, knownSize(one.Bytes), knownSize(r.Bytes), knownSize(r.WaitingBytes), since, r.Reason)
 	}
+}
+
+// knownSize is like known, for a number of bytes.
+func knownSize(n int64) any {
+	if n < 0 {
+		return nil
+	}
+	return printable.Bytes(n)
 }
 
 // known returns a table cell that is empty for a negative number.

@@ -44,7 +44,7 @@ func (o alterFlags) setReplicas(ctx context.Context, env *cli.Env, c *client.Clu
 	err := rebalance.Run(ctx, rebalance.Options{
 		Cluster: c, Topics: names, Resize: true, ReplicationFactor: int(o.replicas), BytesPerSecond: o.throttle, DryRun: o.dryRun,
 		Out: env.Report(planning), EndThrottleBy: env.Suggest("chronik cluster balance --end-throttle"),
-		Planned: func(plan *balance.Plan) error {
+		Check: func(plan *balance.Plan) error {
 			for _, m := range plan.Moves {
 				moves[m.Partition.Topic] = append(moves[m.Partition.Topic], move{m.Partition.Partition, m.From, m.To, m.Bytes})
 			}
@@ -57,6 +57,9 @@ func (o alterFlags) setReplicas(ctx context.Context, env *cli.Env, c *client.Clu
 					return err
 				}
 			}
+			return nil
+		},
+		Planned: func(*balance.Plan) error {
 			if len(lowered) == 0 || o.dryRun {
 				return nil
 			}

@@ -49,7 +49,6 @@ a while, and the command says for how long.`,
 			if err != nil {
 				return cli.Usagef("--before: %w", err)
 			}
-			env.Notef("Trimming up to %s.", before.Describe(time.Now()))
 			return o.run(cmd.Context(), env, args[0], before)
 		},
 	}
@@ -72,6 +71,7 @@ func (o trimFlags) run(ctx context.Context, env *cli.Env, name string, before po
 	if err != nil {
 		return withTrimRemedy(env, name, err)
 	}
+	env.Notef("Trimming up to %s.", before.Describe(time.Now()))
 	if plan.Offsets > 0 {
 		looking := env.Progress("looking for groups", 0)
 		err := plan.AddGroups(ctx, groups.Client{Cluster: c, Timeout: env.Timeout()})
