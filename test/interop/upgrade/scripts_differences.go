@@ -12,6 +12,9 @@ type difference struct {
 	was, now string // how the line begins, and what takes the place of that beginning. Of several such lines it is the last.
 }
 
+// sometimes begins the new form of a line whose old form fails only in some runs, such as when its node is the active controller.
+const sometimes = "# The old line fails only in some runs.\n"
+
 // scriptDifferences returns the differences, by the last release that has the line. Each group says why it is right: a wrong result
 // was corrected, a hole was closed, or prose was reworded. Anything else is a break, and is fixed in the product.
 //
@@ -38,7 +41,10 @@ func scriptDifferences() map[string][]difference {
 			{"chronik/node", `eventually '( up +(voter|leader)`, `eventually '( up +(voter|active-controller)`},
 			{"chronik/node", `eventually '\A.*\n([345] .* up +(voter|leader)`,
 				`eventually '\A.*\n([345] .* up +(voter|active-controller)`},
+			{"chronik/node", `eventually '^2 .* cordoned +\w+`, sometimes + `eventually '^2 .* cordoned +\S+`},
+			{"chronik/node", `eventually '^2 .* up +\w+`, sometimes + `eventually '^2 .* up +\S+`},
 			// Reworded: tables show sizes and durations with their units.
+			{"chronik/access", "cmp stdout quotas", `stdout '\A.*\n.* 1000\nuser=alice +producer_byte_rate +1572864 \(1.50 MiB/s\)\n.* 1000\n\z'`},
 			{"chronik/apply_consequences", `stdout '~ retention.ms: -1 ->`, `stdout '~ retention.ms: -1 \(no limit\) ->`},
 			{"chronik/examples_apply", "cmp stdout first.txt", `stdout '^  \+ retention.ms: 604800000 \(7d\)$'`},
 			{"chronik/backup", `stdout 'orders +2 +3 +\d+ +-\nprices +1 +3 +\d+`, `stdout 'orders +2 +3 +\d+ B +-\nprices +1 +3 +\d+ B`},
@@ -116,6 +122,10 @@ func rewrite(script, text string, differences []difference) string {
 func (d difference) apply(line string) string {
 	changed := d.now + strings.TrimPrefix(line, d.was)
 	if awaited := regexp.MustCompile(`^(?:eventually|suggested) ('(?:[^']|'')*'|\S+)`).FindStringSubmatch(line); awaited != nil {
+	if strings.HasPrefix(d.now, sometimes) {
+		return changed
+	}
+	if awaited := regexp.MustCompile(`^eventually ('(?:[^']|'')*'|\S+)`).FindStringSubmatch(line); awaited != nil {
 		return changed + "! stdout " + awaited[1] + "\n" // waiting for the old output would take until the timeout
 	}
 	if opposite, negated := strings.CutPrefix(line, "! "); negated {
