@@ -120,6 +120,7 @@ func TestDoubtfulLinesAreNotTranslated(t *testing.T) {
 // The table in the manual names only commands that exist, and only names of rpk that lead to ours.
 func TestTheManualsTableOfTools(t *testing.T) {
 	_, table, _ := strings.Cut(readAll(t, "../../docs/start/from-kafka.md"), "| `chronik` | rpk |")
+	table, _, _ = strings.Cut(table, "\n\n")
 	rows := regexp.MustCompile("(?m)^\\| [^|]+ \\| (`[^|]+) \\|([^|]+)\\|").FindAllStringSubmatch(table, -1)
 	if len(rows) == 0 {
 		t.Fatal("docs/start/from-kafka.md has no table of tools")

@@ -17,15 +17,17 @@ const (
 	inSummary     = 4
 	inOtherName   = 8
 	inName        = 16
+	isOtherName   = 64 // for the whole query
 )
 
 // search returns the examples of c and its subcommands that have all the words, the best match first. It leaves out commands that
 // have the words only in their descriptions, unless there are no others.
 func search(c *cobra.Command, query []string) (sheet []entry) {
-	words, otherNames := stems(query...), map[string][]string{}
-	if len(query) == 1 && strings.HasPrefix(query[0], "kafka-") { // as the table names Kafka's scripts
-		words = stems(strings.TrimSuffix(strings.TrimPrefix(query[0], "kafka-"), ".sh"))
+	phrase := strings.Join(query, " ")
+	if strings.HasPrefix(phrase, "kafka-") {
+		phrase = familiar.ScriptName(phrase)
 	}
+	words, otherNames := stems(phrase), map[string][]string{}
 	for _, e := range familiar.Table() {
 		ours, _, _ := c.Root().Find(strings.Fields(e.Ours))
 		otherNames[ours.CommandPath()] = slices.Concat(otherNames[ours.CommandPath()], e.Aliases, e.Names)
@@ -34,6 +36,9 @@ func search(c *cobra.Command, query []string) (sheet []entry) {
 	for _, leaf := range leaves(c) {
 		path := leaf.CommandPath()
 		if n, ok := score(leaf, otherNames[path], words); ok {
+			if slices.Contains(otherNames[path], phrase) {
+				n += isOtherName
+			}
 			example := strings.NewReplacer("\n\n  ", "\n", "\n  ", "\n").Replace(strings.TrimSpace(leaf.Example))
 			sheet, scores[path], best = append(sheet, entry{path, leaf.Short, example}), n, max(best, n)
 		}

@@ -31,10 +31,15 @@ func split(root *cobra.Command, args []string) (l line) {
 		args = args[n:]
 	}
 	l.words, l.rest = slices.Clone(l.given), args
-	if len(l.words) > 0 { // bin/kafka-topics.sh, kafka-topics and topics are one name
-		l.words[0] = strings.TrimPrefix(strings.TrimSuffix(strings.TrimSuffix(path.Base(l.words[0]), ".sh"), ".bat"), "kafka-")
+	if len(l.words) > 0 {
+		l.words[0] = ScriptName(l.words[0])
 	}
 	return l
+}
+
+// ScriptName returns the table's name for one of Kafka's scripts, such as topics for bin/kafka-topics.sh.
+func ScriptName(word string) string {
+	return strings.TrimPrefix(strings.TrimSuffix(strings.TrimSuffix(path.Base(word), ".sh"), ".bat"), "kafka-")
 }
 
 // lookup returns the command's flag that a word names, or nil.
