@@ -121,11 +121,10 @@ func rewrite(script, text string, differences []difference) string {
 // apply returns the changed line together with a check that the old one fails. So a difference that is no longer one fails the script.
 func (d difference) apply(line string) string {
 	changed := d.now + strings.TrimPrefix(line, d.was)
-	if awaited := regexp.MustCompile(`^(?:eventually|suggested) ('(?:[^']|'')*'|\S+)`).FindStringSubmatch(line); awaited != nil {
 	if strings.HasPrefix(d.now, sometimes) {
 		return changed
 	}
-	if awaited := regexp.MustCompile(`^eventually ('(?:[^']|'')*'|\S+)`).FindStringSubmatch(line); awaited != nil {
+	if awaited := regexp.MustCompile(`^(?:eventually|suggested) ('(?:[^']|'')*'|\S+)`).FindStringSubmatch(line); awaited != nil {
 		return changed + "! stdout " + awaited[1] + "\n" // waiting for the old output would take until the timeout
 	}
 	if opposite, negated := strings.CutPrefix(line, "! "); negated {
