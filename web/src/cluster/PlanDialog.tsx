@@ -40,7 +40,10 @@ export function PlanDialog({ node, onClose }: { node?: number; onClose: () => vo
     >
       <Loaded of={{ ...resource, data: plan, loadedAt: undefined }}>{(data) => <Preview plan={data} node={node} />}</Loaded>
       {draining && resource.error?.status === 409 && (
-        <p>A restart needs no drain: a node that is stopped first hands its leaders over, and catches up when it is back.</p>
+        <p>
+          A drain needs other nodes that can take the replicas. A restart needs no drain: the node hands its leaders over when it is
+          stopped, and catches up when it is back.
+        </p>
       )}
       {plan && plan.bytes > 0 && (
         <Field
@@ -85,7 +88,7 @@ function Preview({ plan, node }: { plan: Plan; node?: number }) {
           <ul class="cluster-list">
             {moves.map((move) => (
               <li key={nameOf(move)}>
-                <Text value={nameOf(move)} />: {move.from.join(", ")} → {move.to.join(", ")}{" "}
+                <Text value={nameOf(move)} />: from {move.from.join(", ")} to {move.to.join(", ")}{" "}
                 <span class="hint">
                   <Text value={`(${bytes(move.bytes)}; ${move.reason})`} />
                 </span>
