@@ -13,8 +13,8 @@ import (
 func layers() [][]string {
 	return slices.Concat(
 		folder("platform", "bounded errno fips headroom histogram jobs logging loopback plaintext pattern printable release retry "+
-			"sendfile tokens tuning turns units",
-			"vfs", "host objstore properties"),
+			"sendfile tokens tuning turns",
+			"units vfs", "host objstore properties"),
 		folder("kafka", "codec isr model", "history record settings wire", "extension"),
 		folder("schema"),
 		folder("security", "acl certificate credential quota sealing", "sasl"),

@@ -27,7 +27,8 @@ func knownCommand(c *cobra.Command, args []string) error {
 	if len(near) == 0 {
 		near = pathsEndingIn(c, args[0])
 	}
-	if c.SuggestionsMinimumDistance = 2; len(near) == 0 {
+	if len(near) == 0 {
+		c.SuggestionsMinimumDistance = 2
 		near = c.SuggestionsFor(args[0])
 	}
 	if len(near) > 0 {
