@@ -84,13 +84,13 @@ func (m *manual) fill(dir string) (children []manual, err error) {
 
 var helpHeading = regexp.MustCompile(`^[A-Z][A-Za-z, ]*:$`)
 
-// roff renders the man page. Each heading from "Usage:" on becomes a section, and lines keep their layout.
+// roff renders the man page. Each heading from "Usage:" or "Examples:" on becomes a section, and lines keep their layout.
 func (m *manual) roff(version string, at time.Time) []byte {
 	page := fmt.Appendf(nil, ".TH %s 1 %s \"chronik %s\"\n.SH NAME\n%s \\- %s\n.SH DESCRIPTION\n.nf\n",
 		strings.ToUpper(m.name()), at.Format(time.DateOnly), version, m.name(), escapeRoff(m.summary))
 	described := false
 	for line := range strings.SplitSeq(strings.TrimSpace(m.help), "\n") {
-		described = described || line == "Usage:"
+		described = described || line == "Usage:" || line == "Examples:"
 		switch {
 		case described && helpHeading.MatchString(line):
 			page = fmt.Appendf(page, ".SH %s\n.nf\n", strings.ToUpper(strings.TrimSuffix(line, ":")))

@@ -26,12 +26,17 @@ func ByTask(usage string, tasks []Task, epilogue string) string {
 	return `{{if .HasParent}}` + usage + `{{else}}Examples:
 {{.Example}}
 
-Available Commands, by task ("{{.Name}} COMMAND --help" explains one):` + grouped +
+Usage:
+  {{.UseLine}}
+  {{.Name}} COMMAND [--help]
+
+Available Commands, by task:` + grouped +
 		`{{range .Commands}}{{if and .IsAvailableCommand` + unnamed + `}}
 
 Other commands:` + row + `{{end}}{{end}}
 
 Flags:
 {{.LocalFlags.FlagUsages | trimTrailingWhitespaces}}
-` + epilogue + `{{end}}`
+
+Notes:` + epilogue + `{{end}}`
 }
