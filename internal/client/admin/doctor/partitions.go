@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // displacedPercentMax is the default of Kafka's former leader.imbalance.per.broker.percentage.
@@ -52,7 +53,7 @@ func checkLeaders(f *Facts, out *findings) {
 	}
 }
 
-// checkReplication reports topics with a replication factor of 1.
+// checkReplication reports topics with a replication factor of 1, and a throttle that has outlasted its moves.
 func checkReplication(f *Facts, out *findings) {
 	unreadTopics(f, out)
 	if f.PartitionsErr != nil && !f.QuorumLost() {
@@ -67,4 +68,19 @@ func checkReplication(f *Facts, out *findings) {
 				strings.Join(single[:min(len(single), namedMax)], ","), min(3, len(f.Nodes))),
 		})
 	}
+	checkThrottle(f, out)
+}
+
+func checkThrottle(f *Facts, out *findings) {
+	throttled := slices.IndexFunc(f.Nodes, func(n Node) bool { return n.Report != nil && n.Report.Throttle != nil })
+	moving := slices.ContainsFunc(f.Partitions, func(p survey.Partition) bool { return p.Moving })
+	if throttled < 0 || moving || f.PartitionsErr != nil || f.Hidden > 0 {
+		return
+	}
+	rate := printable.Bytes(f.Nodes[throttled].Report.Throttle.BytesPerSecond)
+	out.add(Finding{
+		Status: Note, What: "replication is throttled to " + rate + "/s, although no partition is moving",
+		Meaning: "A replica that falls behind, as after a restart, catches up no faster than that.",
+		Remedy:  "Remove the throttle, unless you want to keep it.", Commands: run("chronik cluster balance --end-throttle"),
+	})
 }

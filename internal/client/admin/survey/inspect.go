@@ -20,7 +20,9 @@ import (
 var ErrNotAsked = errors.New("they are only asked about while there is a quorum, and every node that counts as up answers")
 
 // Question returns what each node has to be asked for a verdict on health.
-func Question() nodeinfo.Request { return nodeinfo.Request{Machine: true, Stalls: true, Store: true} }
+func Question() nodeinfo.Request {
+	return nodeinfo.Request{Machine: true, Stalls: true, Store: true, Throttle: true}
+}
 
 // listenTimeout is a round trip to anywhere. It bounds the wait for the machine of a node that is down.
 const listenTimeout = 400 * time.Millisecond

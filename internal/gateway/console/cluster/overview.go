@@ -62,7 +62,7 @@ type event struct {
 
 func getOverview(ctx context.Context, c endpoint.Call) (*overview, error) {
 	q := survey.Question()
-	q.Logs, q.Moving, q.Throttle, q.Changes = true, true, true, shownMax
+	q.Logs, q.Moving, q.Changes = true, true, shownMax
 	v, err := fetchView(ctx, c, q)
 	if err != nil {
 		return nil, err
