@@ -29,6 +29,20 @@ groups:
           summary: '{{ $labels.instance }} is down, or cannot be scraped.'
           description: 'Start the node, or read its log.'
 
+      # ChronikNodeDown knows only the nodes that were scraped once. The dashboard hides its totals by the same comparison.
+      - alert: ChronikNodeNotScraped
+        expr: >
+          max by (job, namespace) (
+            kafka_controller_kafkacontroller_activebrokercount
+            and on (job, instance) kafka_controller_kafkacontroller_activecontrollercount == 1
+            and on (job, instance) chronik_build_info)
+          > count by (job, namespace) ({__name__=~"kafka_server_raft_?metrics_current_leader"} >= 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A node serves clients, but is not scraped. Alerts about its disks, partitions and groups cannot fire.'
+          description: 'Compare "chronik node list" with the targets of Prometheus, and add or repair the one that is missing.'
+
       - alert: ChronikNodeRestarts
         expr: changes(process_start_time_seconds[30m]) > 2 and on (job, instance) last_over_time(chronik_build_info[30m])
         labels: {severity: warning}

@@ -56,6 +56,67 @@ tests:
           - exp_labels: {severity: warning, job: j, instance: a}
             exp_annotations: {summary: 'a is down, or cannot be scraped.', description: 'Start the node, or read its log.'}
 
+  # A node joins each cluster, and is no target. A node of k is cut off at that time: it is scraped, but does not serve.
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="j", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="j", instance="a"}', values: 1x9 2x50}
+      - {series: 'chronik_build_info{job="j", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="j", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="k", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="k", instance="a"}', values: 2x60}
+      - {series: 'chronik_build_info{job="k", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="k", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="k", instance="b"}', values: 1x9 -1x50}
+    alert_rule_test:
+      - {alertname: ChronikNodeNotScraped, eval_time: 14m}
+      - alertname: ChronikNodeNotScraped
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {severity: warning, job: j}
+            exp_annotations:
+              summary: 'A node serves clients, but is not scraped. Alerts about its disks, partitions and groups cannot fire.'
+              description: 'Compare "chronik node list" with the targets of Prometheus, and add or repair the one that is missing.'
+          - exp_labels: {severity: warning, job: k}
+            exp_annotations:
+              summary: 'A node serves clients, but is not scraped. Alerts about its disks, partitions and groups cannot fire.'
+              description: 'Compare "chronik node list" with the targets of Prometheus, and add or repair the one that is missing.'
+
+  # The look-alikes, each named by its job. The controller notices a minute late that a node has gone.
+  - interval: 1m
+    input_series:
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="down", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="down", instance="a"}', values: 2x10 1x49}
+      - {series: 'chronik_build_info{job="down", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="down", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="down", instance="b"}', values: 1x9 stale}
+      - {series: 'up{job="down", instance="b"}', values: 1x9 0x50}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="restarting", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="restarting", instance="a"}', values: 2x60}
+      - {series: 'chronik_build_info{job="restarting", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="restarting", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="restarting", instance="b"}', values: 1x9 stale _ -1 1x47}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="removed", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="removed", instance="a"}', values: 2x10 1x49}
+      - {series: 'chronik_build_info{job="removed", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="removed", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="removed", instance="b"}', values: 1x9 stale}
+      # A node that is cut off keeps its old count.
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="cut-off", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="cut-off", instance="a"}', values: 2x10 1x49}
+      - {series: 'chronik_build_info{job="cut-off", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="cut-off", instance="a"}', values: 1x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="cut-off", instance="b"}', values: 1x9 -1x50}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="cut-off", instance="b"}', values: 2x60}
+      - {series: 'chronik_build_info{job="cut-off", instance="b"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="apache-kafka", instance="a"}', values: 1x60}
+      - {series: 'kafka_controller_kafkacontroller_activebrokercount{job="apache-kafka", instance="a"}', values: 3x60}
+      - {series: 'kafka_server_raftmetrics_current_leader{job="apache-kafka", instance="a"}', values: 1x60}
+    alert_rule_test:
+      - {alertname: ChronikNodeNotScraped, eval_time: 12m}
+      - {alertname: ChronikNodeNotScraped, eval_time: 15m}
+      - {alertname: ChronikNodeNotScraped, eval_time: 30m}
+
   - interval: 1m
     input_series:
       - {series: 'kafka_controller_kafkacontroller_activecontrollercount{job="j", instance="a"}', values: 1x9 0x50}

@@ -47,7 +47,7 @@ People log in there with their passwords. To give the administrator one:
   chronik user create ` + setup.Administrator + ` {as administrator}
 
 Metrics, for Prometheus and by hand:
-  prometheus --config.file {prometheus}
+  prometheus --config.file {prometheus} --storage.tsdb.path prometheus-data
   sed 's/^/Authorization: Bearer /' {token} | curl -H @- --cacert {ca} {metrics}
 `
 

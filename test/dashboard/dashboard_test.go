@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"os"
+	"strings"
 	"testing"
 
 	"github.com/grafana/grafana-foundation-sdk/go/cog"
@@ -27,6 +28,19 @@ func TestDashboardIsCurrent(t *testing.T) {
 	require.NoError(t, err)
 	if !bytes.Equal(committed(t), want) {
 		t.Error("monitoring/dashboard.json is out of date: run make dashboard")
+	}
+}
+
+func TestOnlyLinesOfSingleNodesShowWhileANodeIsNotScraped(t *testing.T) {
+	for _, r := range rows() {
+		for _, g := range r.graphs {
+			for _, l := range g.lines {
+				ofOneNode := strings.Contains(l.legend, perNode) || strings.HasPrefix(l.expression, "max("+controller)
+				if !ofOneNode && (!strings.HasSuffix(l.expression, whole("")) || !strings.HasSuffix(g.description, needsAll)) {
+					t.Errorf("%s: the line %s needs whole and needsAll, or a part of it passes for all", g.title, l.legend)
+				}
+			}
+		}
 	}
 }
 

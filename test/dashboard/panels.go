@@ -87,8 +87,10 @@ func throughput() row {
 func latency() row {
 	const requests, produce = "chronik_request_duration_seconds", `request="Produce"`
 	return row{title: "Latency", graphs: []graph{
-		{"Produce latency", "From a request's last byte to its response, including fsync and replication. It has gaps while nobody produces.",
-			units.Seconds, []line{{"median", quantile(0.5, requests, "", produce)}, {"99th percentile", quantile(0.99, requests, "", produce)}}},
+		{"Produce latency", "From a request's last byte to its response, including fsync and replication. It has gaps while nobody produces." +
+			needsAll, units.Seconds, []line{
+			{"median", whole(quantile(0.5, requests, "", produce))}, {"99th percentile", whole(quantile(0.99, requests, "", produce))},
+		}},
 		{"Produce latency by node", "The 99th percentile of each node.", units.Seconds,
 			[]line{{perNode, quantile(0.99, requests, "instance", produce)}}},
 		{"Fsync latency by node", "The 99th percentile of each node's disks. Producers with acks=all wait for it.", units.Seconds,
@@ -97,14 +99,16 @@ func latency() row {
 }
 
 // consumerLag takes the maximum, because two nodes' last scrapes can both have a group whose coordinator has moved.
+// Only its coordinator reports a group, so the list of groups needs all nodes.
 func consumerLag() row {
 	ofGroups := func(name string) []line {
-		return []line{{"{{group}}", aggregate("max", current(series(name)), "group")}}
+		return []line{{"{{group}}", whole(aggregate("max", current(series(name)), "group"))}}
 	}
 	return row{title: "Consumer lag", graphs: []graph{
-		{"Lag in records", "Records that a group has not consumed, in all its topics. It has a gap while one of its partitions is offline.",
-			units.Short, ofGroups("chronik_group_lag_records")},
-		{"Lag in time", "The age of the oldest record that a group has not consumed.", units.Seconds, ofGroups("chronik_group_lag_seconds")},
+		{"Lag in records", "Records that a group has not consumed, in all its topics. It has a gap while one of its partitions is offline." +
+			needsAll, units.Short, ofGroups("chronik_group_lag_records")},
+		{"Lag in time", "The age of the oldest record that a group has not consumed." + needsAll, units.Seconds,
+			ofGroups("chronik_group_lag_seconds")},
 	}}
 }
 
@@ -124,7 +128,8 @@ func processes() row {
 	return row{title: "Processes", graphs: []graph{
 		{"CPU", "The CPU time of each node. 100% is one core.", units.PercentUnit,
 			[]line{{perNode, aggregate("sum", rate("process_cpu_seconds_total"), "instance")}}},
-		{"Memory", "The resident memory of each node, without the page cache.", units.BytesIEC,
+		{"Memory (resident)", "The memory of each node as top shows it: with the program's code, but without the page cache. " +
+			"The console shows anonymous memory, which leaves out the code and so is some tens of MiB less.", units.BytesIEC,
 			[]line{{perNode, aggregate("sum", series("process_resident_memory_bytes"), "instance")}}},
 	}}
 }

@@ -55,7 +55,7 @@ func inTouch() string { return series("kafka_server_raft_?metrics_current_leader
 // current leaves out the nodes that are cut off. They still report the partitions and groups that others have taken over.
 func current(expression string) string { return expression + " and on (instance) " + inTouch() }
 
-// whole has no value unless all nodes that serve are scraped, since a part of a total would pass for the total.
+// whole has no value unless all nodes that serve are scraped, since a part of a total or of a list would pass for all of it.
 func whole(expression string) string {
 	return expression + "\nand on () count(" + inTouch() + ") >= " + ofController("activebrokercount")
 }

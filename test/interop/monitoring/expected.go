@@ -155,7 +155,7 @@ func (l *loadedCluster) expectMirror(ctx context.Context, want map[string]lines)
 
 func (l *loadedCluster) expectResources(ctx context.Context, want map[string]lines) error {
 	used, free, cpu, memory := lines{}, lines{}, lines{}, lines{}
-	want["Disk used"], want["Disk free"], want["CPU"], want["Memory"] = used, free, cpu, memory
+	want["Disk used"], want["Disk free"], want["CPU"], want["Memory (resident)"] = used, free, cpu, memory
 	for _, n := range l.Running() {
 		var disk unix.Statfs_t
 		resident, err := process.ResidentBytes(n.PID())

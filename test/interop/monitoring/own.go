@@ -118,8 +118,8 @@ func (t *twoClusters) checks() {
 	t.Check("a node without a quorum does not make the cluster look healthy", func(c *harness.Check) {
 		c.NoError(t.Running()[0].Kill())
 		t.three.showsNothingBut(c, map[string]lines{"Active controllers": {"": exactly(0)}, "Nodes not scraped": {"": exactly(2)}},
-			"Bytes produced by node", "Produce latency", "Produce latency by node", "Fsync latency by node",
-			"Disk used", "Disk free", "CPU", "Memory", "Object store failing")
+			"Bytes produced by node", "Produce latency by node", "Fsync latency by node",
+			"Disk used", "Disk free", "CPU", "Memory (resident)", "Object store failing")
 	})
 	t.Check("the last node is killed", func(c *harness.Check) { c.NoError(t.Running()[0].Kill()) })
 }

@@ -43,9 +43,13 @@ func rareStates() []rareState {
 			controller + "activebrokercount": {3, 3}, controller + "fencedbrokercount": {0, 0},
 			"kafka_server_replicamanager_underreplicatedpartitions": {0, 0}, `kafka_log_log_size{topic="a"}`: {10, 10},
 			`kafka_server_brokertopicmetrics_messagesin_total{topic="a"}`: {10, 10},
+
+			`chronik_group_lag_records{group="a"}`: {5}, `chronik_group_lag_seconds{group="a"}`: {5},
+			`chronik_mirror_lag_records{mirror="a"}`: {1, 2},
 		},
 		want: map[string][]float64{
 			"Nodes serving": {3}, "Nodes not scraped": {1}, "Under-replicated": {}, "Bytes on disk": {}, "Records produced": {},
+			"Lag in records": {}, "Lag in time": {}, "Mirror lag in records": {},
 		},
 	}}
 }

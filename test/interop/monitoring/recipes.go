@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 
 	"github.com/chronik/chronik/internal/tools/nodes"
@@ -46,19 +47,27 @@ func (p prometheus) showsSecured(c *harness.Check) {
 	})
 }
 
-// scrapesDev runs in namespaces of its own, because the example names the default ports.
+// scrapesDev runs the manual's command in namespaces of its own, because the example names the default ports. The command
+// must name a storage path: the default is the folder of dev's nodes, or in Debian's build one of the system.
 func scrapesDev(c *harness.Check) {
+	page := c.ReadFile(filepath.Join(c.Tools.Checkout(), "docs", "operate", "monitoring.md"))
+	commands := regexp.MustCompile(`(?m)^prometheus .+`).FindAllString(page, -1)
+	c.Equal("commands that start Prometheus", len(commands), 2)
+	for _, line := range commands {
+		c.Matches(line, ` --storage\.tsdb\.path \w`)
+	}
 	dir, err := os.MkdirTemp("", "chronik-dev-")
 	c.NoError(err)
 	defer os.RemoveAll(dir)
+	c.NoError(os.Symlink(monitoringFile(c.Tools, ""), filepath.Join(dir, "monitoring")))
 	const script = `cd "$1" && ip link set lo up || exit
 		"$2" dev &
-		"$3/prometheus" --config.file "$4" --web.listen-address localhost:9090 &
+		"$3"/$4 --web.listen-address localhost:9090 &
 		for _ in $(seq 120); do
 			"$3/promtool" query instant http://localhost:9090 'sum(up)' | grep '=> 3 ' && exit
 			sleep 1
 		done
 		exit 1`
 	c.Exec(command.Line{Args: []string{"unshare", "--net", "--pid", "--fork", "--kill-child", "sh", "-c", script, "sh",
-		dir, c.ServerPath(), c.Tools.Prometheus, monitoringFile(c.Tools, "prometheus.yml")}})
+		dir, c.ServerPath(), c.Tools.Prometheus, commands[0]}})
 }
