@@ -108,6 +108,15 @@ test("a reset is previewed, refused when it is outdated, applied and undone", as
   await screenshots(page, "group-resets");
 });
 
+test("a reset says why it cannot count a partition without an offset", async ({ page, cluster }) => {
+  const [{ topic }, group] = [await shop(cluster), unique("partial")];
+  await cluster.commit(group, topic, [4]);
+  await page.goto(cluster.url(`/groups/${group}`));
+  await button(page, "Reset offsets").click();
+  await expect(page.getByRole("dialog")).toContainText(/2 partitions. In 1 of them, the group will read 4 records again.*no offset yet/);
+  await screenshots(page, "group-reset-partial");
+});
+
 test("a group with hostile names is shown, deleted and brought back later", async ({ page, cluster }) => {
   const { topic, group, offsets } = await shop(cluster, unique(hostile.markup + hostile.path + hostile.percent));
   const member = await cluster.join(group, [topic], { clientId: hostile.script + hostile.bidi });

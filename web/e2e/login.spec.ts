@@ -122,6 +122,13 @@ test("without security the console is read-only, and closed behind a proxy", asy
   const create = page.getByRole("button", { name: "Create topic" });
   await expect(create).toBeDisabled();
   await expect(create).toHaveAccessibleDescription(/console\.anonymous\.changes\.enable/);
+  const reason = page.getByRole("main").getByText("console.anonymous.changes.enable=true");
+  await page.goto(cluster.url("/nodes"));
+  await expect(page.getByRole("button", { name: "Balance" })).toBeDisabled();
+  await expect(reason).toBeVisible();
+  await screenshots(page, "nodes-read-only");
+  await page.goto(cluster.url("/clients"));
+  await expect(reason).toBeHidden();
 
   await page.setExtraHTTPHeaders({ "X-Forwarded-For": "192.0.2.7" });
   await page.reload();

@@ -55,6 +55,7 @@ test("a drain outlasts its console's node, can be cancelled, and leaves its thro
     await button(page, "Remove throttle").click();
     await button(page, "Remove all throttles").click();
     await expect(moves).toContainText("Node 3 is drained");
+    await expect(button(page, "Drain")).toBeDisabled();
   });
 
   await test.step("balancing fills the node again", async () => {
@@ -66,10 +67,12 @@ test("a drain outlasts its console's node, can be cancelled, and leaves its thro
     await button(page, "Balance").click();
     await expect(rows(page, "Nodes before and after").last()).toContainText(/Node 3.*0 → 3/);
     await expect(dialog).toContainText("get more replicas, as the cluster's settings ask for: orders (2 → 3)");
+    await expect(dialog).toContainText(/Stored bytes count only if .* 10% plus 64 MiB.*five minutes after the move/);
     await dialog.getByLabel("Throttle").fill("1000");
-    await dialog.getByText("The moves").click();
+    await dialog.getByText("The moves", { exact: true }).click();
     await screenshots(page, "nodes-balance");
     await button(page, "Start moves").click();
+    await expect(page.getByText("Started 3 moves.")).toBeVisible();
     await expect(moves).toContainText("Replication of 1 topic is still throttled to 1000 MiB/s.");
     await expect(rows(page, "Nodes").last().getByRole("cell").nth(4)).toHaveText("3");
     await screenshots(page, "nodes-throttled");
@@ -82,7 +85,7 @@ test("another node's page has its latency, CPU and memory, and refuses an imposs
   await cluster.fill(topic, 300);
   await page.goto(cluster.url("/nodes/2", 1));
   await expect(rows(page, "Latency").last().getByRole("cell").last()).toHaveText(/^[\d.]+ [µm]?s$/);
-  await expect(region(page, "CPU and memory")).toContainText(/[\d.]+% of [\d.]+ cores?.*[\d.]+ MiB of [\d.]+ [MGT]iB/);
+  await expect(region(page, "CPU and memory")).toContainText(/[\d.]+% of [\d.]+ cores?.*\(anonymous\)[\d.]+ MiB of [\d.]+ [MGT]iB/);
   await expect(region(page, "Throughput")).toContainText(/fills while this page is open. Since the node started: .*B in/);
   await button(page, "Drain").click();
   await expect(page.getByRole("alert")).toContainText(/Nothing was changed: no node .* chronik node replace 2 NEW/);

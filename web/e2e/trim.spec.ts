@@ -12,6 +12,8 @@ async function openDialog(page: Page) {
   };
 }
 
+const chooseAll = (page: Page) => page.getByLabel("Records to delete").selectOption("All");
+
 async function valuesOf(cluster: Cluster, topic: string) {
   return (await cluster.chronik(`topic consume ${topic} -e`)).split("\n").filter(Boolean).sort();
 }
@@ -29,8 +31,12 @@ test("exactly the records of the preview are deleted", async ({ page, cluster })
   await cluster.commit(group, topic, [1, 1, 0]);
   await page.goto(cluster.url(`/topics/${topic}`));
   const { dialog, rows, name, submit } = await openDialog(page);
-  await expect(dialog).toContainText("The records at 4 offsets in 3 partitions will be deleted.");
-  await expect(dialog).toContainText(`${group} loses 2 offsets`);
+  await expect(dialog).toContainText("Enter a time to see what would be deleted.");
+  await expect(submit).toBeDisabled();
+  await screenshots(page, "trim-opened");
+  await chooseAll(page);
+  await expect(dialog).toContainText("Up to 4 records in 3 partitions will be deleted.");
+  await expect(dialog).toContainText(`${group} loses up to 2 unread records`);
   await expect(rows.nth(0).getByRole("cell")).toHaveText(["0", "0–1", "2", "0", group]);
   await expect(rows.nth(1).getByRole("cell")).toHaveText(["1", "0", "1", "0", "–"]);
   await name.fill(topic.slice(1));
@@ -39,7 +45,9 @@ test("exactly the records of the preview are deleted", async ({ page, cluster })
   await expect(submit).toBeEnabled();
 
   await dialog.getByLabel("Records to delete").selectOption("Before a time");
-  await expect(dialog).toContainText("1 offset in 1 partition");
+  await dialog.getByLabel("Your local time").fill("2021-01-01T00:00");
+  await expect(dialog).toContainText(/1 record in 1 partition.*No consumer group still has to read these records/);
+  await screenshots(page, "trim-before-time");
   await expect(name).toHaveValue("");
   await expect(submit).toBeDisabled();
   await dialog.getByLabel("Records to delete").selectOption("Before an offset");
@@ -47,9 +55,9 @@ test("exactly the records of the preview are deleted", async ({ page, cluster })
   await expect(dialog.getByRole("alert")).toContainText("Name the partitions");
   await screenshots(page, "trim-refused");
 
-  await dialog.getByLabel("Records to delete").selectOption("All");
+  await chooseAll(page);
   await dialog.getByLabel("Partitions", { exact: true }).fill("0-1");
-  await expect(dialog).toContainText("3 offsets in 2 partitions");
+  await expect(dialog).toContainText("3 records in 2 partitions");
   await name.fill(topic);
   await cluster.produce(topic, [{ value: "late" }]);
   await submit.click();
@@ -70,6 +78,7 @@ test("a partition without a leader has to be left out", async ({ page, startClus
   await page.goto(cluster.url("/topics/fragile/partitions"));
   await expect(page.getByText("1 offline")).toBeVisible();
   const { dialog, name, submit } = await openDialog(page);
+  await chooseAll(page);
   await expect(dialog.getByRole("alert")).toContainText(`without a leader: ${lost}. Choose the other partitions`);
   await dialog.getByLabel("Partitions", { exact: true }).fill([0, 1, 2].filter((p) => p !== lost).join());
   await name.fill("fragile");
@@ -85,6 +94,8 @@ test("a reader sees the preview, and which right it lacks", async ({ page, secur
   await page.goto(secured.url(`/topics/${topic}`));
   await logIn(page, user, "a long password");
   const { dialog, rows, submit } = await openDialog(page);
+  await chooseAll(page);
+  await expect(dialog).toContainText("Only the groups on which you have the permission DESCRIBE were checked.");
   await expect(dialog.getByRole("alert")).toContainText("You need the permission DELETE");
   await expect(rows).toHaveCount(1);
   await expect(submit).toBeDisabled();

@@ -19,6 +19,8 @@ import (
 // Proposal is a plan that has not been started.
 type Proposal struct {
 	*balance.Plan
+	// Even says when the planner takes a broker's load for even.
+	Even    balance.Options
 	session *session
 	up      []int32 // the live brokers
 }
@@ -38,7 +40,7 @@ func Propose(ctx context.Context, options Options) (*Proposal, error) {
 		plan.Remarks = append(plan.Remarks, "these topics get more replicas, as the cluster's settings ask for: "+survey.Some(raised)+
 			". To leave them as they are, run chronik cluster balance --replication-factor 1 instead")
 	}
-	return &Proposal{Plan: plan, session: o, up: s.up}, nil
+	return &Proposal{Plan: plan, Even: balance.DefaultOptions(), session: o, up: s.up}, nil
 }
 
 // Start sets the throttle and requests all moves, which the cluster then finishes without the caller. That is safe because

@@ -22,7 +22,7 @@ const dialogs = [
     shows: "Add header",
   },
   { name: "columns", route: "/topics/orders?columns=status,total", button: "Columns", fill: {}, shows: "customer.name" },
-  { name: "trim", route: "/topics/orders", button: "Delete records", fill: { Partitions: "0-3" }, shows: "in 4 partitions" },
+  { name: "trim", route: "/topics/orders", button: "Delete records", fill: {}, shows: "Enter a time" },
   { name: "reset", route: "/groups/nightly-report", button: "Reset offsets", fill: {}, shows: "140" },
   { name: "setting", route: "/topics/orders/settings", button: "Edit retention.ms", fill: { "New value": "2h" }, shows: "2 h" },
   { name: "acl", route: "/acls", button: /^Add/, fill: { User: "shipping", Topic: "orders" }, shows: "orders" },

@@ -101,10 +101,16 @@ function UsageCard({ last, first }: Span) {
       <Facts
         items={[
           ["CPU", cpu_ms > 0 ? <Gauge key="cpu" used={used} limit={cores} label="CPU in use" text={cpuText} /> : missing],
-          ["Memory", memory > 0 ? <Gauge key="memory" used={memory} limit={limit} label="Memory in use" text={memoryText} /> : missing],
+          [
+            "Memory (anonymous)",
+            memory > 0 ? <Gauge key="memory" used={memory} limit={limit} label="Memory in use" text={memoryText} /> : missing,
+          ],
         ]}
       />
-      <p class="hint">The limits are those of the node's container, or else of its machine. Memory does not include the page cache.</p>
+      <p class="hint">
+        The limits are those of the node's container, or else of its machine. Anonymous memory is what the process has allocated, without
+        the page cache. The resident memory in Grafana and top also counts the program's code, and so is some tens of MiB more.
+      </p>
     </Card>
   );
 }

@@ -21,12 +21,13 @@ export function NodeActions({ node }: { node: Node }) {
   const [open, setOpen] = useState<"cordon" | "uncordon" | "drain" | null>(null);
   const close = () => setOpen(null);
   const obstacle = node.state === "down" ? "The node is down. Start it first." : undefined;
+  const drained = node.cordoned && node.replicas === 0 ? "The node is drained already." : undefined;
   return (
     <>
       <Button changes obstacle={obstacle} onClick={() => setOpen(node.cordoned ? "uncordon" : "cordon")}>
         {node.cordoned ? "Uncordon" : "Cordon"}
       </Button>
-      <Button changes onClick={() => setOpen("drain")}>
+      <Button changes obstacle={drained} onClick={() => setOpen("drain")}>
         Drain
       </Button>
       {open === "drain" && <PlanDialog node={node.id} onClose={close} />}

@@ -26,7 +26,7 @@ export function PlanDialog({ node, onClose }: { node?: number; onClose: () => vo
   async function start() {
     const body = { node, digest: plan?.digest, throttle: Math.round(Number(throttle) * 2 ** 20) };
     const { partitions } = await post<{ partitions: number }>("moves/start", body);
-    toast(partitions > 0 ? `The cluster is changing ${plural(partitions, "partition")}.` : "No partition had to move.");
+    toast(partitions > 0 ? `Started ${plural(partitions, "move")}.` : "No partition had to move.");
   }
 
   return (
@@ -74,13 +74,25 @@ function Preview({ plan, node }: { plan: Plan; node?: number }) {
             They stay available. The cluster does the work, so you can close this page.
           </>
         )}
-        {node === undefined && " Replicas, leaders and stored bytes count, but throughput does not."}
       </p>
+      {node === undefined && (
+        <p>
+          The plan evens out the numbers of replicas and leaders, and prefers small replicas. Stored bytes count only if a node is off the
+          average by more than {count(100 * plan.tolerance)}% plus {bytes(plan.slack_bytes)}. Throughput does not count.
+        </p>
+      )}
       {plan.notes.map((note) => (
         <Notice key={note} tone="warn">{`${note[0].toUpperCase()}${note.slice(1)}.`}</Notice>
       ))}
       {plan.nodes.length > 0 && (
         <Table id="planned" label="Nodes before and after" rows={plan.nodes} rowKey={(n) => n.id} columns={nodeColumns} empty="" />
+      )}
+      {partitions > 0 && (
+        <p>
+          Some leaders change later than their replicas: by default, five minutes after the move (
+          <code>leader.imbalance.check.interval.seconds</code>). To change them sooner, run <code>chronik cluster elect</code> when the
+          moves are done.
+        </p>
       )}
       {partitions > 0 && (
         <details>

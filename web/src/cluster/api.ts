@@ -157,6 +157,9 @@ export type Plan = {
   nodes: { id: number; rack: string; replicas: Planned; leaders: Planned; bytes: Planned }[];
   moves: { topic: string; partition: number; from: number[]; to: number[]; bytes: number; reason: string }[];
   notes: string[];
+  /** A node's stored bytes count as even within this fraction of the average, plus `slack_bytes`. */
+  tolerance: number;
+  slack_bytes: number;
   digest: string;
 };
 

@@ -13,8 +13,10 @@ function summaryOf(moves: Move[]): string {
   const sum = (figure: "read_again" | "skipped") => counted.reduce((total, move) => total + (move[figure] ?? 0), 0);
   const where = `The offset changes in ${plural(moved.length, "partition")}.`;
   if (counted.length === 0) return where;
-  const part = counted.length < moved.length ? ` That counts only ${count(counted.length)} of the partitions.` : "";
-  return `${where} The group will read ${plural(sum("read_again"), "record")} again, and skip ${count(sum("skipped"))}.${part}`;
+  const effect = `will read ${plural(sum("read_again"), "record")} again, and skip ${count(sum("skipped"))}.`;
+  if (counted.length === moved.length) return `${where} The group ${effect}`;
+  const why = moved.some(hasNoTarget) ? "an offset is missing or not in the log" : "it has no offset yet";
+  return `${where} In ${count(counted.length)} of them, the group ${effect} In the rest, ${why}.`;
 }
 
 /** A preview, partition by partition. */

@@ -1,7 +1,8 @@
 import { useState } from "preact/hooks";
 import { useForm } from "../access/fields";
 import { post } from "../app/api";
-import { count, plural, time, understood } from "../app/format";
+import { count, plural, understood } from "../app/format";
+import { useSession } from "../app/session";
 import { Preview, usePreview } from "../settings/Preview";
 import { type Column, Field, FormDialog, Notice, Table, Text, Toolbar, toast } from "../ui";
 import type { Target, TrimmedPartition, TrimPreview } from "./api";
@@ -21,7 +22,7 @@ function positionOf(form: Record<"what" | "time" | "offset", string>): string | 
 
 /** Deletes up to the offsets of the preview on the screen, whatever has arrived since. */
 export function TrimDialog({ topic: { name, id }, onClose }: { topic: Target; onClose: () => void }) {
-  const [form, bind] = useForm({ what: "all", time: time(Date.now() - 86_400_000).replace(" ", "T"), offset: "", partitions: "" });
+  const [form, bind] = useForm({ what: "time", time: "", offset: "", partitions: "" });
   const before = positionOf(form);
   const preview = usePreview<TrimPreview>("topic/trim-preview", before ? { topic: name, id, before, partitions: form.partitions } : null);
   const plan = preview?.error ? undefined : preview?.data;
@@ -50,13 +51,16 @@ export function TrimDialog({ topic: { name, id }, onClose }: { topic: Target; on
       onSubmit={remove}
       onClose={onClose}
     >
-      <p>This deletes the oldest records for good. The topic, its settings and the offsets of its groups stay.</p>
+      <p>
+        This deletes records for good, from the start of each partition up to the point that you choose. The topic, its settings and the
+        offsets of its groups stay.
+      </p>
       <Toolbar>
         <Field label="Records to delete">
           <select {...input("what")}>
-            <option value="all">All</option>
             <option value="time">Before a time</option>
             <option value="offset">Before an offset</option>
+            <option value="all">All</option>
           </select>
         </Field>
         {form.what === "time" && (
@@ -78,7 +82,7 @@ export function TrimDialog({ topic: { name, id }, onClose }: { topic: Target; on
           Each partition keeps its first record at or after {understood(new Date(form.time).getTime())}, and all later ones.
         </p>
       )}
-      <Preview of={preview} waiting={`Enter ${form.what === "time" ? "a time" : "an offset"}.`}>
+      <Preview of={preview} waiting={`Enter ${form.what === "time" ? "a time" : "an offset"} to see what would be deleted.`}>
         {(data) => <Plan {...data} />}
       </Preview>
       {possible && <NameConfirmation value={typed} onChange={(text) => confirm({ plan, typed: text })} />}
@@ -104,10 +108,9 @@ function Plan({ offsets, withheld, partitions, compacted, denied, erasure, ...re
       {denied && <Notice tone="bad">You need the permission DELETE on this topic. Ask an administrator for an ACL.</Notice>}
       <p>
         <strong>
-          The records at {plural(offsets, "offset")} in {plural(partitions.filter(going).length, "partition")} will be deleted. There is no
-          undo.
+          Up to {plural(offsets, "record")} in {plural(partitions.filter(going).length, "partition")} will be deleted. There is no undo.
         </strong>{" "}
-        Records that arrive from now on stay.
+        Records that arrive from now on stay. There are fewer to delete if transactions or compaction have left gaps between the offsets.
       </p>
       <Readers {...readers} />
       {compacted && <Notice tone="warn">The topic is compacted: keys without a later record lose their value.</Notice>}
@@ -118,6 +121,7 @@ function Plan({ offsets, withheld, partitions, compacted, denied, erasure, ...re
 }
 
 function Readers({ groups, groups_problem }: Pick<TrimPreview, "groups" | "groups_problem">) {
+  const { anonymous } = useSession();
   const worst = groups.toSorted((a, b) => b.unread - a.unread).slice(0, namedGroupsMax);
   return (
     <>
@@ -130,7 +134,7 @@ function Readers({ groups, groups_problem }: Pick<TrimPreview, "groups" | "group
                 <strong>
                   <Text value={group} />
                 </strong>{" "}
-                loses {plural(unread, "offset")}
+                loses up to {plural(unread, "unread record")}
               </li>
             ))}
             {groups.length > worst.length && <li>and {count(groups.length - worst.length)} more</li>}
@@ -138,7 +142,12 @@ function Readers({ groups, groups_problem }: Pick<TrimPreview, "groups" | "group
         </Notice>
       )}
       {groups_problem && <Notice tone="warn">{`More groups may have unread records. ${groups_problem}`}</Notice>}
-      {groups.length === 0 && !groups_problem && <p class="muted">No group that you may see has unread records among them.</p>}
+      {groups.length === 0 && !groups_problem && (
+        <p class="muted">
+          No consumer group still has to read these records.
+          {!anonymous && " Only the groups on which you have the permission DESCRIBE were checked."}
+        </p>
+      )}
     </>
   );
 }

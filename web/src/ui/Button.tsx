@@ -13,8 +13,9 @@ type Props = ButtonHTMLAttributes<HTMLButtonElement> & {
 
 export function Button({ kind, changes, obstacle, class: extra, ...rest }: Props) {
   const session = useContext(SessionContext);
-  const classes = ["button", kind, extra].filter(Boolean).join(" ");
-  const reason = changes && session && !session.writable ? session.read_only_reason : obstacle;
+  const readOnly = changes && session && !session.writable;
+  const classes = ["button", kind, readOnly && "read-only", extra].filter(Boolean).join(" ");
+  const reason = readOnly ? session.read_only_reason : obstacle;
   if (reason === undefined) return <button type="button" {...rest} class={classes} />;
   // It stays focusable, so that the reason can be reached by keyboard and by touch.
   return <button {...rest} type="button" class={classes} aria-disabled="true" title={reason} onClick={() => toast(reason)} />;

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from "preact";
-import { useLayoutEffect } from "preact/hooks";
+import { useContext, useLayoutEffect } from "preact/hooks";
+import { SessionContext } from "../app/session";
 import { Text, visible } from "./Text";
 
 type Link = { label: string; href: string };
@@ -8,6 +9,7 @@ type PageProps = { title: string; crumbs?: Link[]; badge?: ComponentChildren; ac
 
 /** Render it outside Loaded, so that its heading takes the focus as soon as the URL changes. */
 export function Page({ title, crumbs = [], badge, actions, children }: PageProps) {
+  const session = useContext(SessionContext);
   const windowTitle = visible([title, ...crumbs.map((crumb) => crumb.label).reverse(), "chronik"].join(" · "));
   useLayoutEffect(() => {
     document.title = windowTitle;
@@ -33,6 +35,7 @@ export function Page({ title, crumbs = [], badge, actions, children }: PageProps
           </div>
           {actions && <div class="row">{actions}</div>}
         </div>
+        {session && !session.writable && <p class="hint read-only-reason">{session.read_only_reason}</p>}
       </div>
       {children}
     </div>

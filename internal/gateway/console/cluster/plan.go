@@ -29,6 +29,9 @@ type plan struct {
 	Nodes      []plannedNode `json:"nodes"`
 	Moves      []plannedMove `json:"moves"` // the first listedMovesMax
 	Notes      []string      `json:"notes"`
+	// A node's stored bytes count as even within Tolerance, a fraction of the average, plus SlackBytes.
+	Tolerance  float64 `json:"tolerance"`
+	SlackBytes int64   `json:"slack_bytes"`
 	// Digest identifies the nodes and replicas that the plan begins with. It leaves out sizes, which change all the time.
 	Digest string `json:"digest"`
 
@@ -123,6 +126,7 @@ func makePlan(ctx context.Context, c endpoint.Call, drained *int32, bytesPerSeco
 func (p *plan) describe(s *survey.State) {
 	of := p.proposal
 	p.Partitions, p.Bytes, p.Notes = len(of.Moves), of.Bytes(), append(p.Notes, of.Remarks...)
+	p.Tolerance, p.SlackBytes = of.Even.Tolerance, of.Even.BytesSlack
 	for i, a := range of.Before {
 		b := of.After[i]
 		p.Nodes = append(p.Nodes, plannedNode{
