@@ -86,7 +86,10 @@ func TestOtherFamiliarLinesAreTranslated(t *testing.T) {
 		"group reset g --to-earliest --topics a,b":                                        "group seek g --to start --topic a --topic b",
 		"kafka-configs --alter --entity-type topics --entity-name t --add-config a=1,b=2": "topic alter t --config a=1 --config b=2",
 		"security acl create --allow-principal User:a --operation read --topic *":         "acl create --principal User:a --operation read --topic '*'",
-		"cluster partitions balance --profile p":                                          "cluster balance --dry-run --profile p",
+		"node add 4": "node join 4",
+		"kafka-consumer-groups.sh --reset-offsets --group g --by-duration PT1H": "group seek g --to @-1h",
+		"group seek g --by-duration P1DT2H30M":                                  "group seek g --to @-1d2h30m",
+		"cluster partitions balance --profile p":                                "cluster balance --dry-run --profile p",
 	} {
 		runs, message := resolve(line)
 		if lines := strings.Split(message, "\n"); runs != "" || len(lines) < 2 || lines[1] != "  chronik "+want {
@@ -99,20 +102,40 @@ func TestOtherFamiliarLinesAreTranslated(t *testing.T) {
 func TestDoubtfulLinesAreNotTranslated(t *testing.T) {
 	for line, want := range map[string]string{
 		"topic add-partitions zebra --num 3":                                      "not the number to add",
-		"topic alter-config -r zebra.* --set retention.ms=1":                      "Use chronik topic alter, as in",
+		"topic alter-config -r zebra.* --set retention.ms=1":                      "Use chronik topic alter.",
 		"topic trim-prefix zebra -o 5 -X brokers=other:1":                         "It has no flag -X; name the cluster with --brokers",
 		"group offset-delete zebra":                                               "Without it, it deletes the group",
 		"acls --add --deny-principal zebra --operation all --cluster":             "It has no flag --deny-principal.",
 		"security user create alice -p zebra":                                     "It asks for the password",
-		"topics --alter --topic t --config ssl.key.password=zebra":                "Use chronik topic alter, as in",
-		"configs --alter --entity-type=topics --topic t --add-config a=[zebra,b]": "Use chronik topic alter, as in",
-		"topics --delete --topic":                                                 "Use chronik topic delete, as in",
+		"topics --alter --topic t --config ssl.key.password=zebra":                "Use chronik topic alter.",
+		"configs --alter --entity-type=topics --topic t --add-config a=[zebra,b]": "Use chronik topic alter.",
+		"group reset zebra --by-duration P1M":                                     "Use chronik group seek.",
+		"topics --delete --topic":                                                 "Use chronik topic delete.",
 		"registry":                                                                "registry subject list",
 		"kafka-consumer-groups.sh --help":                                         "chronik group seek",
 		"cluster partitions":                                                      "chronik cluster balance --dry-run",
 	} {
 		if runs, message := resolve(line); runs != "" || !strings.Contains(message, want) || strings.Contains(message, "zebra") {
 			t.Errorf("%s runs %q: %s", line, runs, message)
+		}
+	}
+}
+
+// Advice is for flags that the command lacks.
+func TestAdviceIsForForeignFlags(t *testing.T) {
+	for _, a := range familiar.AllAdvice() {
+		for name := range strings.FieldsSeq(a.Flags) {
+			c, rest := commandOf(t, a.Ours)
+			flag := "--" + name
+			if len(name) == 1 {
+				flag = flag[1:]
+			}
+			if err := c.ParseFlags([]string{flag + "=1"}); len(rest) > 0 || err == nil || !strings.HasPrefix(err.Error(), "unknown ") {
+				t.Errorf("%q is no command, or has %s itself", a.Ours, flag)
+			}
+			if got := familiar.FlagAdvice(c, name); got != a.Text {
+				t.Errorf("%s %s gets %q", a.Ours, flag, got)
+			}
 		}
 	}
 }

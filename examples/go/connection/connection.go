@@ -16,12 +16,12 @@ import (
 
 // Options returns the options that connect a client, followed by more.
 func Options(more ...kgo.Opt) ([]kgo.Opt, error) {
+	brokers := "localhost:9092"
 	options := []kgo.Opt{
-		kgo.SeedBrokers(strings.Split(cmp.Or(os.Getenv("KAFKA_BROKERS"), "localhost:9092"), ",")...),
 		// The client retries when it cannot connect, and says why only in its log.
 		kgo.WithLogger(kgo.BasicLogger(os.Stderr, kgo.LogLevelWarn, nil)),
 	}
-	if dir := os.Getenv("KAFKA_USER_DIR"); dir != "" {
+	if dir := os.Getenv("EXAMPLE_USER_DIR"); dir != "" {
 		config, err := trusting(filepath.Join(dir, "nodes-ca.pem"))
 		if err != nil {
 			return nil, err
@@ -33,14 +33,16 @@ func Options(more ...kgo.Opt) ([]kgo.Opt, error) {
 		}
 		config.Certificates = []tls.Certificate{certificate}
 		options = append(options, kgo.DialTLSConfig(config))
-	} else if user := os.Getenv("KAFKA_USER"); user != "" {
-		config, err := trusting(os.Getenv("KAFKA_CA_FILE"))
+	} else if user := os.Getenv("EXAMPLE_USER"); user != "" {
+		config, err := trusting(os.Getenv("EXAMPLE_CA_FILE"))
 		if err != nil {
-			return nil, fmt.Errorf("KAFKA_CA_FILE: %w", err)
+			return nil, fmt.Errorf("EXAMPLE_CA_FILE: %w", err)
 		}
-		login := scram.Auth{User: user, Pass: os.Getenv("KAFKA_PASSWORD")}
+		login := scram.Auth{User: user, Pass: os.Getenv("EXAMPLE_PASSWORD")}
 		options = append(options, kgo.DialTLSConfig(config), kgo.SASL(login.AsSha512Mechanism()))
+		brokers = "localhost:9292" // the port for passwords
 	}
+	options = append(options, kgo.SeedBrokers(strings.Split(cmp.Or(os.Getenv("EXAMPLE_BROKERS"), brokers), ",")...))
 	return append(options, more...), nil
 }
 

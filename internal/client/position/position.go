@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/units"
 )
 
 type kind int
@@ -66,7 +68,11 @@ func parse(text string, now time.Time, parseTime func(string, time.Time) (time.T
 	n, err := strconv.ParseUint(digits, 10, 63)
 	if err != nil {
 		if _, err := ParseTime(text, now); err == nil {
-			return Position{}, fmt.Errorf("%q is no position; write a time with @, as in @%s", text, text)
+			when := text
+			if _, err := units.ParseDuration(digits); err == nil {
+				when = "-" + digits // the sign shows that it counts back
+			}
+			return Position{}, fmt.Errorf("%q is no position; write a time with @, as in @%s", text, when)
 		}
 		return Position{}, fmt.Errorf("%.60q is no position; write start, end, an offset, +N, -N, @2026-12-18T10:00 or @-1h", text)
 	}

@@ -61,7 +61,7 @@ func flagError(c *cobra.Command, err error) error {
 	if !ok {
 		return err
 	}
-	if advice := familiar.FlagAdvice(unknown.GetSpecifiedName()); advice != "" {
+	if advice := familiar.FlagAdvice(c, unknown.GetSpecifiedName()); advice != "" {
 		return fmt.Errorf("%w; %s", err, advice)
 	}
 	var names []string

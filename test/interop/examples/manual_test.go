@@ -32,6 +32,18 @@ func TestReadmeGivesTheCommandsThatAreRun(t *testing.T) {
 	}
 }
 
+// A node that is started in the same shell would take a variable with one of its own prefixes for a setting.
+func TestNoVariableLooksLikeANodesSetting(t *testing.T) {
+	setting := regexp.MustCompile(`\b(KAFKA|CHRONIK)_\w+`)
+	for _, file := range []string{
+		"README.md", "go/connection/connection.go", "java/src/main/java/Connection.java", "node/connection.ts", "python/connection.py",
+	} {
+		if name := setting.FindString(read(t, checkout, "examples", file)); name != "" {
+			t.Errorf("examples/%s has the variable %s", file, name)
+		}
+	}
+}
+
 // A block of code quotes the file that the line before it links to. Only go-tests.md has other code, which has its own suite.
 func TestTheManualQuotesTheExamples(t *testing.T) {
 	block := regexp.MustCompile("(.*)\n\n```(?:python|java|ts|go)\n((?s:.*?))```")

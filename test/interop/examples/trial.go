@@ -73,7 +73,7 @@ func (t *trial) startNode(args ...string) {
 func (t *trial) startPlain() {
 	registry := t.FreeAddress("localhost")
 	t.startNode("-o", "listeners=PLAINTEXT://"+t.addr, "--http-addr", registry)
-	t.env = append(t.env, "KAFKA_BROKERS="+t.addr, "SCHEMA_REGISTRY_URL=http://"+registry)
+	t.env = append(t.env, "EXAMPLE_BROKERS="+t.addr, "SCHEMA_REGISTRY_URL=http://"+registry)
 }
 
 func (t *trial) startSecured(as login) {
@@ -95,12 +95,12 @@ func (t *trial) startSecured(as login) {
 	t.admin, t.adminArgs = append(t.admin, kgo.DialTLSConfig(options.TLS)), []string{"--command-config", config}
 	t.env = append(t.env, "SCHEMA_REGISTRY_URL=https://"+registry)
 	if as == certificate {
-		t.env = append(t.env, "KAFKA_BROKERS="+t.addr, "KAFKA_USER_DIR="+t.userDir())
+		t.env = append(t.env, "EXAMPLE_BROKERS="+t.addr, "EXAMPLE_USER_DIR="+t.userDir())
 		return
 	}
 	t.chronik(userPassword, "user", "create", user)
-	t.env = append(t.env, "KAFKA_BROKERS="+sasl, "KAFKA_USER="+user, "KAFKA_PASSWORD="+userPassword,
-		"KAFKA_CA_FILE="+filepath.Join(t.userDir(), setup.NodesCAFile))
+	t.env = append(t.env, "EXAMPLE_BROKERS="+sasl, "EXAMPLE_USER="+user, "EXAMPLE_PASSWORD="+userPassword,
+		"EXAMPLE_CA_FILE="+filepath.Join(t.userDir(), setup.NodesCAFile))
 }
 
 func (t *trial) userDir() string { return filepath.Join(t.secure, "users", user) }

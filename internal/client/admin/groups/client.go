@@ -40,7 +40,7 @@ func refusef(format string, args ...any) error { return Refusal(fmt.Sprintf(form
 // The refusals that callers distinguish. Each is the end of a sentence that names the group or the change.
 const (
 	ErrNoGroup        Refusal = "there is no such group"
-	ErrHasMembers     Refusal = "has members; stop them first"
+	ErrHasMembers     Refusal = "has members; stop them first. A killed member counts until its session times out, usually after 45 s"
 	ErrNoOffsets      Refusal = "has no offsets; name a topic"
 	ErrNothingToShift Refusal = "has no offsets in these partitions"
 	ErrNoSuchChange   Refusal = "is not kept"

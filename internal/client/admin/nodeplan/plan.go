@@ -215,8 +215,8 @@ func (p *Plan) empty(s *survey.State, id int32) error {
 			!slices.ContainsFunc(targets, func(t int32) bool { return !slices.Contains(x.Replicas, t) })
 	})
 	if len(stuck) > 0 {
-		return fmt.Errorf("no node that is up and not cordoned can take the replicas of %s from node %d: "+
-			"bring a new one, with chronik node replace %[2]d NEW", survey.Some(stuck), id)
+		return fmt.Errorf("too few nodes to empty node %d: no other that is up and not cordoned can take the replicas of %s. "+
+			"Add a node with chronik node join NEW, or remove node %[1]d for good with chronik node replace %[1]d NEW", id, survey.Some(stuck))
 	}
 	p.Add(Drain, id, "move the replicas of node %d (%d) to %s", id, n.Replicas, to)
 	return nil

@@ -145,6 +145,8 @@ func TestPlansRefuseToLoseDataOrTheQuorum(t *testing.T) {
 	f(state("Vvv"), joining(nil, 4), "no leader with a majority")
 	f(state("VVVl", []int32{1, 2, 3}), removing(3, true), "can take the replicas of t-0")
 	f(cordoned(state("VVVL", []int32{1, 2, 3}), 4), draining(3), "not cordoned can take")
+	f(state("VVV", []int32{1, 2, 3}), draining(3), "too few nodes to empty node 3")
+	f(state("VVV", []int32{1, 2, 3}), draining(3), "chronik node join NEW")
 	f(state("VVVl", []int32{4}), removing(4, false), "only copy of records in t-0")
 	f(state("VVv", []int32{3}), renewing(3), "only copy")
 	f(state("VVv", []int32{3}), replacing(3, 4), "only copy")

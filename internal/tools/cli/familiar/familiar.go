@@ -5,6 +5,7 @@
 package familiar
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -60,7 +61,7 @@ func check(c *cobra.Command, args []string) ([]string, error) {
 }
 
 // suggest returns the error that shows our command line. If the translation is not exact, or is no valid command line, it shows
-// the command's examples instead. It sets the command's flags, so the command cannot run afterwards.
+// advice, and then examples. It sets the command's flags, so the command cannot run afterwards.
 func (m match) suggest(root *cobra.Command, line []string, exact bool) error {
 	ours, rest, _ := root.Find(line)
 	text := fmt.Sprintf("%q is not a command here.", m.name)
@@ -72,18 +73,22 @@ func (m match) suggest(root *cobra.Command, line []string, exact bool) error {
 		err = errors.Join(ours.ValidateArgs(ours.Flags().Args()), ours.ValidateRequiredFlags(), ours.ValidateFlagGroups())
 	}
 	if err == nil && exact && !secret.MatchString(strings.Join(line, " ")) {
-		text += " Use:\n  " + root.Name() + " " + printable.ShellLine(line...)
-	} else {
-		text += fmt.Sprintf(" Use %s, as in:\n%s", ours.CommandPath(), ours.Example)
+		return errors.New(strings.TrimSpace(text + " Use:\n  " + root.Name() + " " + printable.ShellLine(line...) + "\n" + m.entry.Note))
 	}
+	lines := []string{text + " Use " + ours.CommandPath() + ".", m.entry.Note}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {
 		flag := "--" + unknown.GetSpecifiedName()
 		if unknown.GetSpecifiedShortnames() != "" {
 			flag = flag[1:]
 		}
-		text += "\n" + strings.TrimSuffix("It has no flag "+flag+"; "+FlagAdvice(unknown.GetSpecifiedName()), "; ") + "."
+		if advice := FlagAdvice(ours, unknown.GetSpecifiedName()); advice != "" {
+			lines = slices.Insert(lines, 1, "It has no flag "+flag+"; "+advice+".")
+		} else {
+			lines = append(lines, "It has no flag "+flag+".")
+		}
 	}
-	return errors.New(strings.TrimSpace(text + "\n" + m.entry.Note))
+	lines = append(lines, "For example:", cmp.Or(m.entry.Example, ours.Example))
+	return errors.New(strings.Join(slices.DeleteFunc(lines, func(l string) bool { return l == "" }), "\n"))
 }
 
 // listRelated returns an error that lists the names which begin as the line does, such as all of "registry", with our commands.

@@ -2,12 +2,16 @@ package familiar
 
 import (
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 )
+
+// isoDuration matches a duration such as PT1H30M in lower case. Its groups, joined, are the duration as we write it.
+var isoDuration = regexp.MustCompile(`^p(\d+d)?(?:t(\d+h)?(\d+m)?(\d+s)?)?$`)
 
 // line is a command line in three parts.
 type line struct {
@@ -170,6 +174,15 @@ func (m match) translate(root *cobra.Command) (line []string, exact bool) {
 
 // replace fills a value into the replacement of a flag. It fails for a value that would be read as something else.
 func replace(replacement, value string) (words []string, ok bool) {
+	if strings.Contains(replacement, "@-VALUE") {
+		parts := isoDuration.FindStringSubmatch(strings.ToLower(value))
+		if parts == nil {
+			return nil, false
+		}
+		if value = strings.Join(parts[1:], ""); value == "" {
+			return nil, false
+		}
+	}
 	values := []string{value}
 	replacement, isList := strings.CutSuffix(replacement, "...")
 	if isList {

@@ -10,11 +10,13 @@ type Entry struct {
 	// its action. Kafka's scripts are named without "kafka-" and ".sh".
 	Aliases, Names []string
 	// Flags maps foreign flags to what means the same here: other flags, an argument, or nothing. VALUE stands for the flag's value,
-	// and VALUE... for each item of its list. They also apply under the command's own name.
+	// and VALUE... for each item of its list. After @- the value is a duration of ISO 8601. They also apply under the command's own name.
 	Flags map[string]string
 	// Differs is set if the same arguments would mean something else here, so that only examples are shown.
 	Differs bool
 	Note    string
+	// Example takes the place of the command's examples, if most of those are about something else.
+	Example string
 }
 
 type (
@@ -25,17 +27,6 @@ type (
 // Table returns all entries.
 func Table() []Entry {
 	return slices.Concat(topics(), groups(), schemas(), access(), cluster())
-}
-
-// FlagAdvice says what to do without a flag that no command here has, or returns "". name has no dashes.
-func FlagAdvice(name string) string {
-	const login = "keep TLS and the login in a profile (chronik profile create), or in a file for --command-config"
-	return map[string]string{
-		"X": "name the cluster with --brokers, and " + login, "tls-enabled": login, "sasl-mechanism": login,
-		"password":    "a password is asked for, or read from standard input or --password-file",
-		"zookeeper":   "there is no ZooKeeper, so name the cluster with --brokers",
-		"broker-list": "name the cluster with --brokers", "no-confirm": "--yes skips the question",
-	}[name]
 }
 
 func topics() []Entry {
@@ -62,7 +53,7 @@ func topics() []Entry {
 				"--delete": "--unset VALUE", "-d": "--unset VALUE", "--dry": "--dry-run",
 				"--add-config": "--config VALUE...", "--delete-config": "--unset VALUE"}},
 		{Ours: "topic alter", Names: names{"topic add-partitions"}, Differs: true,
-			Note: "-p is the new number of partitions in all, not the number to add."},
+			Note: "-p is the new number of partitions in all, not the number to add.", Example: "  chronik topic alter orders -p 12"},
 		{Ours: "topic trim", Names: names{"topic trim-prefix", "delete-records"},
 			Flags: flags{"--offset": "--before VALUE", "-o": "--before VALUE", "--no-confirm": ""}},
 	}
@@ -79,7 +70,7 @@ func groups() []Entry {
 		{Ours: "group describe", Names: scripts("--describe", "group lag"), Flags: flags{"--group": "VALUE", "--members": "", "--offsets": ""}},
 		{Ours: "group seek", Names: scripts("--reset-offsets", "group reset", "group reset-offsets"),
 			Flags: flags{"--group": "VALUE", "--to-earliest": "--to start", "--to-latest": "--to end", "--to-offset": "--to VALUE",
-				"--shift-by": "--by VALUE", "--topics": "--topic VALUE...", "--all-topics": "", "--execute": ""},
+				"--by-duration": "--to @-VALUE", "--shift-by": "--by VALUE", "--topics": "--topic VALUE...", "--all-topics": "", "--execute": ""},
 			Note: "It shows a preview, and asks before it moves the offsets."},
 		{Ours: "group delete", Names: scripts("--delete"), Flags: group},
 		{Ours: "group delete", Names: scripts("--delete-offsets", "group offset-delete"), Differs: true,
@@ -143,6 +134,7 @@ func cluster() []Entry {
 	return []Entry{
 		{Ours: "node list", Aliases: names{"broker list", "brokers list", "nodes list"},
 			Names: names{"redpanda admin brokers list", "cluster brokers list", "broker-api-versions"}},
+		{Ours: "node join", Names: names{"node add", "broker add"}},
 		{Ours: "node remove", Names: names{
 			"redpanda admin brokers decommission", "cluster brokers decommission", "broker decommission", "node decommission"}},
 		{Ours: "node uncordon", Names: names{"redpanda admin brokers recommission", "cluster brokers recommission"}},

@@ -40,7 +40,7 @@ func connected(env *cli.Env, run func(s session, ctx context.Context, args []str
 
 // hints are appended to these errors, to say how to continue on the command line.
 var hints = map[groups.Refusal]string{
-	groups.ErrHasMembers:     " (`chronik group describe` shows where they run)",
+	groups.ErrHasMembers:     ". `chronik group describe` shows where the members run",
 	groups.ErrNoOffsets:      " with --topic",
 	groups.ErrNothingToShift: "; use --to",
 	groups.ErrNoSuchChange:   "; `chronik group history` lists those that are",

@@ -160,7 +160,7 @@ func TestMembersOfEachTypeAreShownAndKeepOffsetsInPlace(t *testing.T) {
 			w.run("list", kind+" "+kind+` \S+ \d+ 5 5h\S* uncommitted`)
 		}
 		w.run("history "+kind, "joined")
-		w.run("seek --topic t --to end "+kind, "^chronik: group .* has members.*exit 1") // no preview comes first
+		w.run("seek --topic t --to end "+kind, "^chronik: group .* has members.* session times out.*exit 1") // no preview comes first
 		w.run("seek --topic t --to end --dry-run "+kind, "^TOPIC .* this is refused: .* has members.*exit 0")
 		w.run("delete "+kind, "has members.*exit 1")
 	}

@@ -75,8 +75,10 @@ func (p plan) page(page *cli.Page) {
 			reset++
 		}
 	}
-	if counted > 0 {
+	if counted > 0 && p.DryRun {
 		page.Line("This is a preview. Records that would be read again: %d. Records skipped: %d.", again, skipped)
+	} else if counted > 0 {
+		page.Line("Records to be read again: %d. Records skipped: %d.", again, skipped)
 	}
 	if reset > 0 {
 		page.Line("In %s of the partitions auto.offset.reset will decide: there is no offset, or the log does not have it.",

@@ -16,10 +16,6 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli/cluster"
 )
 
-const startHint = `Start it with an empty directory, the settings of the other nodes, and without --bootstrap:
-  chronik-server --node-id %d --data-dir DIR --advertised-addr HOST raft-cluster --raft-addr HOST:PORT --peers ID@HOST:PORT
---peers names the id and the --raft-addr of any node that is up.`
-
 // guide runs one plan: it checks it, shows it, asks, and executes its steps.
 type guide struct {
 	env      *cli.Env

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -23,12 +24,14 @@ const lateEffectTimeout = 2 * time.Second
 
 // execute runs one step, and returns when the cluster shows its effect.
 func (g *guide) execute(ctx context.Context, st *nodeplan.Step) error {
-	progress := g.env.Progress(strings.ReplaceAll(string(st.Action), "_", " "), 0)
+	progress := g.env.Progress(activity(st), 0)
 	defer progress.Done()
 	id := model.NodeID(st.Node)
 	switch st.Action {
 	case nodeplan.AwaitNode:
-		g.env.Notef(startHint, id)
+		if err := g.noteStart(ctx, st.Node); err != nil {
+			return err
+		}
 		return g.awaitNode(ctx, st.Node, survey.Node.Serves)
 	case nodeplan.AwaitSync:
 		return g.awaitNode(ctx, st.Node, func(n survey.Node) bool {
@@ -54,6 +57,17 @@ func (g *guide) execute(ctx context.Context, st *nodeplan.Step) error {
 		return rebalance.EndThrottle(ctx, g.plan.MoveOptions(g.cluster, st, g.throttle))
 	}
 	panic("node: BUG: unknown action " + st.Action)
+}
+
+// activity names a running step in the progress line, which has to be short.
+func activity(st *nodeplan.Step) string {
+	if st.Action == nodeplan.AwaitNode {
+		return fmt.Sprintf("waiting for you to start node %d", st.Node)
+	}
+	if st.Action == nodeplan.AwaitSync {
+		return "replicas in sync"
+	}
+	return strings.ReplaceAll(string(st.Action), "_", " ")
 }
 
 // await surveys the cluster until try is done. Nodes come and go meanwhile, so it tolerates failing surveys for --timeout.

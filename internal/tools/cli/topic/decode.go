@@ -56,22 +56,18 @@ func newDecoder(ctx context.Context, env *cli.Env) *decoder {
 
 // field returns a record's key or value, which is valid until the next record's is asked for.
 func (d *decoder) field(r *kgo.Record, isKey bool) *field {
-	f, name, given := &d.last[0], "value", serde.Field{Topic: r.Topic, Key: isKey, Data: r.Value}
+	f, name := &d.last[0], "value"
 	if isKey {
-		f, name, given.Data = &d.last[1], "key", r.Key
+		f, name = &d.last[1], "key"
 	}
 	at := place{r.Topic, r.Partition, r.Offset}
 	if f.of == at {
 		return f
 	}
+	given := encodedField(r, isKey)
 	*f = field{raw: given.Data, of: at}
 	if f.raw == nil {
 		return f
-	}
-	for _, h := range r.Headers {
-		if h.Key == serde.HeaderName(isKey) {
-			given.Header = h.Value
-		}
 	}
 	f.Decoded, f.err = d.decode(given)
 	if errors.Is(f.err, serde.ErrNoID) {
@@ -83,6 +79,26 @@ func (d *decoder) field(r *kgo.Record, isKey bool) *field {
 		}
 	}
 	return f
+}
+
+// encodedField returns a record's key or value, with the header that may hold its schema id.
+func encodedField(r *kgo.Record, isKey bool) serde.Field {
+	f := serde.Field{Topic: r.Topic, Key: isKey, Data: r.Value}
+	if isKey {
+		f.Data = r.Key
+	}
+	for _, h := range r.Headers {
+		if h.Key == serde.HeaderName(isKey) {
+			f.Header = h.Value
+		}
+	}
+	return f
+}
+
+// hasSchemaID reports whether a record's value seems to name a schema. It does not ask the registry.
+func hasSchemaID(r *kgo.Record) bool {
+	_, err := encodedField(r, false).Frame()
+	return err == nil
 }
 
 // noteFailures says how many failures have followed the first.

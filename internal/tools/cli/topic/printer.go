@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"errors"
+	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -51,6 +52,8 @@ type printer struct {
 	// marks says that a layout shows a failure to decode in place of the bytes. Unless --decode was given, those may be
 	// binary data that only seems to have a schema id.
 	marks bool
+	// suggestsDecode says that the first value with a schema id is still to get a note, since the layout shows its raw bytes.
+	suggestsDecode bool
 }
 
 func (o *printFlags) printer(cmd *cobra.Command, env *cli.Env) (*printer, error) {
@@ -70,6 +73,7 @@ func (o *printFlags) printer(cmd *cobra.Command, env *cli.Env) (*printer, error)
 	} else if cmd.Flags().Changed("schema-registry") {
 		return nil, cli.Usagef("--schema-registry needs --decode")
 	}
+	p.suggestsDecode = !o.decode && !cmd.Flags().Changed("decode") && strings.Count(o.layout, "%v") > strings.Count(o.layout, "%v{")
 	if p.marks {
 		_, err = env.Registry(cmd.Context())
 	}
@@ -99,6 +103,10 @@ func (p *printer) document(r *kgo.Record) any {
 func (p *printer) write(partition *kgo.FetchPartition, r *kgo.Record) (err error) {
 	switch p.env.Format() {
 	case cli.Table:
+		if p.suggestsDecode && hasSchemaID(r) {
+			p.suggestsDecode = false
+			p.env.Notef("The value at offset %d of %s-%d seems to have a schema; --decode shows it as JSON.", r.Offset, r.Topic, r.Partition)
+		}
 		text := p.layout.AppendPartitionRecord(p.out.AvailableBuffer(), partition, p.shown(r))
 		if p.terminal {
 			text = []byte(printable.Lines(string(text)))

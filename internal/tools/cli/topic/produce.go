@@ -181,7 +181,7 @@ func (o *produceFlags) source(env *cli.Env) (source, error) {
 	case !known:
 		return nil, cli.Usagef("-z is %q; write none, gzip, snappy, lz4 or zstd", o.compression)
 	case slices.ContainsFunc(o.headers, func(h string) bool { return !strings.Contains(h, "=") }):
-		return nil, cli.Usagef("-H takes name=value")
+		return nil, cli.Usagef("-H takes name=value; write -H source=web where rpk has -H source:web")
 	case !slices.Contains([]string{autoEncoding, windows1252, binary}, in.encoding):
 		return nil, cli.Usagef("--encoding is %q; write auto for UTF-8 and UTF-16, windows-1252 or binary", o.encoding)
 	case o.json && in.encoding == binary:

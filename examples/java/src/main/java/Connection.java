@@ -12,20 +12,22 @@ final class Connection {
     static Properties settings() throws IOException {
         var env = System.getenv();
         var settings = new Properties();
-        if (env.containsKey("KAFKA_USER_DIR")) {
-            try (var file = Files.newInputStream(Path.of(env.get("KAFKA_USER_DIR"), "client.properties"))) {
+        var brokers = "localhost:9092";
+        if (env.containsKey("EXAMPLE_USER_DIR")) {
+            try (var file = Files.newInputStream(Path.of(env.get("EXAMPLE_USER_DIR"), "client.properties"))) {
                 settings.load(file);
             }
-        } else if (env.containsKey("KAFKA_USER")) {
+        } else if (env.containsKey("EXAMPLE_USER")) {
+            brokers = "localhost:9292"; // The port for passwords
             settings.put("security.protocol", "SASL_SSL");
             settings.put("ssl.truststore.type", "PEM");
-            settings.put("ssl.truststore.location", required("KAFKA_CA_FILE"));
+            settings.put("ssl.truststore.location", required("EXAMPLE_CA_FILE"));
             settings.put("sasl.mechanism", "SCRAM-SHA-512");
             settings.put("sasl.jaas.config", "org.apache.kafka.common.security.scram.ScramLoginModule required"
-                    + " username=" + quoted(required("KAFKA_USER"))
-                    + " password=" + quoted(required("KAFKA_PASSWORD")) + ";");
+                    + " username=" + quoted(required("EXAMPLE_USER"))
+                    + " password=" + quoted(required("EXAMPLE_PASSWORD")) + ";");
         }
-        settings.put("bootstrap.servers", env.getOrDefault("KAFKA_BROKERS", "localhost:9092"));
+        settings.put("bootstrap.servers", env.getOrDefault("EXAMPLE_BROKERS", brokers));
         return settings;
     }
 
