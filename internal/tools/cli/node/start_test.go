@@ -8,18 +8,17 @@ import (
 )
 
 func TestTheStartCommandFollowsARunningNode(t *testing.T) {
-	f := func(id int32, kafka, raft string, want ...string) {
+	f := func(id int32, kafka string, want ...string) {
 		t.Helper()
-		got := startCommand(id, survey.Node{ID: 1, Address: kafka}, raft)
+		got := startCommand(id, survey.Node{ID: 1, Address: kafka})
 		for _, part := range want {
 			if !strings.Contains(got, part) {
 				t.Errorf("%s lacks %s", got, part)
 			}
 		}
 	}
-	f(4, "localhost:9092", "localhost:9192", "--kafka-port 9095 --data-dir ./data/node4", "localhost:9195 --peers 1@localhost:9192")
-	f(4, "a.example:9092", "0.0.0.0:9192", "--advertised-addr HOST --kafka-port 9092", "HOST:9192 --peers 1@a.example:9192")
-	f(4, "a.example:9092", "10.0.0.1:9192", "--peers 1@10.0.0.1:9192")
-	f(4, "[::1]:9092", "", "--kafka-port 9095", "[::1]:PORT --peers 1@[::1]:PORT")
-	f(70000, "localhost:9092", ":9192", "--kafka-port PORT", "--peers 1@localhost:9192")
+	f(4, "localhost:9092", "--kafka-port 9095 --data-dir ./data/node4", "localhost:9195 --peers 1@localhost:9192")
+	f(4, "a.example:9092", "--advertised-addr HOST --kafka-port 9092", "HOST:9192 --peers 1@a.example:9192")
+	f(4, "[::1]:9092", "--kafka-port 9095", "[::1]:9195 --peers 1@[::1]:9192")
+	f(70000, "localhost:9092", "--kafka-port PORT", "--peers 1@localhost:9192")
 }
