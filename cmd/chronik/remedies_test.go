@@ -155,7 +155,7 @@ func suggestedIn(t *testing.T, file string) (commands []string) {
 		if kind != token.STRING {
 			continue
 		}
-		text = strings.ReplaceAll(text, "terminal of chronik-server dev", "") // a place, not a suggestion
+		text = strings.NewReplacer("terminal of chronik-server dev", "", "for chronik-server dev", "").Replace(text) // places, not suggestions
 		commands = append(commands, others.FindAllString(text, -1)...)
 		for _, found := range ours.FindAllStringSubmatch(text, -1) {
 			if c, _, err := newRoot(&cli.Env{}).Find(strings.Fields(found[1])); err == nil && !c.HasSubCommands() {

@@ -159,6 +159,7 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
     await cluster.kill(controller);
     await page.goto(cluster.url("/", own));
     await reloadUntil(page, "The metadata quorum has no leader");
+    await reloadUntil(page, "Producing and consuming have stopped.");
     await expect(link(page, "Nodes up 1 of 3")).toBeVisible();
     await expect(finding(page, "")).toHaveCount(1);
     await screenshots(page, "cluster-no-quorum");

@@ -11,9 +11,9 @@ test("the doctor finds a risk that health does not, and its command ends it", as
   await page.goto(cluster.url("/"));
   await expect(region(page, "Health")).toContainText("The cluster is healthy.");
   await region(page, "Health").getByRole("link", { name: "The doctor" }).click();
-  const finding = region(page, "Warnings").getByRole("listitem").filter({ hasText: "flush.messages is set for topic orders" });
+  const finding = region(page, "Warnings").getByRole("listitem").filter({ hasText: "delays the fsync for topic orders" });
   await expect(finding).toContainText("Records are acknowledged before fsync.");
-  await expect(check(page, "host.space")).toContainText(/of .* free/);
+  await expect(check(page, "host.space")).toContainText(/Free disk space.*of .* free/);
   await screenshots(page, "doctor-warning");
 
   const command = await finding.locator("code").innerText();

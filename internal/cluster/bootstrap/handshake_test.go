@@ -59,7 +59,7 @@ func TestWhichPeersAreAccepted(t *testing.T) {
 		{"an emptied voter", member, peer.Hello{Node: 2, Directory: model.DirectoryID{9}, Voters: voters},
 			"comes with an empty data directory", true},
 		{"a voter of a cluster that begins, which has nothing yet", first, peer.Hello{Node: 2, Directory: dir}, "", false},
-		{"an emptied voter that is gone", thinks(dead), peer.Hello{Node: 2, Directory: model.DirectoryID{9}}, "take its vote", true},
+		{"an emptied voter that is gone", thinks(dead), peer.Hello{Node: 2, Directory: model.DirectoryID{9}}, "node replace 2", true},
 		{"an emptied voter that may be gone", thinks(livenessUnknown), peer.Hello{Node: 2, Directory: model.DirectoryID{9}},
 			"is still checking", false},
 		{"a duplicate id of a live voter", thinks(alive), peer.Hello{Node: 2, Directory: model.DirectoryID{9}, Voters: voters},

@@ -2,9 +2,11 @@ package bootstrap
 
 import (
 	"fmt"
+	"path/filepath"
 	"strings"
 	"sync"
 
+	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -22,7 +24,19 @@ func (n *Node) Rejected(node model.NodeID, r *peer.Rejection) {
 }
 
 func (n *Node) rejectedBy(node model.NodeID, r *peer.Rejection) error {
-	return fmt.Errorf("node %d at %s does not accept this node: %s", node, r.Address, n.o.Syntax.translate(r.Reason))
+	return fmt.Errorf("node %d at %s does not accept this node: %s", node, r.Address, n.o.explain(r.Reason))
+}
+
+// explain fits another node's reason for a rejection to this node. It names an empty data directory by its absolute path,
+// because the usual cause is a relative one and another working directory.
+func (o *Options) explain(reason string) string {
+	reason = o.Syntax.translate(reason)
+	if before, after, empty := strings.Cut(reason, membership.EmptyDirectoryText); empty {
+		if path, err := filepath.Abs(o.Dir.Path); err == nil {
+			return before + membership.EmptyDirectoryText + " (" + path + ")" + after
+		}
+	}
+	return reason
 }
 
 // translate rewrites another node's advice, which always names flags, to the settings that this node was started with.

@@ -1,9 +1,13 @@
 package bootstrap
 
 import (
+	"path/filepath"
+	"strings"
 	"testing"
 
+	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/datadir"
 )
 
 // A node of another cluster may have got the address that a member had registered: its
@@ -44,5 +48,15 @@ func TestWhichRejectionsEndAStart(t *testing.T) {
 				t.Errorf("%s: number %d ends the start: %t", name, i, got)
 			}
 		}
+	}
+}
+
+func TestAnEmptyDirectoryIsNamedByItsAbsolutePath(t *testing.T) {
+	here := t.TempDir()
+	t.Chdir(here)
+	o := Options{Dir: &datadir.Directory{Path: "data"}}
+	want := "an empty data directory (" + filepath.Join(here, "data") + "). If that is the wrong directory"
+	if got := o.explain(membership.EmptyVoterReason(1)); !strings.Contains(got, want) {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

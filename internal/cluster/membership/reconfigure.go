@@ -126,11 +126,13 @@ func (r *reconfigurer) admit(ctx context.Context, j JoinRequest, image *meta.Ima
 	return r.quorum.ChangeMembers(ctx, quorum.Change{Learn: []model.NodeID{node}})
 }
 
-// EmptyVoterReason explains why a voter that has lost its data directory is rejected, and how to fix that.
+// EmptyDirectoryText is the part of EmptyVoterReason after which the rejected node adds the path, which only it knows.
+const EmptyDirectoryText = "comes with an empty data directory"
+
+// EmptyVoterReason explains why a voter with an empty data directory is rejected, and how to fix that.
 func EmptyVoterReason(node model.NodeID) string {
-	return fmt.Sprintf("node %[1]d is a voter, and comes with an empty data directory: its vote is lost with the old one; "+
-		"start it with that, or take its vote (kafka-metadata-quorum remove-controller, "+
-		"chronik-server quorum remove-controller --controller-id %[1]d) and start it again, without --bootstrap", node)
+	return fmt.Sprintf("node %[1]d is a voter, and %[2]s. If that is the wrong directory, start the node with the one that it had before. "+
+		"Only if its disk is lost, run `chronik node replace %[1]d`, and then start the node without --bootstrap", node, EmptyDirectoryText)
 }
 
 // AddVoter promotes a learner to voter once it has caught up with the metadata. directory, unless zero, is the id

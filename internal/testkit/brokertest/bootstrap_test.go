@@ -202,7 +202,7 @@ func TestDuplicateOfAHealthyVoterIsRefused(t *testing.T) {
 		expectRefusedStart(t, c.binary, others.Arguments(3), "if they name nodes of another cluster by mistake")
 	}
 	c.Kill(3)
-	expectRefusedStart(t, c.binary, others.Arguments(3), "remove-controller --controller-id 3")
+	expectRefusedStart(t, c.binary, others.Arguments(3), "chronik node replace 3")
 }
 
 // A node that was started with --bootstrap beside an existing cluster can join it later, whether it was refused or

@@ -42,7 +42,8 @@ func (e *Env) noteChoice() {
 			"If you mean another cluster, add -b HOST:PORT, or run chronik profile use NAME. chronik profile use --none returns to %s.",
 			t.profile, profilesPath(), defaultBroker)
 	case t.origin == "":
-		e.Notef("No flag, variable or profile names a cluster. Name one with -b HOST:PORT, or start a node here with chronik-server.")
+		e.Notef("No flag, variable or profile names a cluster. Name one with -b HOST:PORT, or start a node here with chronik-server.\n" +
+			"If a cluster runs here and only this node is down, name another node, such as -b localhost:9093 for chronik-server dev.")
 	case t.settingsOrigin == "":
 		// Brokers that are named alone get no profile's TLS and login.
 		if all, _ := LoadProfiles(); len(all.Named[all.Current].Settings) > 0 && client.ShareServer(t.Brokers, all.Named[all.Current].Brokers) {

@@ -11,6 +11,17 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
+// Nothing connects, because anything may listen at the default address.
+func TestAnotherNodeIsSuggestedIfTheDefaultOneIsDown(t *testing.T) {
+	var out strings.Builder
+	env := &Env{Out: &out, Err: &out}
+	env.cluster.unreached = true
+	env.noteChoice()
+	if !strings.Contains(out.String(), "only this node is down, name another node, such as -b localhost:9093") {
+		t.Errorf("got %s", &out)
+	}
+}
+
 // Each mix of flags, variables, files and profiles gives one cluster with its own login and token, or a refusal. Nothing connects.
 func TestTwoClustersAreNeverMixed(t *testing.T) {
 	t.Chdir(t.TempDir())

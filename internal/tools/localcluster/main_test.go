@@ -44,7 +44,7 @@ func fakeNode(behaviour string, arguments []string) {
 		fmt.Fprint(os.Stderr, "no, thank you")
 		os.Exit(1)
 	}
-	fmt.Fprintln(os.Stderr, `{"msg":"chronik is ready"}`)
+	fmt.Fprintf(os.Stderr, `{"msg":"chronik is ready","console":"http://%s/"}`+"\n", filepath.Base(directory))
 	<-signals
 	fmt.Fprintln(os.Stdout, "stopped")
 	if behaviour == "crash" {

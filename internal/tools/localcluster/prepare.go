@@ -44,10 +44,36 @@ func (p *Plan) prepare() error {
 	if err != nil {
 		return err
 	}
-	if held := strings.TrimSpace(string(text)); held != strconv.Itoa(p.Nodes) {
-		return fmt.Errorf("%s holds a cluster of %s nodes; start it with --nodes %s, or choose another --data-dir", p.DataDir, held, held)
+	held := strings.TrimSpace(string(text))
+	if held == strconv.Itoa(p.Nodes) {
+		return nil
 	}
-	return nil
+	if founders, err := strconv.Atoi(held); err == nil {
+		if added := (&Plan{Nodes: founders, DataDir: p.DataDir}).addedByHand(); added != "" {
+			return fmt.Errorf("dev runs only the %d nodes that it has created in %s; start them with --nodes %[1]d. %[3]s",
+				founders, p.DataDir, added)
+		}
+	}
+	return fmt.Errorf("%s holds a cluster of %s nodes; start it with --nodes %s, or choose another --data-dir", p.DataDir, held, held)
+}
+
+// addedByHand returns a sentence about the data directories of further nodes beside the plan's, or "" if there are none.
+// Run cannot start those nodes, because it does not know their settings.
+func (p *Plan) addedByHand() string {
+	entries, _ := os.ReadDir(p.DataDir) // without them there is nothing to say
+	var added []string
+	for _, entry := range entries {
+		number, named := strings.CutPrefix(entry.Name(), "node")
+		if id, err := strconv.Atoi(number); named && err == nil && id > p.Nodes {
+			if _, err := os.Stat(filepath.Join(p.dataDir(id), nodeFile)); err == nil {
+				added = append(added, fmt.Sprintf("node %d (%s)", id, p.dataDir(id)))
+			}
+		}
+	}
+	if added == nil {
+		return ""
+	}
+	return "Added by hand, and not run by dev: " + strings.Join(added, ", ") + ". Start such a node with your own command, as before."
 }
 
 // checkPorts fails if one of the nodes' ports is in use. It runs before any node is started.

@@ -1,12 +1,12 @@
 package localcluster
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 )
 
@@ -126,16 +126,20 @@ func (c *cluster) handle(e event) {
 // announce prints the bootstrap servers, and the address and pid of each node.
 func (c *cluster) announce() {
 	var b strings.Builder
-	var console string
-	var registries []string
+	var consoles, registries []string
 	for _, n := range c.nodes {
 		if c.ready[n.id] {
 			fmt.Fprintf(&b, "  node %d  %s  pid %d  %s\n", n.id, c.Plan.kafkaAddress(n.id), n.process.PID(), c.Plan.dataDir(n.id))
-			console = cmp.Or(console, n.console)
+			if n.console != "" {
+				consoles = append(consoles, n.console)
+			}
 			if n.http != "" {
 				registries = append(registries, n.http)
 			}
 		}
+	}
+	if added := c.Plan.addedByHand(); added != "" {
+		fmt.Fprintln(&b, added)
 	}
 	if registries != nil {
 		fmt.Fprintf(&b, "The Schema Registry and records over HTTP are at %s\n", strings.Join(registries, ","))
@@ -143,20 +147,43 @@ func (c *cluster) announce() {
 			fmt.Fprintf(&b, "  (port %d is taken; --http-port chooses another)\n", h.Port)
 		}
 	}
-	if console != "" {
-		fmt.Fprintf(&b, "The console is at %s\n", console)
+	if len(consoles) > 0 {
+		fmt.Fprintf(&b, "The console is at %s\n", consoles[0])
+	}
+	if len(consoles) > 1 {
+		fmt.Fprintf(&b, "  and on the other nodes at %s\n", strings.Join(consoles[1:], " "))
 	}
 	c.screen.note("%d of %d nodes are ready; clients connect to %s\n%sCtrl+C stops them all; "+
 		"kill -9 with a pid shows how the others go on without.",
 		len(c.ready), len(c.nodes), c.Plan.bootstrap(), b.String())
 }
 
-// reportExit prints how a node exited, its last log lines, and the command that restarts it.
+// reportExit prints how a node exited, its last log lines, the command that restarts it, and how to reach another node.
 func (c *cluster) reportExit(e event) {
 	last := ""
 	for line := range strings.Lines(e.node.process.Last(lastLinesMax) + "\n") {
 		last += "  " + line
 	}
-	c.screen.note("node %d has ended (%s), after these lines:\n%sStart it again in another terminal:\n  %s",
-		e.node.id, e.node.process.State(), last, commandLine(c.Name, c.Plan.arguments(e.node.id)))
+	command := commandLine(c.Name, c.Plan.arguments(e.node.id))
+	// The program, the data directory and any path in a setting may be relative.
+	if here, err := os.Getwd(); err == nil {
+		command = commandLine("cd", []string{here}) + " && " + command
+	}
+	c.screen.note("node %d has ended (%s), after these lines:\n%sStart it again in another terminal:\n  %s%s",
+		e.node.id, e.node.process.State(), last, command, c.survivor())
+}
+
+// survivor returns a further line with the addresses of the first node that is ready, or "" if there is none.
+func (c *cluster) survivor() string {
+	for _, n := range c.nodes {
+		if !c.ready[n.id] {
+			continue
+		}
+		line := fmt.Sprintf("\nNode %d still runs: reach it with chronik -b %s", n.id, c.Plan.kafkaAddress(n.id))
+		if n.console != "" {
+			line += ", and its console at " + n.console
+		}
+		return line
+	}
+	return ""
 }

@@ -100,17 +100,25 @@ func TestNodesRunUntilTheyAreStopped(t *testing.T) {
 
 func TestOthersGoOnWhereANodeIsKilled(t *testing.T) {
 	plan := freePlan(t, 3)
+	here := plan.DataDir
+	t.Chdir(here)
+	plan.DataDir = "data"
 	r := runFakes(t, plan, "serve")
 	ready := <-r.notes
-	require.NoError(t, syscall.Kill(pid(t, ready, 2), syscall.SIGKILL))
-	note := <-r.notes
-	want := "node 2 has ended (signal: killed), after these lines:\n  arguments [--node-id 2 "
-	again := fmt.Sprintf("\n  chronik-server --node-id 2 --advertised-addr localhost --kafka-port %d --data-dir %s/node2 raft-cluster ",
-		plan.KafkaPort+1, plan.DataDir)
-	if !strings.HasPrefix(note, want) || !strings.Contains(note, again) {
-		t.Errorf("note %q, want %q ... %q", note, want, again)
+	if want := "The console is at http://node1/\n  and on the other nodes at http://node2/ http://node3/\n"; !strings.Contains(ready, want) {
+		t.Errorf("note %q, want %q", ready, want)
 	}
-	for _, other := range []int{1, 3} {
+	require.NoError(t, syscall.Kill(pid(t, ready, 1), syscall.SIGKILL))
+	note := <-r.notes
+	want := "node 1 has ended (signal: killed), after these lines:\n  arguments [--node-id 1 "
+	again := fmt.Sprintf("\n  cd %s && chronik-server --node-id 1 --advertised-addr localhost "+
+		"--kafka-port %d --data-dir data/node1 raft-cluster ",
+		here, plan.KafkaPort)
+	survivor := fmt.Sprintf("\nNode 2 still runs: reach it with chronik -b localhost:%d, and its console at http://node2/\n", plan.KafkaPort+1)
+	if !strings.HasPrefix(note, want) || !strings.Contains(note, again) || !strings.HasSuffix(note, survivor) {
+		t.Errorf("note %q, want %q ... %q ... %q", note, want, again, survivor)
+	}
+	for _, other := range []int{2, 3} {
 		if err := syscall.Kill(pid(t, ready, other), 0); err != nil {
 			t.Errorf("node %d: %v", other, err)
 		}
@@ -118,6 +126,26 @@ func TestOthersGoOnWhereANodeIsKilled(t *testing.T) {
 	r.stop()
 	if err := <-r.done; err != nil {
 		t.Error(err)
+	}
+}
+
+func TestANodeThatWasAddedByHandIsNamed(t *testing.T) {
+	plan := freePlan(t, 1)
+	for _, node := range []int{1, 2} {
+		require.NoError(t, os.Mkdir(plan.dataDir(node), 0o755))
+		require.NoError(t, os.WriteFile(filepath.Join(plan.dataDir(node), nodeFile), nil, 0o644))
+	}
+	require.NoError(t, os.Mkdir(plan.dataDir(3), 0o755)) // no node has run here
+	want := "not run by dev: node 2 (" + plan.dataDir(2) + "). "
+	r := runFakes(t, plan, "serve")
+	if note := <-r.notes; !strings.Contains(note, want) {
+		t.Errorf("note %q, want %q", note, want)
+	}
+	r.stop()
+	require.NoError(t, <-r.done)
+	plan.Nodes = 2
+	if err := plan.prepare(); err == nil || !strings.Contains(err.Error(), "with --nodes 1. ") || !strings.Contains(err.Error(), want) {
+		t.Errorf("error %v, want %q", err, want)
 	}
 }
 

@@ -18,7 +18,7 @@ type Finding = {
   checks: string[];
 };
 
-type Check = { name: string; status: Status; seen: string };
+type Check = { name: string; about: string; status: Status; seen: string };
 type Result = { time: number; findings: Finding[]; checks: Check[] };
 type Step = { what: string; done: number; total: number };
 type Line = { step?: Step; result?: Result };
@@ -33,9 +33,21 @@ const groups = [
 ] as const;
 
 const columns: Column<Check>[] = [
-  { title: "Check", cell: (check) => check.name },
+  {
+    title: "Check",
+    cell: ({ about, seen }) => (
+      <>
+        {about}
+        {seen && (
+          <div class="hint">
+            <Text value={seen} />
+          </div>
+        )}
+      </>
+    ),
+  },
   { title: "Status", cell: (check) => <Badge tone={tones[check.status]}>{check.status}</Badge> },
-  { title: "Observed", cell: (check) => <Text value={check.seen} /> },
+  { title: "Name", cell: (check) => check.name },
 ];
 
 export function DoctorPage() {

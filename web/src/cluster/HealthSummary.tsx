@@ -11,13 +11,22 @@ const headlines = {
   unknown: { tone: "warn", text: "No fault was found, but not everything could be checked." },
   degraded: { tone: "warn", text: "The cluster works, but needs attention." },
   unavailable: { tone: "bad", text: "The cluster refuses some requests." },
+  stopped: { tone: "bad", text: "Producing and consuming have stopped." },
   stale: { tone: "warn", text: "The state of the cluster is unknown." },
 } as const;
+
+/** Whether most voters are gone, which is more than an election, or no partition of the cluster has a leader. */
+function hasStopped({ findings, nodes, states, partitions, limited, hidden_topics }: Overview): boolean {
+  const voters = nodes.filter(({ role }) => role !== "learner");
+  const up = voters.filter(({ state }) => state === "up");
+  if (findings.some(({ kind }) => kind === "no_quorum") && 2 * up.length <= voters.length) return true;
+  return partitions > 0 && states.offline.count === partitions && !limited && hidden_topics === 0;
+}
 
 /** `stale` means that the last refresh has failed, so "healthy" may no longer be true. */
 export function HealthSummary({ overview, stale }: { overview: Overview; stale: boolean }) {
   const { status, findings, unchecked, limited, hidden_topics } = overview;
-  const { tone, text } = headlines[stale ? "stale" : status];
+  const { tone, text } = headlines[stale ? "stale" : hasStopped(overview) ? "stopped" : status];
   return (
     <section class={`notice cluster-health tone-${tone}`} aria-label="Health">
       <Icon name={tone} />

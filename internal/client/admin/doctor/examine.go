@@ -16,6 +16,7 @@ import (
 // seen, if set, returns the measurement that is shown next to the status.
 type check struct {
 	name    string // area.topic
+	about   string // what it looks at
 	cluster func(*Facts, *findings)
 	machine func(*host.Page, *findings)
 	seen    func([]*host.Page) string
@@ -35,37 +36,47 @@ const (
 
 func checks() []check {
 	return []check{
-		{name: reachName, cluster: checkAddresses},
-		{name: "probe.partitions", cluster: checkProbes},
-		{name: nodesName, cluster: checkNodes},
-		{name: votersName, cluster: checkVoters},
-		{name: leadersName, cluster: checkLeaders},
-		{name: replicationName, cluster: checkReplication},
-		{name: "cluster.racks", cluster: checkRacks},
-		{name: storageName, cluster: checkStorage},
-		{name: "cluster.elections", cluster: checkElections},
-		{name: "cluster.version", cluster: checkVersion},
-		{name: certificatesName, cluster: checkCertificates},
-		{name: "cluster.clients", cluster: checkClients},
-		{name: TransactionsName, cluster: checkTransactions},
-		{name: GroupsName, cluster: checkGroups},
-		{name: storeName, cluster: checkStore},
-		{name: restoreName, cluster: checkRestore},
-		{name: MirrorsName, cluster: checkMirrors},
-		{name: SchemasName, cluster: checkSchemas},
-		{name: "settings.acls", cluster: checkACLs},
-		{name: "settings.topics", cluster: checkTopicSettings},
-		{name: "settings.policies", cluster: checkPolicies},
-		{name: "settings.nodes", cluster: checkNodeSettings},
-		{name: "settings.differences", cluster: checkDifferences},
-		{name: "host.fsync", machine: checkFsync, seen: seenFileSystems},
-		{name: "host.latency", machine: checkLatency, seen: seenLatency},
-		{name: WritesName, cluster: checkWrites, seen: seenJournals},
-		{name: spaceName, machine: checkSpace, seen: seenSpace},
-		{name: "host.files", machine: checkFiles, seen: seenFiles},
-		{name: "host.memory", machine: checkMemory, seen: seenMemory},
-		{name: "host.clock", cluster: checkClocks},
+		{name: reachName, about: "Whether clients can reach each node", cluster: checkAddresses},
+		{name: "probe.partitions", about: "How fast leaders answer", cluster: checkProbes},
+		{name: nodesName, about: "Nodes that are down", cluster: checkNodes},
+		{name: votersName, about: "The metadata quorum and its voters", cluster: checkVoters},
+		{name: leadersName, about: "Partitions without a leader", cluster: checkLeaders},
+		{name: replicationName, about: "Replicas that are out of sync", cluster: checkReplication},
+		{name: "cluster.racks", about: "What the loss of a rack would do", cluster: checkRacks},
+		{name: storageName, about: "Damaged replicas and disks that hang", cluster: checkStorage},
+		{name: "cluster.elections", about: "Frequent elections and dropouts", cluster: checkElections},
+		{name: "cluster.version", about: "The nodes' releases", cluster: checkVersion},
+		{name: certificatesName, about: "Certificates that expire", cluster: checkCertificates},
+		{name: "cluster.clients", about: "Clients that are too old", cluster: checkClients},
+		{name: TransactionsName, about: "Transactions that hang", cluster: checkTransactions},
+		{name: GroupsName, about: "Records deleted before a group read them", cluster: checkGroups},
+		{name: storeName, about: "The object store, if there is one", cluster: checkStore},
+		{name: restoreName, about: "Restore points, if there is an object store", cluster: checkRestore},
+		{name: MirrorsName, about: "Mirrors that lag or have halted", cluster: checkMirrors},
+		{name: SchemasName, about: "The schema registry's limits", cluster: checkSchemas},
+		{name: "settings.acls", about: "ACLs that can never match", cluster: checkACLs},
+		{name: "settings.topics", about: "Risky settings of topics", cluster: checkTopicSettings},
+		{name: "settings.policies", about: "Topics that violate a policy", cluster: checkPolicies},
+		{name: "settings.nodes", about: "Risky settings of nodes", cluster: checkNodeSettings},
+		{name: "settings.differences", about: "Settings that differ between nodes", cluster: checkDifferences},
+		{name: "host.fsync", about: "Whether an fsync is durable", machine: checkFsync, seen: seenFileSystems},
+		{name: "host.latency", about: "How long an fsync takes", machine: checkLatency, seen: seenLatency},
+		{name: WritesName, about: "Whether disks keep up with the writes", cluster: checkWrites, seen: seenJournals},
+		{name: spaceName, about: "Free disk space", machine: checkSpace, seen: seenSpace},
+		{name: "host.files", about: "The limit of open files", machine: checkFiles, seen: seenFiles},
+		{name: "host.memory", about: "Memory in use", machine: checkMemory, seen: seenMemory},
+		{name: "host.clock", about: "Clocks that differ", cluster: checkClocks},
 	}
+}
+
+// About says in plain words what the named check looks at.
+func About(name string) string {
+	for _, c := range checks() {
+		if c.name == name {
+			return c.about
+		}
+	}
+	return ""
 }
 
 func areaOf(name string) string {
@@ -113,7 +124,23 @@ func Examine(f *Facts, skip []string) Report {
 		out.withholdCommands(f)
 	})
 	r.linkCauses(f)
+	if f.Err != nil && !Skips(skip, reachName) {
+		r.linkToUnreached()
+	}
 	return r.concluded()
+}
+
+// linkToUnreached makes the findings of all other checks effects of the one that the cluster was not reached.
+func (r *Report) linkToUnreached() {
+	for _, c := range r.Checks {
+		for i := range c.Findings {
+			if c.Name == reachName {
+				c.Findings[i].Effects = []string{"no other check could run"}
+			} else {
+				c.Findings[i].CausedBy = reachName
+			}
+		}
+	}
 }
 
 // ExamineMachine runs the host checks on a machine on which no node runs yet.

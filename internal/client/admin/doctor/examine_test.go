@@ -96,6 +96,14 @@ func TestMissingFactsAreUnchecked(t *testing.T) {
 	}
 }
 
+func TestEveryCheckSaysWhatItIsAbout(t *testing.T) {
+	for _, c := range checks() {
+		if About(c.name) == "" {
+			t.Errorf("%s has no description", c.name)
+		}
+	}
+}
+
 func TestProbes(t *testing.T) {
 	f := expect(t, "probe.address")
 	f(Critical, "localhost:1 cannot be used", func(c testFacts) { c.n.Err = errors.New("no") })
@@ -191,6 +199,7 @@ func TestSettings(t *testing.T) {
 	f(Warning, "equals the replication factor", func(c testFacts) { c.t.Settings[minInsyncName] = "4" })
 	f(Warning, "two replicas", func(c testFacts) { c.p.Replicas = c.p.Replicas[:2] })
 	f(Warning, "flush.ms=0", func(c testFacts) { c.t.Settings["flush.ms"] = "5" })
+	f(Warning, "delays the fsync for topic", func(c testFacts) { c.t.Settings["flush.messages"] = "5" })
 	f(OK, "", func(c testFacts) { c.t.Settings["flush.ms"], c.Nodes, c.n.Settings = "5", c.Nodes[:1], nil }) // Kafka
 	f = expect(t, "settings.nodes")
 	f(Warning, "-o default.replication.factor=3", func(c testFacts) { c.n.Settings["default.replication.factor"] = "1" })

@@ -21,7 +21,9 @@ func checkAddresses(f *Facts, out *findings) {
 	if f.Err != nil {
 		out.add(blameCertificate(f.Err, Finding{
 			Status: Critical, What: f.Err.Error(), Meaning: "Clients with these addresses and settings cannot use the cluster.",
-			Remedy: "Start the nodes, or correct --brokers or the profile.", Commands: run("chronik profile list"),
+			Remedy: "Start the nodes, or correct --brokers or the profile. " +
+				"If other nodes are up, name one of them, such as -b localhost:9093 for chronik-server dev.",
+			Commands: run("chronik profile list"),
 		}))
 	}
 	wrong := func(status Status, what, meaning string, nodes ...int32) {

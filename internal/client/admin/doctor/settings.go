@@ -54,8 +54,9 @@ func checkTopicSettings(f *Facts, out *findings) {
 		},
 		{
 			// Only in chronik: in Kafka these settings add fsyncs.
-			"flush.ms or flush.messages is set", "Records are acknowledged before fsync. A power failure can lose them.",
-			"Require an fsync before each acknowledgement.", "chronik topic alter %s -c flush.ms=0 -c flush.messages=1",
+			"flush.ms or flush.messages delays the fsync", "Records are acknowledged before fsync. A power failure can lose them.",
+			"Set both to the values that fsync at once. Unlike --unset, that also overrides a default of the cluster.",
+			"chronik topic alter %s -c flush.ms=0 -c flush.messages=1",
 			func(t *Topic, p survey.Partition) bool {
 				return chronik && p.Name.Partition == 0 && settings.Layers{Topic: t.Settings}.FlushRelaxed(false)
 			},

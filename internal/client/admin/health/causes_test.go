@@ -100,7 +100,7 @@ func TestTheNextStepFitsHowTheNodesAreRun(t *testing.T) {
 	f(nodeinfo.BySystemd, "", false, "Start node 3.", "systemctl start chronik")
 	f(nodeinfo.BySystemd, nodeinfo.ByHand, false, "the same settings")
 	f("", "", false, "the same settings")
-	f(nodeinfo.ByHand, nodeinfo.ByDev, false, "chronik-server dev shows the command")
+	f(nodeinfo.ByHand, nodeinfo.ByDev, false, "chronik-server dev shows the command, unless you added the node by hand")
 	f(nodeinfo.ByContainer, nodeinfo.ByContainer, false, "the same container")
 	f(nodeinfo.ByKubernetes, nodeinfo.ByKubernetes, false, "restarts a pod", "kubectl describe pod POD")
 	f(nodeinfo.ByKubernetes, nodeinfo.ByKubernetes, true, "is starting", "kubectl logs POD")

@@ -35,7 +35,7 @@ func (e *examination) howToStart() (advice string, commands []string) {
 	case nodeinfo.BySystemd:
 		return " Run the command on the node's machine.", []string{"systemctl start chronik"}
 	case nodeinfo.ByDev:
-		return " The terminal of chronik-server dev shows the command.", nil
+		return " The terminal of chronik-server dev shows the command, unless you added the node by hand.", nil
 	case nodeinfo.ByKubernetes:
 		return " Kubernetes restarts a pod by itself, and its events say what prevents that.", []string{"kubectl describe pod POD"}
 	case nodeinfo.ByContainer:
@@ -72,7 +72,8 @@ func fitCommand(by nodeinfo.Starter, command string) (advice, instead string) {
 		return "", "kubectl logs POD"
 	case command == readLog:
 		return map[nodeinfo.Starter]string{
-			nodeinfo.ByDev: "The log is in the terminal of chronik-server dev.", nodeinfo.ByHand: "A node logs to its standard error.",
+			nodeinfo.ByDev:       "The log is in the terminal of chronik-server dev, unless you started the node by hand.",
+			nodeinfo.ByHand:      "A node logs to its standard error.",
 			nodeinfo.ByContainer: "The node's log is that of its container.",
 		}[by], ""
 	case program == "systemctl" && contained:

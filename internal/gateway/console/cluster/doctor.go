@@ -26,6 +26,7 @@ type doctorResult struct {
 
 type doctorCheck struct {
 	Name   string        `json:"name"`
+	About  string        `json:"about"`
 	Status doctor.Status `json:"status"`
 	Seen   string        `json:"seen"`
 }
@@ -43,7 +44,7 @@ func runDoctor(ctx context.Context, c endpoint.Call, send func(any) error) error
 	}
 	result := &doctorResult{Time: time.Now().UnixMilli(), Findings: nonNil(report.Ordered())}
 	for _, check := range report.Checks {
-		result.Checks = append(result.Checks, doctorCheck{check.Name, check.Status, check.Seen})
+		result.Checks = append(result.Checks, doctorCheck{check.Name, doctor.About(check.Name), check.Status, check.Seen})
 	}
 	return send(doctorLine{Result: result})
 }

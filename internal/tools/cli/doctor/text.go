@@ -1,6 +1,7 @@
 package doctor
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 
@@ -12,11 +13,13 @@ func worstFirst() []doctor.Status {
 	return []doctor.Status{doctor.Critical, doctor.Warning, doctor.Unchecked, doctor.Note, doctor.OK, doctor.Skipped}
 }
 
+// summary counts the checks by their status. One check can have several findings.
 func summary(r *doctor.Report) string {
+	having := map[doctor.Status]string{doctor.Critical: "with critical findings", doctor.Warning: "with warnings", doctor.Note: "with notes"}
 	var counts []string
 	for _, s := range worstFirst() {
 		if n := r.Count(s); n > 0 {
-			counts = append(counts, fmt.Sprint(n, " ", s))
+			counts = append(counts, fmt.Sprint(n, " ", cmp.Or(having[s], s.String())))
 		}
 	}
 	return fmt.Sprintf("%d checks: %s", len(r.Checks), strings.Join(counts, ", "))
@@ -39,6 +42,9 @@ func coloured(s doctor.Status, text string) any {
 func describe(p *cli.Page, r *doctor.Report) {
 	rows := p.Table("check", "status", "observed")
 	for _, c := range r.Checks {
+		if c.Status == doctor.Unchecked && c.Findings[0].CausedBy != "" { // its cause says that it could not run
+			continue
+		}
 		rows.Row(c.Name, coloured(c.Status, c.Status.String()), c.Seen)
 	}
 	for _, e := range r.Ordered() {
