@@ -58,6 +58,10 @@ linters:
       # need, and it may look at the very error that it caused.
       - path: _test\.go$
         linters: [errcheck, errorlint, unparam]
+      # The SDK prefers Grafana's second format of dashboards. Older releases of Grafana read only the first.
+      - path: ^test/dashboard/
+        linters: [staticcheck]
+        text: "SA1019.*dashboardv2"
       # A receive waits; that its value is not wanted is plain to see.
       - linters: [errcheck]
         source: '^\s*<-'

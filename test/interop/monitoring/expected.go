@@ -142,8 +142,11 @@ func (l *loadedCluster) expectMirror(ctx context.Context, want map[string]lines)
 	}
 	end, found := ends.Lookup("events", 0)
 	copied := int(end.Offset)
+	if end.Err != nil {
+		return end.Err
+	}
 	if !found || copied < 0 || copied >= l.mirrored || want["Bytes on disk"] == nil {
-		return fmt.Errorf("the mirror must lack some of the %d records, and has %d: %v", l.mirrored, copied, end.Err)
+		return fmt.Errorf("the mirror must lack some of the %d records, and has %d", l.mirrored, copied)
 	}
 	want["Bytes on disk"]["events"] = sizeOf(copied * len(l.Running()))
 	want["Mirror lag in records"] = lines{"dr": exactly(l.mirrored - copied)}

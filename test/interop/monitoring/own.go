@@ -67,8 +67,8 @@ func (t *twoClusters) start(c *harness.Check, programs *cluster.Cluster) {
 		exampleJob(c, adminAddrs(single), "job_name: chronik", "job_name: other")+
 		exampleJob(c, adminAddrs(single), "job_name: chronik", "job_name: single", "[strimzi]", "[reporter]",
 			"namespace: default", "namespace: single\n          job: chronik"))
-	t.three.connect(c, t.Cluster, p.open(c, "chronik", "default"))
-	t.one.connect(c, single, p.open(c, "chronik", "single"))
+	t.three.connect(c, t.Cluster, p.open(c, "default"))
+	t.one.connect(c, single, p.open(c, "single"))
 	p.awaits(c, "sum(up) == 5")
 }
 

@@ -57,7 +57,7 @@ func rareStates() []rareState {
 // showsRareStates has promtool run the panels' queries on made-up series.
 func showsRareStates(c *harness.Check) {
 	type object = map[string]any
-	v := prometheus("").open(c, "chronik", "")
+	v := prometheus("").open(c, "")
 	var tests []object
 	for _, state := range rareStates() {
 		var series, queries []object

@@ -41,7 +41,7 @@ func (p prometheus) showsSecured(c *harness.Check) {
 	var rules struct{ Groups []struct{ Name string } }
 	c.NoError(p.get(c.Ctx, "rules", &rules))
 	c.Equal("groups of rules", rules.Groups, "[{chronik}]")
-	p.open(c, "chronik", "").showsFixed(c, map[string]lines{
+	p.open(c, "").showsFixed(c, map[string]lines{
 		"Active controllers": {"": exactly(1)}, "Nodes serving": {"": exactly(3)}, "Nodes not scraped": {"": exactly(0)},
 		"Under-replicated": {"": exactly(0)},
 	})

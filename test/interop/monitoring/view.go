@@ -54,9 +54,9 @@ func ownDashboard(c *harness.Check) (d grafanaDashboard) {
 }
 
 // open shows one cluster in chronik's dashboard, with "All" in the menus that have it.
-func (p prometheus) open(c *harness.Check, job, namespace string) view {
+func (p prometheus) open(c *harness.Check, namespace string) view {
 	d := ownDashboard(c)
-	chosen := variableValues{"job": job, "namespace": namespace, "__rate_interval": "1h"}
+	chosen := variableValues{"job": "chronik", "namespace": namespace, "__rate_interval": "1h"}
 	for _, v := range d.Templating.List {
 		if v.IncludeAll {
 			chosen[v.Name] = v.AllValue
