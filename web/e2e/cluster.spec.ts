@@ -162,6 +162,10 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
     await reloadUntil(page, "Producing and consuming have stopped.");
     await expect(link(page, "Nodes up 1 of 3")).toBeVisible();
     await expect(finding(page, "")).toHaveCount(1);
+    await expect(page.getByText("Partitions served None")).toBeVisible();
+    await expect(link(page, /^(Offline|Out of sync) \d/)).toHaveCount(0);
+    await expect(region(page, "Nodes")).toContainText(/No node serves its partitions.*Leaders \(last known\)/);
+    await expect(region(page, "Elections")).toContainText(new RegExp(`until most voters are back.*History.*Node ${other} went down`));
     await screenshots(page, "cluster-no-quorum");
     await page.getByRole("navigation").getByRole("link", { name: "Doctor" }).click();
     await expect(region(page, "Critical")).toContainText("the metadata quorum is lost");
@@ -173,6 +177,14 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
     await cluster.kill(own);
     await expect(health).toContainText("The state of the cluster is unknown.");
     await expect(rows(page, "Nodes")).toHaveCount(3);
+    const others = [controller, other].sort().map((id) => `node ${id} on localhost (was not up)`);
+    await expect(page.getByRole("alert")).toContainText([`another node: ${others.join(", ")}.`]);
+    await page.getByRole("navigation").getByRole("link", { name: "Nodes" }).click();
+    await expect(page.getByText("This cannot be loaded until")).toBeVisible();
+    await expect(page.getByRole("alert")).toHaveCount(1);
+    await expect(page.getByRole("main")).not.toContainText("data below");
+    await screenshots(page, "cluster-outage");
+    await page.goBack();
     await Promise.all([1, 2, 3].map((id) => cluster.start(id)));
     await expect(health).toContainText("The cluster is healthy.");
   });

@@ -54,7 +54,8 @@ test("a drain outlasts its console's node, can be cancelled, and leaves its thro
     await drain();
     await button(page, "Remove throttle").click();
     await button(page, "Remove all throttles").click();
-    await expect(moves).toContainText("Node 3 is drained");
+    await expect(moves).toContainText(/Node 3 is drained.*run chronik node remove 3\./);
+    await screenshots(page, "node-drained");
     await expect(button(page, "Drain")).toBeDisabled();
   });
 
@@ -77,6 +78,20 @@ test("a drain outlasts its console's node, can be cancelled, and leaves its thro
     await expect(rows(page, "Nodes").last().getByRole("cell").nth(4)).toHaveText("3");
     await screenshots(page, "nodes-throttled");
   });
+});
+
+test("the overview counts the moves that it does not list, and marks a former controller", async ({ page, cluster }) => {
+  const response = await page.request.get(`${cluster.node(1).url}console/api/overview`, { headers: { "X-Chronik-Console": "1" } });
+  const json = await response.json();
+  json.states.moving.count = 8;
+  json.moves = [0, 1, 2, 3, 4].map((partition) => ({ topic: "orders", partition, states: [], adding: [2], copied: 0.5, bytes: 1024 }));
+  json.controller = 1;
+  json.events = [1, 2].map((node) => ({ kind: "controller", node, time: Date.now() - node * 35_000 }));
+  await page.route("**/api/overview", (route) => route.fulfill({ json }));
+  await page.goto(cluster.url("/"));
+  await expect(region(page, "Elections")).toContainText(/History.*Node 1 became [^,]* ago\.Node 2 became .* ago, but no longer is\./);
+  await expect(region(page, "Reassignments").getByRole("link", { name: "and 3 more" })).toHaveAttribute("href", /state=moving/);
+  await screenshots(page, "cluster-more-moves");
 });
 
 test("another node's page has its latency, CPU and memory, and refuses an impossible drain", async ({ page, cluster }) => {

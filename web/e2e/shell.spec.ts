@@ -141,7 +141,9 @@ test("when the console's own node dies or hangs, the page keeps its data, says s
 
   await cluster.kill(1);
   await page.clock.fastForward(60_000);
-  await expect(page.getByRole("alert").first()).toContainText(/Node 1, .* does not answer. The data below is from .* ago/);
+  await expect(page.getByRole("alert").first()).toContainText(
+    /Node 1, .* does not answer. It last answered at .* ago.*nothing on this page is newer/,
+  );
   await expect(page.getByRole("link", { name: "before" })).toBeVisible();
   await screenshots(page, "outage");
 

@@ -6,6 +6,11 @@ const probeIntervalMs = 1000;
 /** Set while the node that serves the console does not answer. */
 export const outage = new Store<{ lastAnswerAt: number } | null>(null);
 
+export type KnownNode = { id: number; host: string; up: boolean };
+
+/** The cluster's nodes as a page last showed them. It is empty until one has. */
+export const knownNodes = new Store<KnownNode[]>([]);
+
 /** Incremented each time the node asks for a login. */
 export const loginDemands = new Store(0);
 

@@ -3,6 +3,7 @@ import { plural } from "../app/format";
 import { href } from "../app/router";
 import { Icon, Text } from "../ui";
 import type { Finding, Overview, State, Tally } from "./api";
+import { hasLostQuorum } from "./overview";
 import { SinceWhen } from "./phrases";
 import { sentence } from "./states";
 
@@ -15,11 +16,10 @@ const headlines = {
   stale: { tone: "warn", text: "The state of the cluster is unknown." },
 } as const;
 
-/** Whether most voters are gone, which is more than an election, or no partition of the cluster has a leader. */
-function hasStopped({ findings, nodes, states, partitions, limited, hidden_topics }: Overview): boolean {
-  const voters = nodes.filter(({ role }) => role !== "learner");
-  const up = voters.filter(({ state }) => state === "up");
-  if (findings.some(({ kind }) => kind === "no_quorum") && 2 * up.length <= voters.length) return true;
+/** Whether the quorum is lost, or no partition of the cluster has a leader. */
+function hasStopped(overview: Overview): boolean {
+  const { states, partitions, limited, hidden_topics } = overview;
+  if (hasLostQuorum(overview)) return true;
   return partitions > 0 && states.offline.count === partitions && !limited && hidden_topics === 0;
 }
 

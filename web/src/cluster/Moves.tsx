@@ -12,6 +12,7 @@ import { byteRate } from "./traffic";
 export function Moves({ overview }: { overview: Overview }) {
   const { throttle } = overview;
   const moving = overview.states.moving.count;
+  const unlisted = moving - overview.moves.length;
   const [open, setOpen] = useState<"cancel" | "unthrottle" | null>(null);
   const close = () => setOpen(null);
   const actions = (moving > 0 || throttle) && (
@@ -49,6 +50,11 @@ export function Moves({ overview }: { overview: Overview }) {
         {overview.moves.map((move) => (
           <Progress key={nameOf(move)} move={move} />
         ))}
+        {unlisted > 0 && (
+          <li>
+            <a href={href(["partitions"], { state: "moving" })}>and {count(unlisted)} more</a>
+          </li>
+        )}
       </ul>
       {open === "cancel" && <CancelDialog throttled={throttle !== null} onClose={close} />}
       {open === "unthrottle" && <UnthrottleDialog onClose={close} />}
@@ -81,11 +87,15 @@ function Cordoned({ node: { id, replicas, leaving, machine } }: { node: Node }) 
   return (
     <li>
       <NodeLink id={id} />{" "}
-      {replicas === 0
-        ? "is drained: it is cordoned, and has no replicas."
-        : leaving > 0
-          ? `is being drained. It still has ${left}, with ${count(leaving)} moving now.`
-          : `is cordoned, but not drained: it has ${left}.`}
+      {replicas === 0 ? (
+        <>
+          is drained: it is cordoned, and has no replicas. To remove it from the cluster, run <code>chronik node remove {id}</code>.
+        </>
+      ) : leaving > 0 ? (
+        `is being drained. It still has ${left}, with ${count(leaving)} moving now.`
+      ) : (
+        `is cordoned, but not drained: it has ${left}.`
+      )}
     </li>
   );
 }

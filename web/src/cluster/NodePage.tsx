@@ -1,15 +1,15 @@
-import { useResource } from "../app/api";
 import { bytes, count } from "../app/format";
 import { href } from "../app/router";
 import { SettingsTable } from "../settings/SettingsTable";
 import { Card, Facts, Loaded, Notice, Page, Stat, Stats, Tabs, Time } from "../ui";
-import { type Journal, type Node, type Overview, refreshMs } from "./api";
+import type { Journal, Node, Overview } from "./api";
 import { Disks } from "./Disks";
 import { Findings } from "./HealthSummary";
 import { LoadCards } from "./LoadCards";
 import { Moves } from "./Moves";
 import { BalanceButton, NodeActions } from "./NodeActions";
 import { NodeState, NodeTable, nodeCounts } from "./NodeTable";
+import { useOverview } from "./overview";
 import { NeedsDescribe } from "./phrases";
 import { TrafficCards } from "./TrafficCards";
 import { useTraffic } from "./traffic";
@@ -23,7 +23,7 @@ function journalUse(journal?: Journal): string {
 }
 
 export function NodesPage() {
-  const resource = useResource<Overview>("overview", {}, refreshMs);
+  const resource = useOverview();
   const traffic = useTraffic();
   return (
     <Page title="Nodes" actions={<BalanceButton />}>
@@ -40,7 +40,7 @@ export function NodesPage() {
 }
 
 export function NodePage({ id, tab }: { id: string; tab?: string }) {
-  const resource = useResource<Overview>("overview", {}, refreshMs);
+  const resource = useOverview();
   const node = resource.data?.nodes.find((n) => String(n.id) === id);
   const settings = tab === "settings";
   return (
@@ -78,7 +78,7 @@ function NodeStatus({ node, overview }: { node: Node; overview: Overview }) {
         </Notice>
       )}
       <Stats>
-        {nodeCounts.map(({ label, field, as }) => (
+        {nodeCounts(overview).map(({ label, field, as }) => (
           <Stat key={field} label={label} value={count(node[field])} href={href(["partitions"], { node: id, as })} />
         ))}
       </Stats>

@@ -3,6 +3,7 @@ import { href } from "../app/router";
 import { Badge, type Column, Table, Text } from "../ui";
 import type { Node, Overview } from "./api";
 import { DiskUse, usedShare } from "./Disks";
+import { hasLostQuorum } from "./overview";
 import { NodeLink } from "./phrases";
 import { byteRate, type Measured } from "./traffic";
 
@@ -13,11 +14,14 @@ const nodeStates = {
 } as const;
 
 /** A node's numbers, each with the filter of the partitions page that lists what it counts. */
-export const nodeCounts = [
-  { label: "Leaders", field: "leaders", as: "leader" },
-  { label: "Replicas", field: "replicas", as: null },
-  { label: "Out of sync", field: "out_of_sync", as: "out-of-sync" },
-] as const;
+export function nodeCounts(overview: Overview) {
+  const caveat = hasLostQuorum(overview) ? " (last known)" : "";
+  return [
+    { label: `Leaders${caveat}`, field: "leaders", as: "leader" },
+    { label: "Replicas", field: "replicas", as: null },
+    { label: `Out of sync${caveat}`, field: "out_of_sync", as: "out-of-sync" },
+  ] as const;
+}
 
 export function NodeState({ node }: { node: Node }) {
   const { tone, label } = nodeStates[node.state];
@@ -48,7 +52,7 @@ export function NodeTable({ overview, traffic }: { overview: Overview; traffic: 
     { title: "Node", cell: (node) => <NodeLink id={node.id} /> },
     { title: "State", cell: (node) => <NodeState node={node} /> },
     { title: "Address", minor: true, cell: (node) => <Text value={node.rack ? `${node.address} (${node.rack})` : node.address} /> },
-    ...nodeCounts.map(({ label, field, as }) => ({
+    ...nodeCounts(overview).map(({ label, field, as }) => ({
       title: label,
       numeric: true,
       minor: field === "replicas",
@@ -63,6 +67,9 @@ export function NodeTable({ overview, traffic }: { overview: Overview; traffic: 
     });
   }
   return (
-    <Table id="nodes" label="Nodes" rows={overview.nodes} rowKey={(node) => node.id} columns={columns} empty="No node has registered." />
+    <>
+      {hasLostQuorum(overview) && <p>No node serves its partitions while the quorum is lost. The counts show the last known state.</p>}
+      <Table id="nodes" label="Nodes" rows={overview.nodes} rowKey={(node) => node.id} columns={columns} empty="No node has registered." />
+    </>
   );
 }

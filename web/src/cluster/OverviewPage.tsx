@@ -1,13 +1,13 @@
-import { useResource } from "../app/api";
 import { count } from "../app/format";
 import { href } from "../app/router";
 import { Card, Columns, Loaded, Page, Stat, Stats, Text } from "../ui";
-import { type Overview, refreshMs } from "./api";
+import type { Overview } from "./api";
 import { ChangeTable } from "./ChangeTable";
 import { Elections } from "./Elections";
 import { HealthSummary } from "./HealthSummary";
 import { Moves } from "./Moves";
 import { NodeTable } from "./NodeTable";
+import { hasLostQuorum, useOverview } from "./overview";
 import { NeedsDescribe } from "./phrases";
 import { StoreCard } from "./StoreCard";
 import { states } from "./states";
@@ -15,7 +15,7 @@ import { TrafficCards } from "./TrafficCards";
 import { useTraffic } from "./traffic";
 
 export function OverviewPage() {
-  const resource = useResource<Overview>("overview", {}, refreshMs);
+  const resource = useOverview();
   const traffic = useTraffic();
   const id = resource.data && (
     <span class="hint">
@@ -64,18 +64,22 @@ function Figures({ overview }: { overview: Overview }) {
       {controller === null && !limited && <Stat label="Active controller" value="None" href={href(["nodes"])} tone="bad" />}
       <Stat label="Topics" value={count(overview.topics)} href={href(["topics"])} />
       <Stat label="Partitions" value={count(overview.partitions)} href={href(["partitions"])} />
-      {(["out-of-sync", "offline"] as const).map((state) => {
-        const n = overview.states[state].count;
-        return (
-          <Stat
-            key={state}
-            label={states[state].label}
-            value={count(n)}
-            href={href(["partitions"], { state })}
-            tone={n > 0 ? states[state].tone : "neutral"}
-          />
-        );
-      })}
+      {hasLostQuorum(overview) ? (
+        <Stat label="Partitions served" value="None" tone="bad" />
+      ) : (
+        (["out-of-sync", "offline"] as const).map((state) => {
+          const n = overview.states[state].count;
+          return (
+            <Stat
+              key={state}
+              label={states[state].label}
+              value={count(n)}
+              href={href(["partitions"], { state })}
+              tone={n > 0 ? states[state].tone : "neutral"}
+            />
+          );
+        })
+      )}
     </Stats>
   );
 }

@@ -9,7 +9,7 @@ import { Text } from "./Text";
 /** Shows a resource's data, its error, or both when a refresh has failed. */
 export function Loaded<T>({ of, children }: { of: Resource<T>; children: (data: T) => ComponentChildren }) {
   const { data, error, loadedAt } = of;
-  const explainedByBanner = useStore(outage) && error?.status === 0 && data !== undefined;
+  const explainedByBanner = useStore(outage) && error?.status === 0;
   return (
     <>
       {error && !explainedByBanner && (
@@ -20,6 +20,7 @@ export function Loaded<T>({ of, children }: { of: Resource<T>; children: (data: 
           {loadedAt && <p>The data below is from {time(loadedAt)}.</p>}
         </Notice>
       )}
+      {data === undefined && explainedByBanner && <p>This cannot be loaded until the node that serves the console answers.</p>}
       {data === undefined && !error && (
         <p class="loading" aria-busy="true">
           Loading…
