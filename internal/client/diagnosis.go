@@ -25,6 +25,9 @@ const diagnosisTimeout = 3 * time.Second
 // kafkaPort is the default port for an address without one.
 const kafkaPort = "9092"
 
+// ErrNeedsTLS means that a server has closed a connection without TLS.
+var ErrNeedsTLS = errors.New("it closes connections that do not use TLS")
+
 // diagnose explains what is wrong with the servers after a connection has failed, and says a fault that they share once. If a server
 // works now, it returns failure.
 func (o Options) diagnose(ctx context.Context, failure error) error {
@@ -145,8 +148,7 @@ func (o Options) explainFirstRequest(err error) error {
 	case errors.As(err, &notKafka) && notKafka.http():
 		return errors.New("a web server answers there: is this the port of Kafka's protocol?")
 	case !secured && errors.As(err, &notKafka) && notKafka.tls(), !secured && closedByPeer(err):
-		return fmt.Errorf("it closes connections that do not use TLS: %s needs security.protocol=SSL or SASL_SSL; or is this another port?",
-			o.settings())
+		return fmt.Errorf("%w: %s needs security.protocol=SSL or SASL_SSL; or is this another port?", ErrNeedsTLS, o.settings())
 	case isTLSAlert(err): // in TLS 1.3 a client certificate is rejected after the handshake
 		return o.refusesCertificate(err)
 	case timedOut(err):

@@ -41,7 +41,7 @@ func (e *Env) noteChoice() {
 		e.Notef("Profile %s is in use because it is the current one, in %s.\n"+
 			"If you mean another cluster, add -b HOST:PORT, or run chronik profile use NAME. chronik profile use --none returns to %s.",
 			t.profile, profilesPath(), defaultBroker)
-	case t.origin == "":
+	case t.origin == "" && !e.cluster.needsTLS:
 		e.Notef("No flag, variable or profile names a cluster. Name one with -b HOST:PORT, or start a node here with chronik-server.\n" +
 			"If a cluster runs here and only this node is down, name another node, such as -b localhost:9093 for chronik-server dev.")
 	case t.settingsOrigin == "":
@@ -49,6 +49,9 @@ func (e *Env) noteChoice() {
 		if all, _ := LoadProfiles(); len(all.Named[all.Current].Settings) > 0 && client.ShareServer(t.Brokers, all.Named[all.Current].Brokers) {
 			e.Notef("With %s, the TLS and login of the current profile are not used. To use them, add %s.",
 				t.origin, printable.Command("--profile %s", all.Current))
+		} else if e.cluster.needsTLS {
+			e.Notef("No profile is in use. If chronik-server init has secured this cluster, make a profile from its directory:\n" +
+				"  chronik profile create NAME --from-init DIR\n  chronik profile use NAME")
 		}
 	}
 }

@@ -47,6 +47,7 @@ type Env struct {
 		sync.Mutex // held while connecting, so that callers share one client
 		open       *client.Cluster
 		unreached  bool // the last attempt has reached no broker, or was refused
+		needsTLS   bool // it was refused for lack of TLS
 	}
 }
 
@@ -110,6 +111,7 @@ func (e *Env) Connect(ctx context.Context) (*client.Cluster, error) {
 	}
 	c, err := openFromHere(ctx, o)
 	e.cluster.unreached = err != nil && !errors.As(err, new(*client.NoQuorumError))
+	e.cluster.needsTLS = errors.Is(err, client.ErrNeedsTLS)
 	if err != nil {
 		return nil, err
 	}

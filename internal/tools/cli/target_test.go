@@ -22,6 +22,16 @@ func TestAnotherNodeIsSuggestedIfTheDefaultOneIsDown(t *testing.T) {
 	}
 }
 
+func TestAProfileIsSuggestedIfTheDefaultNodeNeedsTLS(t *testing.T) {
+	var out strings.Builder
+	env := &Env{Out: &out, Err: &out}
+	env.cluster.unreached, env.cluster.needsTLS = true, true
+	env.noteChoice()
+	if got := out.String(); !strings.Contains(got, "chronik profile create NAME --from-init DIR") || strings.Contains(got, "node") {
+		t.Errorf("got %s", got)
+	}
+}
+
 // Each mix of flags, variables, files and profiles gives one cluster with its own login and token, or a refusal. Nothing connects.
 func TestTwoClustersAreNeverMixed(t *testing.T) {
 	t.Chdir(t.TempDir())

@@ -10,6 +10,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/chronik/chronik/internal/cluster/membership"
 )
 
 // The test binary also acts as the nodes of the tests' clusters. FAKE_NODE selects their behaviour.
@@ -40,15 +42,24 @@ func fakeNode(behaviour string, arguments []string) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt)
 	fmt.Fprintln(os.Stdout, "arguments", arguments)
-	if behaviour == "refuse" {
-		fmt.Fprint(os.Stderr, "no, thank you")
+	fmt.Fprintln(os.Stderr, "2026-01-01 10:00:00.000 INF elected")
+	switch behaviour {
+	case "refuse":
+		fmt.Fprint(os.Stderr, "chronik-server: no,\nthank you")
 		os.Exit(1)
+	case "panic":
+		fmt.Fprintln(os.Stderr, "panic: nil map")
+		os.Exit(2)
 	}
 	fmt.Fprintf(os.Stderr, `{"msg":"chronik is ready","console":"http://%s/"}`+"\n", filepath.Base(directory))
 	<-signals
 	fmt.Fprintln(os.Stdout, "stopped")
-	if behaviour == "crash" {
+	switch behaviour {
+	case "crash":
 		syscall.Kill(os.Getpid(), syscall.SIGKILL)
+	case "removed":
+		fmt.Fprintln(os.Stderr, "chronik-server: broker:", membership.ErrRemoved)
+		os.Exit(1)
 	}
 	os.Exit(0)
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
+	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/tools/nodes"
@@ -13,6 +14,8 @@ import (
 const (
 	// readyText is part of the line that a node logs when it is ready.
 	readyText = "chronik is ready"
+	// errorPrefix begins the error with which a node exits.
+	errorPrefix = "chronik-server: "
 	// lastLinesMax is how many log lines of a node that exited are repeated.
 	lastLinesMax = 10
 )
@@ -48,6 +51,8 @@ type node struct {
 	events  chan<- event
 	// The URLs of the console and of http.addr are set before the ready event.
 	console, http string
+	// failure has the lines of the error with which the node exits. They are held back, and may be read after the exit event.
+	failure []string
 }
 
 // newNode prepares a node without starting it.
@@ -58,7 +63,10 @@ func newNode(id int, o *Options, screen *screen, events chan<- event) *node {
 		Name: fmt.Sprint("node ", id), Args: append([]string{o.Program}, o.Plan.arguments(id)...), Argv0: o.Name,
 		Env: []string{nodeinfo.StarterVariable + "=" + string(nodeinfo.ByDev)},
 		Line: func(text []byte) {
-			if !isHidden(text, screen.level.Level()) {
+			switch {
+			case bytes.HasPrefix(text, []byte(errorPrefix)), n.failure != nil && !levelOfLine.Match(text):
+				n.failure = append(n.failure, string(text))
+			case !isHidden(text, screen.level.Level()):
 				screen.line(id, text)
 			}
 			if !ready && bytes.Contains(text, []byte(readyText)) {
@@ -79,4 +87,19 @@ func (n *node) start() (err error) {
 func (n *node) watch() {
 	<-n.process.Ended()
 	n.events <- event{node: n, ended: true}
+}
+
+// explanation returns the lines that can explain why the node has exited: its error, or else the end of a crash report.
+// A node that was killed or asked to stop has none.
+func (n *node) explanation() []string {
+	if n.failure != nil || n.process.State().ExitCode() <= 0 {
+		return n.failure
+	}
+	var lines []string
+	for line := range strings.SplitSeq(n.process.Last(lastLinesMax), "\n") {
+		if line != "" && !levelOfLine.MatchString(line) {
+			lines = append(lines, line)
+		}
+	}
+	return lines
 }

@@ -8,6 +8,8 @@ import (
 	"log/slog"
 	"os"
 	"strings"
+
+	"github.com/chronik/chronik/internal/cluster/membership"
 )
 
 // Options is what Run needs besides the plan.
@@ -39,7 +41,7 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	c := &cluster{Options: o, screen: &screen{lines: o.Lines, notes: o.Notes, colors: o.Colors},
-		events: make(chan event, 2*o.Plan.Nodes), ready: map[int]bool{}}
+		events: make(chan event, 2*o.Plan.Nodes), ready: map[int]bool{}, explained: map[string]int{}}
 	c.screen.level.Set(o.Level)
 	return c.run(ctx)
 }
@@ -51,7 +53,8 @@ type cluster struct {
 	nodes  []*node
 	events chan event // has room for all events of all nodes, so that no node waits for Run
 
-	ready     map[int]bool // by node id; exited nodes are removed
+	ready     map[int]bool   // by node id; exited nodes are removed
+	explained map[string]int // the errors that were shown, each with its node
 	ended     int
 	announced bool
 	stopping  bool
@@ -81,7 +84,7 @@ func (c *cluster) run(ctx context.Context) error {
 		}
 	}
 	if !c.stopping {
-		return errors.New("no node is left")
+		return errors.New("none of the nodes that dev started is left")
 	}
 	return c.failed
 }
@@ -109,13 +112,17 @@ func (c *cluster) handle(e event) {
 		c.ready[e.node.id] = true
 	case c.stopping:
 		c.ended++
+		for _, line := range e.node.failure {
+			c.screen.line(e.node.id, []byte(line))
+		}
 		if state := e.node.process.State(); !state.Success() {
 			c.failed = errors.Join(c.failed, fmt.Errorf("node %d did not shut down cleanly: %s", e.node.id, state))
 		}
 	default:
 		c.ended++
+		wasReady := c.ready[e.node.id]
 		delete(c.ready, e.node.id)
-		c.reportExit(e)
+		c.reportExit(e.node, wasReady)
 	}
 	if !c.stopping && !c.announced && len(c.ready) > 0 && len(c.ready) == len(c.nodes)-c.ended {
 		c.announced = true
@@ -158,19 +165,37 @@ func (c *cluster) announce() {
 		len(c.ready), len(c.nodes), c.Plan.bootstrap(), b.String())
 }
 
-// reportExit prints how a node exited, its last log lines, the command that restarts it, and how to reach another node.
-func (c *cluster) reportExit(e event) {
-	last := ""
-	for line := range strings.Lines(e.node.process.Last(lastLinesMax) + "\n") {
-		last += "  " + line
+// reportExit prints how and why a node exited, and how to reach another node. It adds the command that restarts the node,
+// unless the node was removed, or was never ready and would only fail again.
+func (c *cluster) reportExit(n *node, wasReady bool) {
+	why := strings.Join(n.explanation(), "\n  ")
+	if strings.Contains(why, membership.ErrRemoved.Error()) {
+		c.screen.note("node %d has ended, because it was removed from the cluster. "+
+			"The next chronik-server dev lets it join again, empty.%s", n.id, c.survivor())
+		return
 	}
-	command := commandLine(c.Name, c.Plan.arguments(e.node.id))
-	// The program, the data directory and any path in a setting may be relative.
-	if here, err := os.Getwd(); err == nil {
-		command = commandLine("cd", []string{here}) + " && " + command
+	text := fmt.Sprintf("node %d has ended (%s)", n.id, n.process.State())
+	if !wasReady {
+		text += " before it was ready"
 	}
-	c.screen.note("node %d has ended (%s), after these lines:\n%sStart it again in another terminal:\n  %s%s",
-		e.node.id, e.node.process.State(), last, command, c.survivor())
+	switch first, shown := c.explained[why]; {
+	case why == "":
+		text += "."
+	case shown:
+		text += fmt.Sprintf(", with the same error as node %d.", first)
+	default:
+		c.explained[why] = n.id
+		text += ":\n  " + why
+	}
+	if wasReady {
+		command := commandLine(c.Name, c.Plan.arguments(n.id))
+		// The program, the data directory and any path in a setting may be relative.
+		if here, err := os.Getwd(); err == nil {
+			command = commandLine("cd", []string{here}) + " && " + command
+		}
+		text += "\nStart it again in another terminal:\n  " + command
+	}
+	c.screen.note("%s%s", text, c.survivor())
 }
 
 // survivor returns a further line with the addresses of the first node that is ready, or "" if there is none.

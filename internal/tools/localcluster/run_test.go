@@ -110,7 +110,7 @@ func TestOthersGoOnWhereANodeIsKilled(t *testing.T) {
 	}
 	require.NoError(t, syscall.Kill(pid(t, ready, 1), syscall.SIGKILL))
 	note := <-r.notes
-	want := "node 1 has ended (signal: killed), after these lines:\n  arguments [--node-id 1 "
+	want := "node 1 has ended (signal: killed).\nStart it again in another terminal:\n"
 	again := fmt.Sprintf("\n  cd %s && chronik-server --node-id 1 --advertised-addr localhost "+
 		"--kafka-port %d --data-dir data/node1 raft-cluster ",
 		here, plan.KafkaPort)
@@ -149,15 +149,42 @@ func TestANodeThatWasAddedByHandIsNamed(t *testing.T) {
 	}
 }
 
-func TestRunEndsWithItsLastNode(t *testing.T) {
+func TestAnErrorAtTheStartIsShownOnceWithoutAdviceToRestart(t *testing.T) {
 	r := runFakes(t, freePlan(t, 2), "refuse")
-	for range 2 {
-		if note := <-r.notes; !strings.Contains(note, "has ended (exit status 1)") || !strings.Contains(note, "\n  no, thank you\n") {
-			t.Errorf("note %q", note)
+	for _, want := range []string{`:\n  chronik-server: no,\n  thank you`, `, with the same error as node \d\.`} {
+		want = `^node \d has ended \(exit status 1\) before it was ready` + want + `\n$`
+		if note := <-r.notes; !regexp.MustCompile(want).MatchString(note) {
+			t.Errorf("note %q, want %s", note, want)
 		}
 	}
-	if err := <-r.done; err == nil || err.Error() != "no node is left" {
+	if err := <-r.done; err == nil || err.Error() != "none of the nodes that dev started is left" {
 		t.Errorf("error %v", err)
+	}
+	if said := r.lines.String(); strings.Contains(said, "thank you") {
+		t.Errorf("the log repeats the error:\n%s", said)
+	}
+}
+
+func TestACrashIsShownWithoutRoutineLines(t *testing.T) {
+	r := runFakes(t, freePlan(t, 1), "panic")
+	if note := <-r.notes; !strings.HasSuffix(note, "\n  panic: nil map\n") || strings.Contains(note, "INF") {
+		t.Errorf("note %q", note)
+	}
+	<-r.done
+}
+
+func TestARemovedNodeIsNotToBeRestarted(t *testing.T) {
+	r := runFakes(t, freePlan(t, 2), "removed")
+	require.NoError(t, syscall.Kill(pid(t, <-r.notes, 2), syscall.SIGINT))
+	note := <-r.notes
+	if !strings.Contains(note, "removed from the cluster. The next chronik-server dev lets it join again, empty.") ||
+		strings.Contains(strings.ToLower(note), "start") {
+		t.Errorf("note %q", note)
+	}
+	r.stop()
+	<-r.done
+	if said := r.lines.String(); !strings.Contains(said, "node 1 | chronik-server: ") || strings.Contains(said, "node 2 | chronik-server: ") {
+		t.Errorf("only the error during the shutdown belongs in the log:\n%s", said)
 	}
 }
 

@@ -37,6 +37,9 @@ func scriptDifferences() map[string][]difference {
 				`stdout '^CRITICAL node 1: has a damaged replica.*\n.*\n  - .* without a leader:`},
 			{"chronik/remedies_single", "remedy health 'journalctl", "# remedy health 'journalctl"},
 			{"chronik/remedies_cluster", "remedy health 'chronik topic describe'", "# remedy health 'chronik topic describe'"},
+			// Corrected: a node that was never ready would only fail again, and nodes that were started by hand may still run.
+			{"chronik-server/dev", "stdout '^Start it again in another terminal:", "stdout ' before it was ready:"},
+			{"chronik-server/dev", "stderr '^chronik-server: no node", "stderr '^chronik-server: none of the nodes that dev started"},
 			// Reworded: the manual says "active controller".
 			{"chronik/node", `eventually '( up +(voter|leader)`, `eventually '( up +(voter|active-controller)`},
 			{"chronik/node", `eventually '\A.*\n([345] .* up +(voter|leader)`,

@@ -107,3 +107,15 @@ func TestTheNextStepFitsHowTheNodesAreRun(t *testing.T) {
 	f(nodeinfo.BySystemd, nodeinfo.BySystemd, true, "is starting", "journalctl -u chronik")
 	f(nodeinfo.ByHand, nodeinfo.ByHand, true, "standard error")
 }
+
+func TestNodesWithoutAStoreAreOneFindingThatFitsDev(t *testing.T) {
+	c := healthy()
+	for _, n := range c.Nodes {
+		n.Report.Store, n.Report.Machine.StartedBy = &nodeinfo.Store{Bytes: 1}, nodeinfo.ByDev
+	}
+	got := Examine(c.State).Causes()
+	if len(got) != 1 || got[0].Reason != "nodes 1, 2, 3 have no remote.storage.url" ||
+		!slices.Equal(got[0].Commands, []string{"chronik-server dev -o remote.storage.url=URL"}) {
+		t.Errorf("got %+v", got)
+	}
+}

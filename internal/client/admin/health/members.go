@@ -35,7 +35,7 @@ func (e *examination) checkQuorum() {
 		f.Reason = f.What
 	}
 	f.Remedy = "Start " + start + ", or repair the network between the nodes. That loses nothing." + how +
-		" Only if most voters are gone for good, chronik-server recover --help has the way out."
+		" Rebuild the quorum only if most voters are gone for good. To read how, run chronik-server recover --help."
 	e.noQuorum = e.add(f)
 }
 

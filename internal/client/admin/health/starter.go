@@ -80,6 +80,8 @@ func fitCommand(by nodeinfo.Starter, command string) (advice, instead string) {
 		return "A container takes new variables only when it is created again.", ""
 	case program == "systemctl":
 		return "", ""
+	case by == nodeinfo.ByDev && sets && strings.HasPrefix(setting, "remote.storage.url="):
+		return "Stop dev with Ctrl+C, and start it again with this option added to its others.", program + " dev " + rest
 	case !contained:
 	case sets:
 		name, value, _ := strings.Cut(strings.Trim(setting, "'"), "=")

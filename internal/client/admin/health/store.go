@@ -17,6 +17,7 @@ func (e *examination) checkStore() {
 		survey.StoreInDoubt: StoreInDoubt, survey.StoreDamaged: StoreDamaged, survey.RecordsLost: RecordsLost,
 		survey.SweepFails: SweepFails, survey.PointOld: PointOld, survey.RestoreUnfinished: Restoring,
 	}
+	missing := s.Missing()
 	first := make(map[Kind]*Finding)
 	var late []*Finding // what waits for the store
 	for _, p := range s.Problems {
@@ -26,6 +27,11 @@ func (e *examination) checkStore() {
 		}
 		if f.Kind == StoreMissing || f.Kind == StoreDiffers {
 			f.Commands = []string{"chronik-server -o remote.storage.url=URL"}
+		}
+		if f.Kind == StoreMissing && len(missing) > 1 {
+			f.Reason = some("node", missing) + " have no remote.storage.url"
+			f.Meaning = "The partitions that they lead are not copied, and they cannot serve records that are only in the object store."
+			f.Remedy = "Restart them with the remote.storage.url of the cluster's store."
 		}
 		if f.Kind == StoreDamaged || f.Kind == RecordsLost {
 			f.Commands = []string{"chronik cluster verify"}

@@ -96,6 +96,16 @@ func StoreOf(reports []*nodeinfo.Report) *Store {
 	return s
 }
 
+// Missing returns the nodes that have no store. They do not count what waits to be copied, so Backlog lacks their part.
+func (s *Store) Missing() (nodes []int32) {
+	for _, p := range s.Problems {
+		if p.Kind == StoreMissing {
+			nodes = append(nodes, p.Node)
+		}
+	}
+	return nodes
+}
+
 // checkNode adds the problems of one node, causes first.
 func (s *Store) checkNode(r *nodeinfo.Report) {
 	add := func(p StoreProblem) {

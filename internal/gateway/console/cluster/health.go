@@ -61,7 +61,7 @@ func (v *view) judge(o *overview) {
 	}
 	for _, f := range verdict.Findings {
 		headline, advice := f.Headline(), f.Meaning+" "+f.Remedy
-		if f.Area == health.Nodes { // nodes that are down alike are shown once
+		if f.Area == health.Nodes || f.Kind == health.StoreMissing { // nodes with the same fault are shown once
 			headline = f.Reason
 		}
 		if f.Kind == health.NodeDown && len(f.Effects) > 0 { // they say what it means

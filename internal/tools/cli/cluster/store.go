@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
@@ -15,8 +16,12 @@ func storeFields(p *cli.Page, s *survey.Store) {
 	if s == nil {
 		return
 	}
-	p.Field("object store", s.URL)
-	p.Field("in the store", fmt.Sprintf("%s; %s wait to be copied", printable.Bytes(s.Bytes), printable.Bytes(s.WaitingBytes)))
+	waiting := printable.Bytes(s.WaitingBytes) + " wait to be copied"
+	if len(s.Missing()) > 0 {
+		waiting = "it is not known how much waits to be copied"
+	}
+	p.Field("object store", cmp.Or(s.URL, "not set"))
+	p.Field("in the store", printable.Bytes(s.Bytes)+"; "+waiting)
 	p.Field("restore point", restorePoint(s))
 }
 

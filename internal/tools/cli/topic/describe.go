@@ -189,6 +189,9 @@ func (d description) tiers(p *cli.Page) {
 		}
 		rows.Row(one.Partition, r.LocalStart, end, knownSize(one.Bytes), knownSize(r.Bytes), knownSize(r.WaitingBytes), since, r.Reason)
 	}
+	if slices.ContainsFunc(d.Partitions, func(one describedPartition) bool { return one.Remote != nil && one.Remote.Reason == noStore }) {
+		p.Line("%s: the leader has no remote.storage.url, and copies nothing. See chronik cluster health.", cli.Warn(noStore))
+	}
 }
 
 // knownSize is like known, for a number of bytes.

@@ -20,6 +20,9 @@ import (
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
+// noStore is the reason why records wait on a leader without remote.storage.url. It does not count their bytes.
+const noStore = "no-store"
+
 // isTiered reports whether a topic is tiered. That is false for Kafka and older chronik nodes.
 func isTiered(ctx context.Context, c *client.Cluster, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
@@ -37,7 +40,9 @@ func remoteParts(ctx context.Context, c *client.Cluster, t kadm.TopicDetail) map
 		if p.Leader >= 0 && reports[p.Leader] == nil {
 			report := new(*nodeinfo.Report)
 			reports[p.Leader] = report
-			asking.Go(func() { *report = nodeinfo.Request{Logs: true, Topic: t.Topic}.Report(ctx, c.Broker(p.Leader)) })
+			asking.Go(func() {
+				*report = nodeinfo.Request{Logs: true, Store: true, Topic: t.Topic}.Report(ctx, c.Broker(p.Leader))
+			})
 		}
 	}
 	asking.Wait()
@@ -48,6 +53,9 @@ func remoteParts(ctx context.Context, c *client.Cluster, t kadm.TopicDetail) map
 		}
 		for _, log := range (*report).Logs {
 			if log.Remote != nil && t.Partitions[log.Partition].Leader == leader {
+				if store := (*report).Store; store != nil && store.URL == "" {
+					log.Remote.WaitingBytes, log.Remote.Reason = -1, noStore
+				}
 				parts[log.Partition] = log.Remote
 			}
 		}
