@@ -25,3 +25,17 @@ export function settings(): BaseOptions {
   }
   return options;
 }
+
+/** Prints an error with its causes, and sets the exit code. The client nests a refused login too deeply for Node's own report. */
+export function report(error: unknown): void {
+  console.error([...new Set(messages(error))].join("\n"));
+  process.exitCode = 1;
+}
+
+function messages(error: unknown): string[] {
+  if (!(error instanceof Error)) {
+    return error ? [String(error)] : [];
+  }
+  const causes: unknown[] = error instanceof AggregateError ? error.errors : [];
+  return [error.message, ...[...causes, error.cause].flatMap(messages)];
+}

@@ -1,6 +1,6 @@
 // Prints orders until Ctrl+C.
 import { Consumer, stringDeserializers } from "@platformatic/kafka";
-import { settings } from "./connection.js";
+import { report, settings } from "./connection.js";
 
 const consumer = new Consumer({
   ...settings(),
@@ -12,10 +12,13 @@ const consumer = new Consumer({
 try {
   const records = await consumer.consume({ topics: ["orders"], mode: "committed", fallbackMode: "earliest" });
   process.on("SIGINT", () => records.close());
+  process.on("SIGTERM", () => records.close());
   for await (const record of records) {
     console.log(record.key, record.value);
     await record.commit();
   }
+} catch (error) {
+  report(error);
 } finally {
   await consumer.close(true);
 }

@@ -1,6 +1,6 @@
 // Writes three orders.
 import { compatibilityPartitioner, Producer, stringSerializers } from "@platformatic/kafka";
-import { settings } from "./connection.js";
+import { report, settings } from "./connection.js";
 
 const orders = [
   { key: "bob", value: "new" },
@@ -21,6 +21,8 @@ try {
       console.log(`partition ${partition}, offset ${offset}`);
     }
   }
+} catch (error) {
+  report(error);
 } finally {
   await producer.close();
 }

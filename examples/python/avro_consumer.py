@@ -1,5 +1,6 @@
 """Prints payments until Ctrl+C. Each record has the id of its schema, which the registry supplies."""
 
+import signal
 from contextlib import closing, suppress
 
 from confluent_kafka import Consumer, KafkaException
@@ -10,6 +11,7 @@ from connection import settings
 from registry import registry
 
 deserialize = AvroDeserializer(registry())
+signal.signal(signal.SIGTERM, signal.default_int_handler)  # Leave the group, as after Ctrl+C.
 config = {**settings(), "group.id": "accounting", "auto.offset.reset": "earliest", "enable.auto.commit": False}
 with closing(Consumer(config)) as consumer, suppress(KeyboardInterrupt):
     consumer.subscribe(["payments"])

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"syscall"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -15,7 +16,7 @@ import (
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := run(ctx)
 	stop()
 	if !errors.Is(err, context.Canceled) {
@@ -72,7 +73,7 @@ func transact(ctx context.Context, session *kgo.GroupTransactSession, orders []*
 	}
 	if err := session.ProduceSync(ctx, receipts...).FirstErr(); err != nil {
 		_, abortErr := session.End(ctx, kgo.TryAbort)
-		return errors.Join(err, abortErr)
+		return errors.Join(fmt.Errorf("write to the topic receipts: %w", err), abortErr)
 	}
 	committed, err := session.End(ctx, kgo.TryCommit)
 	if committed {

@@ -35,7 +35,7 @@ func (t *trial) survivesAbort() {
 	t.NoError(producer.Flush(t.Ctx))
 	t.NoError(sent.Err())
 
-	t.Matches(t.Fails(t.line(exactlyOnce)), "MESSAGE_TOO_LARGE")
+	t.Matches(t.Fails(t.line(exactlyOnce)), "the topic receipts: MESSAGE_TOO_LARGE")
 	t.chronik("", "topic", "alter", "receipts", "-c", "max.message.bytes=100000")
 	t.finishesWith([]string{"alice order is new", "bob order is " + large.String()})
 }

@@ -38,6 +38,12 @@ func (f folder) reportsFailures(t *trial) {
 	t.Matches(t.Fails(t.line(f.consumer)), `(?i)authoriz`)
 }
 
+// reportsRefusedLogin runs the Node producer, whose client hides the cause unless the example prints it.
+func (f folder) reportsRefusedLogin(t *trial) {
+	t.env = append(t.env, "EXAMPLE_PASSWORD=wrong")
+	t.Matches(t.Fails(t.line(f.producer)), `SASL authentication failed`)
+}
+
 func (t *trial) usesKcat() {
 	t.chronik("", "topic", "create", "orders")
 	t.grant("--producer --consumer --topic orders --group shop")

@@ -81,6 +81,9 @@ func (f folder) run(s *harness.Suite) {
 		}
 	}
 	try(s, dir, certificate, example{f.name + ": a refused record and a missing right end in failure", f.reportsFailures})
+	if f.name == "node" {
+		try(s, dir, password, example{f.name + ": a refused login is reported", f.reportsRefusedLogin})
+	}
 }
 
 func (f folder) installIn(c *harness.Check, dir string) {

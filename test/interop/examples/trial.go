@@ -166,10 +166,15 @@ func (t *trial) awaitCommits(p *nodes.Process, group string, count int64) {
 	})
 }
 
-// interrupt signals a program's process group as Ctrl+C does, waits for its end, and returns the lines of its output that match.
+// interrupt signals a program's process group, waits for its end, and returns the lines of its output that match.
+// So that both signals are tried, it sends Ctrl+C's with a plain node, and SIGTERM with a secured one.
 func (t *trial) interrupt(p *nodes.Process, pattern string) string {
-	t.NoError(syscall.Kill(-p.PID(), syscall.SIGINT))
-	t.NoError(harness.ErrorUnless(p.EndsWithin(harness.SettleTimeout), "it runs on after Ctrl+C"))
+	signal := syscall.SIGINT
+	if t.secure != "" {
+		signal = syscall.SIGTERM
+	}
+	t.NoError(syscall.Kill(-p.PID(), signal))
+	t.NoError(harness.ErrorUnless(p.EndsWithin(harness.SettleTimeout), "it runs on after the signal %q", signal))
 	log, err := p.Log()
 	t.NoError(err)
 	t.Note(log)
