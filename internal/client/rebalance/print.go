@@ -55,6 +55,9 @@ func (o *session) printPlan(s *state, plan *balance.Plan) {
 	for _, r := range plan.Remarks {
 		o.printf("Note: %s.\n", r)
 	}
+	if note := o.UnevenBytes(plan); note != "" {
+		o.printf("Note: %s.\n", note)
+	}
 	if len(plan.Moves) == 0 {
 		o.printf("\nNothing is to be done: all is within %.0f%% of even, or cannot be nearer to it.\n",
 			balance.DefaultOptions().Tolerance*100)

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/balance"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // propose asks for the cluster's state, and plans the moves.
@@ -54,6 +56,27 @@ func (s *state) noteLostRacks(moves []balance.Move) {
 		s.remarks = append(s.remarks, fmt.Sprintf("%d partitions will be in fewer racks than now, and so survive the loss of a rack "+
 			"less well; to avoid that, first add a broker to the rack of the one that is emptied", narrower))
 	}
+}
+
+// UnevenBytes returns a note if a balance leaves the stored bytes uneven because the differences are too small to count, or else "".
+func (o Options) UnevenBytes(p *balance.Plan) string {
+	if o.OnlyEmpty || o.Resize {
+		return ""
+	}
+	holders := slices.DeleteFunc(slices.Clone(p.After), func(x balance.Share) bool { return x.Replicas == 0 })
+	var average, farthest float64
+	for _, x := range holders {
+		average += float64(x.Bytes) / float64(len(holders))
+	}
+	for _, x := range holders {
+		farthest = max(farthest, math.Abs(float64(x.Bytes)-average))
+	}
+	limits := balance.DefaultOptions()
+	if excess := farthest - limits.Tolerance*average; excess <= 0 || excess > float64(limits.BytesSlack) {
+		return ""
+	}
+	return fmt.Sprintf("stored bytes stay uneven: they count only if a node is off the average by more than %.0f%% plus %s, "+
+		"and until then the plan prefers small replicas", limits.Tolerance*100, printable.Bytes(limits.BytesSlack))
 }
 
 // CheckEmptied fails if a plan leaves replicas on a broker.

@@ -22,3 +22,22 @@ func TestEmptyingABrokerSaysWhenARackIsLost(t *testing.T) {
 		t.Fatal(s.remarks)
 	}
 }
+
+func TestABalanceSaysWhenStoredBytesDoNotCount(t *testing.T) {
+	f := func(o Options, want bool, mebibytes ...int64) {
+		t.Helper()
+		plan := &balance.Plan{After: []balance.Share{{}}} // a broker that is emptied
+		for _, n := range mebibytes {
+			plan.After = append(plan.After, balance.Share{Replicas: 1, Bytes: n << 20})
+		}
+		if note := o.UnevenBytes(plan); strings.Contains(note, "10% plus 64") != want {
+			t.Errorf("%v: %q", mebibytes, note)
+		}
+	}
+	f(Options{}, true, 20, 20, 20, 0)
+	f(Options{}, false, 0, 0)
+	f(Options{}, false, 20, 21)
+	f(Options{}, false, 900, 0) // they count, and cannot be evened out
+	f(Options{OnlyEmpty: true}, false, 20, 0)
+	f(Options{Resize: true}, false, 20, 0)
+}

@@ -61,7 +61,8 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 	note(uncommitted, "the group has committed no offset, so all records count as lag. Its consumer is stuck at the first record, "+
 		"does not commit, or has started at the end and got nothing since.")
 	note(deleted, "up to %d records were deleted before the group read them. They are not part of the lag. "+
-		"Consumers go on where auto.offset.reset says. Raise the topic's retention, or consume faster.", g.Deleted)
+		"Consumers go on where auto.offset.reset says. The cause is retention or a trim. "+
+		"If it is retention, raise that, or consume faster.", g.Deleted)
 	note(beyond, "the offset is beyond the end of the log, so the lag shows as 0. Consumers go on where auto.offset.reset says.")
 	note(waiting, "records wait for another delivery, because one has failed (records: %d). They are part of the lag, "+
 		"and the offset stays at the oldest of them.", g.Waiting)

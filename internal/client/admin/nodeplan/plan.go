@@ -52,10 +52,14 @@ type Plan struct {
 	successor int32    // the preferred target of a drain, or NoNode
 	// cordonOptional says that the other steps are taken even if the cluster cannot cordon, or the user may not.
 	cordonOptional bool
+	renews         bool
 }
 
 // New returns a plan without steps.
 func New() *Plan { return &Plan{Steps: []Step{}, Notes: []string{}, successor: NoNode} }
+
+// Renews reports whether the plan is for a node that returns under its own id with an empty directory.
+func (p *Plan) Renews() bool { return p.renews }
 
 // Find returns the first step with one of the actions, or nil.
 func (p *Plan) Find(actions ...Action) *Step {
@@ -307,6 +311,7 @@ func (p *Plan) Renew(s *survey.State, id int32) error {
 	if n.State == "" {
 		return unknownNode(s, id)
 	}
+	p.renews = true
 	down := n.State != survey.Up
 	if down {
 		if err := checkLeaders(s, id); err != nil {

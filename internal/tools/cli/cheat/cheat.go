@@ -37,7 +37,8 @@ search the commands, whose best matches come first. The names in rpk and Kafka's
 		RunE: func(cmd *cobra.Command, args []string) error {
 			sheet := search(scope(cmd.Root(), args))
 			if len(sheet) == 0 {
-				return fmt.Errorf("no example has %q; chronik cheat shows all", strings.Join(args, " "))
+				return fmt.Errorf("no example has %q; chronik cheat shows all. For other subjects, see the manual's index (docs/README.md), "+
+					"chronik --help and chronik-server --help", strings.Join(args, " "))
 			}
 			return env.Print(sheet, func(p *cli.Page) {
 				for i, e := range sheet {

@@ -77,8 +77,8 @@ func TestLagIsTrueBehindMarkersAndRetention(t *testing.T) {
 	defer cluster.Close()
 	_, err = cluster.DeleteRecords(ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 3}}})
 	require.NoError(t, err)
-	w.run("describe g", "t 0 2 6 2 2h.* In t-0 up to 1 records were deleted before the group read them")
-	w.run("list", `g classic Empty \d+ 2 2h\S* deleted`)
+	w.run("describe g", "t 0 2 6 2 2h.* In t-0 up to 1 records were deleted before the group read them.* retention or a trim")
+	w.run("list", `g classic Empty \d+ 2 2h\S* records-missed`)
 	w.run("undo g --dry-run", "t 0 2 1 - - .*auto.offset.reset")
 }
 

@@ -22,10 +22,11 @@ func listCommand(env *cli.Env) *cobra.Command {
 not consumed, and AGE is the age of the oldest of them. An unknown value is "-", or null in JSON.
 Apache Kafka does not report the age. "chronik group describe" explains the NOTES:
 
-  uncommitted  a partition has no committed offset, so all its records count as lag
-  blocked      the next record belongs to an open transaction
-  deleted      records were deleted before the group read them
-  changelog    the application's changelog topics, which it never commits, are left out
+  uncommitted     a partition has no committed offset, so all its records count as lag
+  blocked         the next record belongs to an open transaction
+  records-missed  retention or a trim deleted records before the group read them
+  waiting         records of a share group have failed, and wait for another delivery
+  changelog       the application's changelog topics, which it never commits, are left out
 
 If a node does not answer, the groups of the others are listed, and the exit code is 1.`,
 		Example: "  chronik group list\n  chronik group list --topic orders --format json",
@@ -62,7 +63,7 @@ func notesOf(c insight.LagCauses) (words []string) {
 		words = append(words, "blocked")
 	}
 	if c.Deleted > 0 {
-		words = append(words, "deleted")
+		words = append(words, "records-missed")
 	}
 	if c.Waiting > 0 {
 		words = append(words, "waiting")

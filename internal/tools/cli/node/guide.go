@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/client"
@@ -62,6 +63,9 @@ func (g *guide) check(ctx context.Context, fill func(*survey.State) error) (err 
 	o.DryRun, o.Planned = true, func(p *balance.Plan) error {
 		g.plan.Note("%d partitions change, and %s are copied", len(p.Moves), printable.Bytes(p.Bytes()))
 		g.plan.Notes = append(g.plan.Notes, p.Remarks...)
+		if note := o.UnevenBytes(p); note != "" {
+			g.plan.Note("%s", note)
+		}
 		return rebalance.CheckEmptied(p, move.Node)
 	}
 	return rebalance.Run(ctx, o)
@@ -72,7 +76,9 @@ func (g *guide) noteDeleted(ctx context.Context, id int32) {
 	kept, _ := client.SoftDeletedTopics(ctx, g.cluster) // an older release has none, and returns an error
 	var names []string
 	for _, t := range kept {
-		names = append(names, t.Name)
+		if !slices.Contains(names, t.Name) {
+			names = append(names, t.Name)
+		}
 	}
 	if len(names) > 0 {
 		g.plan.Note("soft-deleted topics cannot be undeleted afterwards if they had a replica on node %d; "+

@@ -11,7 +11,9 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/survey"
 )
 
-const startHint = `Start it with an empty directory, the settings of the other nodes, and without --bootstrap. For example:
+const startHint = `%s
+This example has only the cluster's addresses. Add all other flags that the other nodes have, such as --config,
+--override and --http-addr (with a port of its own on a shared machine), and choose the --data-dir:
   %s
 --peers names a node that is up, with the port of its --raft-addr. Correct that port if the node has another.
 If chronik-server init has prepared the cluster, use the settings that chronik-server init node writes instead.`
@@ -23,10 +25,22 @@ const raftPortDistance = 100
 func (g *guide) noteStart(ctx context.Context, id int32) error {
 	return g.await(ctx, func(s *survey.State) (bool, error) {
 		if i := slices.IndexFunc(s.Nodes, survey.Node.Serves); i >= 0 {
-			g.env.Notef(startHint, startCommand(id, s.Nodes[i]))
+			g.env.Notef(startHint, howToStart(s.Node(id), g.plan.Renews()), startCommand(id, s.Nodes[i]))
 		}
 		return true, nil
 	})
+}
+
+// howToStart returns the first advice for a node that is not up. renews says that it is to return without its data.
+func howToStart(n survey.Node, renews bool) string {
+	const lost = "\nIf you no longer have that command, write a new one."
+	switch {
+	case renews:
+		return "Start it with the very command that it had, but with an empty directory, with --peers, and without --bootstrap." + lost
+	case n.State != "":
+		return "Start it with the very command that it had." + lost
+	}
+	return "Start it with an empty directory, and without --bootstrap."
 }
 
 // startCommand returns the command that starts a node beside peer. If peer is on loopback, the node shares its machine, and

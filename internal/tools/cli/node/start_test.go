@@ -22,3 +22,16 @@ func TestTheStartCommandFollowsARunningNode(t *testing.T) {
 	f(4, "[::1]:9092", "--kafka-port 9095", "[::1]:9195 --peers 1@[::1]:9192")
 	f(70000, "localhost:9092", "--kafka-port PORT", "--peers 1@localhost:9192")
 }
+
+func TestAKnownNodeIsStartedWithItsOwnCommand(t *testing.T) {
+	f := func(n survey.Node, renews, ownCommand, empty bool) {
+		t.Helper()
+		got := howToStart(n, renews)
+		if strings.Contains(got, "command that it had") != ownCommand || strings.Contains(got, "empty directory") != empty {
+			t.Errorf("state %q, renews %t: %s", n.State, renews, got)
+		}
+	}
+	f(survey.Node{}, false, false, true)
+	f(survey.Node{State: survey.Down}, true, true, true)
+	f(survey.Node{State: survey.Down}, false, true, false)
+}

@@ -136,6 +136,10 @@ func (g *guide) move(ctx context.Context, st *nodeplan.Step, progress *cli.Progr
 					return errStale
 				}
 			}
+			// The plan that was shown lacks this note if a node had yet to be started.
+			if note := o.UnevenBytes(p); note != "" && !slices.Contains(g.plan.Notes, note) {
+				g.env.Notef("Note: %s.", note)
+			}
 			return rebalance.CheckEmptied(p, st.Node)
 		}
 		if err := rebalance.Run(ctx, o); !errors.Is(err, errStale) {

@@ -5,12 +5,15 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -85,5 +88,26 @@ func deleteTopics(ctx context.Context, env *cli.Env, names []string, ifExists, i
 		}
 	}
 	c.AwaitPartitions(ctx, gone)
-	return printOutcomes(env, outcomes)
+	err = printOutcomes(env, outcomes)
+	noteUndelete(ctx, env, c, topics)
+	return err
+}
+
+// noteUndelete gives the command that restores each of the topics, if the cluster keeps it and can do so.
+func noteUndelete(ctx context.Context, env *cli.Env, c *client.Cluster, topics kadm.TopicDetails) {
+	kept, _ := softDeletedTopics(ctx, c) // Apache Kafka keeps none, and that is an error
+	namesakes := make(map[string]int)
+	for _, t := range kept {
+		namesakes[t.Name]++
+	}
+	for _, t := range kept {
+		if t.Obstacle != "" || t.ID != model.UUID(topics[t.Name].ID).String() {
+			continue
+		}
+		command := "chronik topic undelete " + t.Name
+		if namesakes[t.Name] > 1 {
+			command += " --id=" + t.ID
+		}
+		env.Notef("To undo this until %s, unless a disk needs the space: %s", t.Until.Format(time.RFC3339), env.Suggest(command))
+	}
 }
