@@ -167,7 +167,7 @@ func checkGroups(f *Facts, out *findings) {
 	const skipped = "Its consumers go on where auto.offset.reset says, and never get those records."
 	report(Finding{
 		Status: Warning, What: "records were deleted before they were read by ", Meaning: skipped,
-		Remedy: "Raise the topic's retention, or consume faster. See where:",
+		Remedy: "Unless the topic was trimmed, raise its retention or consume faster. See where:",
 	}, func(g *groups.Summary) bool { return lost(g) && hasMembers(g) })
 	report(Finding{
 		Status: Note, What: "records were deleted before they were read by the stopped ", Meaning: skipped,
