@@ -63,7 +63,7 @@ func TestProduction(t *testing.T) {
 	step("the voter returns with an empty volume, and the upgrade goes on")
 	r.addVolumes(1)
 	r.awaitRollout()
-	r.exec(0, `chronik cluster quorum describe | grep -c 'leader\|voter'`, "3")
+	r.exec(0, `chronik cluster quorum describe | grep -c ' active-controller \| voter '`, "3")
 	r.exec(0, "chronik cluster config get num.partitions --node 0", "6")
 	admin.Holds(t, "first", "second")
 	check.Contains(t, r.run("logs", "job/chronik-apply"), "The cluster matches the files")
