@@ -74,7 +74,7 @@ test("nodes that differ, secrets, restarts, and a node that hangs", async ({ pag
   await edit(page, "log.retention.ms", "1d");
   await expect(page.getByRole("dialog")).toContainText(/Nodes 1, 3: 2 d → 1 d.*Node 2: 3 d → 3 d.*deleted for good/);
   await submit(page, "Apply");
-  expect(await cluster.chronik("cluster config get log.retention.ms")).toMatch(/86400000 +cluster.*259200000 +node/s);
+  expect(await cluster.chronik("cluster config get log.retention.ms")).toMatch(/86400000 \(1d\) +cluster.*259200000 \(3d\) +node/s);
   await page.getByRole("searchbox").clear();
   await expect(rowOf(page, "log.retention.ms")).toContainText("given at start (log.retention.hours)");
   await screenshots(page, "settings-differ");
