@@ -105,7 +105,8 @@ func (q *quorumFlags) open(ctx context.Context) (*client.Cluster, error) {
 	return client.Open(ctx, o)
 }
 
-// describeQuorum prints a table of the voters and non-voters of the metadata quorum.
+// describeQuorum prints a table of the voters and non-voters of the metadata quorum. Scripts have no JSON here, so the roles keep
+// the names that they have in the JSON of chronik.
 func describeQuorum(ctx context.Context, out io.Writer, cluster *client.Cluster) error {
 	q, err := cluster.Quorum(ctx)
 	if err != nil {

@@ -274,6 +274,7 @@ func (s *site) growToThree(one *runningNode) {
 			return err
 		})
 	}
+	s.wantOutput("", []string{"quorum", "describe", "--bootstrap-servers", s.address(1)}, " leader ", " voter ")
 	s.wantOutput("", []string{"balance", "--sample", "10ms", "--bootstrap-servers", s.address(1)}, "error: <nil>")
 	require.Eventually(s.t, func() error {
 		if p := one.Image().Topics.ByName("followed").Partitions[0]; len(p.ISR) < 3 || p.Leader == model.NoNode {

@@ -65,7 +65,7 @@ func MemberTable(members []Member) [][]string {
 		if m.LogEnd >= 0 {
 			end, lag = strconv.FormatInt(m.LogEnd, 10), strconv.FormatInt(m.Lag, 10)
 		}
-		rows = append(rows, []string{strconv.Itoa(int(m.Node)), RoleName(m.Role), end, lag, m.Directory})
+		rows = append(rows, []string{strconv.Itoa(int(m.Node)), m.Role, end, lag, m.Directory})
 	}
 	return rows
 }

@@ -58,7 +58,7 @@ func describeQuorum(ctx context.Context, env *cli.Env) error {
 		rows := client.MemberTable(members)
 		t := p.Table(rows[0]...)
 		for _, r := range rows[1:] {
-			t.Row(r[0], r[1], r[2], r[3], r[4])
+			t.Row(r[0], client.RoleName(r[1]), r[2], r[3], r[4])
 		}
 	})
 }
