@@ -13,6 +13,14 @@ async function open(page: Page, cluster: Cluster, topic: string) {
   return { first, second, free: 6 - first - second };
 }
 
+/** Submits the open dialog again whenever it reports a failure. */
+function submitUntilClosed(page: Page, submit: string) {
+  return expect(async () => {
+    if (await button(page, submit).isVisible()) await button(page, submit).press("Enter", { timeout: 1000 });
+    expect(await page.getByRole("dialog").count()).toBe(0);
+  }).toPass();
+}
+
 test("a partition is moved, its preferred leader is elected, and both are in the changes", async ({ page, startCluster }) => {
   const cluster = await startCluster({ size: 3, settings: { ...writable, "auto.leader.rebalance.enable": "false" } });
   const topic = "orders";
@@ -35,10 +43,7 @@ test("a partition is moved, its preferred leader is elected, and both are in the
   await expect(button(page, "Elect")).toBeVisible();
   await screenshots(page, "partition-elect");
   // Another replica wins if the preferred one is slow to answer. The dialog then says so, and stays open.
-  await expect(async () => {
-    if (await button(page, "Elect").isVisible()) await button(page, "Elect").press("Enter", { timeout: 1000 });
-    expect(await page.getByRole("dialog").count()).toBe(0);
-  }).toPass();
+  await submitUntilClosed(page, "Elect");
   await expect(leader(page)).toContainText(String(free));
   await page.goto(cluster.url("/changes"));
   await expect(page.getByRole("row", { name: new RegExp(`reassign.*${topic}`, "i") })).toContainText("chronik-console");
@@ -46,8 +51,12 @@ test("a partition is moved, its preferred leader is elected, and both are in the
 });
 
 test("a move is stopped, and an offline partition gets a leader uncleanly", async ({ page, startCluster }) => {
-  const cluster = await startCluster({ size: 3, settings: writable });
-  await cluster.createTopic("orders", { replicas: 2, settings: { "min.insync.replicas": "1" } });
+  const cluster = await startCluster({ size: 3, settings: { ...writable, "auto.leader.rebalance.enable": "false" } });
+  // The leader is the active controller too, so that nobody fences it when it fails.
+  const nodes: { id: number; role: string }[] = JSON.parse(await cluster.chronik("node list --format json"));
+  const controller = nodes.find(({ role }) => role === "leader")?.id ?? 0;
+  const other = (controller % 3) + 1;
+  await cluster.createTopic("orders", { assignment: [controller, other], settings: { "min.insync.replicas": "1" } });
   await cluster.produce("orders", [{ value: "kept" }]);
   const { first, second, free } = await open(page, cluster, "orders");
   await cluster.kill(second);
@@ -55,7 +64,6 @@ test("a move is stopped, and an offline partition gets a leader uncleanly", asyn
   await expect(page.getByRole("cell", { name: "1 of 2" })).toBeVisible();
   await cluster.produce("orders", [{ value: "lost" }]);
   await cluster.kill(first);
-  await cluster.start(second);
   await expect(page.getByRole("link", { name: `Node ${first} (out of sync)` })).toBeVisible();
   await expect(leader(page)).toHaveText("None");
 
@@ -63,7 +71,10 @@ test("a move is stopped, and an offline partition gets a leader uncleanly", asyn
   await expect(button(page, "Elect and lose records")).toBeDisabled();
   await page.getByLabel("Type orders-0 to confirm").fill("orders-0");
   await screenshots(page, "partition-unclean");
+  // This request waits for the quorum, and may reach the controller before the leader is fenced. The dialog must then stay open.
   await button(page, "Elect and lose records").click();
+  await cluster.start(second);
+  await submitUntilClosed(page, "Elect and lose records");
   await expect(leader(page)).toContainText(String(second));
 
   await cluster.createTopic("single", { replicas: 1 });

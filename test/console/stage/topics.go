@@ -3,10 +3,13 @@ package stage
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/test/haystack"
 )
@@ -16,6 +19,27 @@ type createRequest struct {
 	Partitions int32
 	Replicas   int16
 	Settings   map[string]*string
+	// Assignment has the replicas of a topic's only partition, in place of Partitions and Replicas.
+	Assignment []int32
+}
+
+func (t createRequest) request() *kmsg.CreateTopicsRequest {
+	topic := kmsg.CreateTopicsRequestTopic{NumPartitions: t.Partitions, ReplicationFactor: t.Replicas}
+	if t.Assignment != nil {
+		topic = kmsg.CreateTopicsRequestTopic{
+			NumPartitions: -1, ReplicationFactor: -1,
+			ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: t.Assignment}},
+		}
+	}
+	for name, value := range t.Settings {
+		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: value})
+	}
+	r := &kmsg.CreateTopicsRequest{TimeoutMillis: int32(waitTimeout.Milliseconds())}
+	for _, name := range t.Topics {
+		topic.Topic = name
+		r.Topics = append(r.Topics, topic)
+	}
+	return r
 }
 
 // create returns when every partition has a leader that answers.
@@ -25,17 +49,20 @@ func (c *testCluster) create(ctx context.Context, t createRequest) error {
 		return err
 	}
 	defer client.Close()
-	admin := kadm.NewClient(client)
-	admin.SetTimeoutMillis(int32(waitTimeout.Milliseconds()))
-	created, err := admin.CreateTopics(ctx, t.Partitions, t.Replicas, t.Settings, t.Topics...)
-	if err := cmp.Or(err, created.Error()); err != nil {
+	created, err := t.request().RequestWith(ctx, client)
+	if err != nil {
 		return err
+	}
+	for _, topic := range created.Topics {
+		if err := kerr.ErrorForCode(topic.ErrorCode); err != nil {
+			return fmt.Errorf("create %s: %w", topic.Topic, err)
+		}
 	}
 	if err := c.awaitMetadataSync(ctx); err != nil {
 		return err
 	}
 	return await(ctx, func(ctx context.Context) error {
-		ends, err := admin.ListEndOffsets(ctx, t.Topics...)
+		ends, err := kadm.NewClient(client).ListEndOffsets(ctx, t.Topics...)
 		return cmp.Or(err, ends.Error())
 	})
 }

@@ -10,8 +10,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/elections"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/model"
 )
 
 // electionsMax bounds the partitions of one request, each of which is without a leader for a moment.
@@ -62,31 +64,26 @@ func reassign(ctx context.Context, c endpoint.Call, asked reassignment) (done st
 }
 
 // elect runs preferred or unclean leader elections, and fails if any of them does.
-func elect(ctx context.Context, c endpoint.Call, asked election) (done struct{}, _ error) {
+func elect(ctx context.Context, c endpoint.Call, asked election) (done struct{}, err error) {
 	if n := len(asked.Partitions); n == 0 || n > electionsMax { // to a broker, none means all
 		return done, endpoint.Invalid("Name 1 to %d partitions. For more, use chronik cluster elect.", electionsMax)
 	}
-	how, set := kadm.ElectPreferredReplica, kadm.TopicsSet{}
+	names := make([]model.TopicPartition, len(asked.Partitions))
+	for i, p := range asked.Partitions {
+		names[i] = model.TopicPartition{Topic: p.Topic, Partition: model.Partition(p.Partition)}
+	}
+	var failures elections.Failures
 	if asked.Unclean {
-		how = kadm.ElectLiveReplica
+		failures, err = elections.Unclean(ctx, c.Cluster, names, surveyTimeout)
+	} else {
+		failures, err = elections.Prefer(ctx, c.Cluster, names)
 	}
-	for _, p := range asked.Partitions {
-		set.Add(p.Topic, p.Partition)
-	}
-	answers, err := c.Cluster.ElectLeaders(ctx, how, set)
-	if err != nil {
-		return done, explainDenial(err)
-	}
-	var failures []error
-	for _, p := range asked.Partitions {
-		if err := client.ElectionError(answers, p.Topic, p.Partition); err != nil {
-			failures = append(failures, fmt.Errorf("%s: %w", p, err))
+	for _, name := range names {
+		if first := failures[name]; first != nil {
+			return done, explainDenial(fmt.Errorf("%d of %d elections have failed. %s: %w", len(failures), len(names), name, first))
 		}
 	}
-	if len(failures) == 0 {
-		return done, nil
-	}
-	return done, explainDenial(fmt.Errorf("%d of %d elections have failed. %w", len(failures), len(asked.Partitions), failures[0]))
+	return done, explainDenial(err)
 }
 
 func explainDenial(err error) error {
