@@ -8,6 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/admin/access"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 
@@ -28,7 +29,7 @@ func checkACLs(f *Facts, out *findings) {
 				continue
 			}
 			found++
-			if found <= namedMax {
+			if found <= survey.NamedMax {
 				out.add(Finding{
 					Status: Warning, What: fmt.Sprintf("the ACL %q can never match", b.ACL()), Meaning: why,
 					Remedy: "Create the ACL that was meant, and then delete this one.", Commands: []string{deletionOf(b)},
@@ -36,9 +37,9 @@ func checkACLs(f *Facts, out *findings) {
 			}
 		}
 	}
-	if found > namedMax {
+	if found > survey.NamedMax {
 		out.add(Finding{
-			Status: Warning, What: fmt.Sprintf("%d more ACLs can never match", found-namedMax), Meaning: "They allow or deny nothing.",
+			Status: Warning, What: fmt.Sprintf("%d more ACLs can never match", found-survey.NamedMax), Meaning: "They allow or deny nothing.",
 			Remedy: "The list warns of each.", Commands: run("chronik acl list"),
 		})
 	}
@@ -61,9 +62,9 @@ func checkUserGroups(f *Facts, out *findings) {
 	if len(empty) == 0 || f.ACLsErr != nil {
 		return
 	}
-	named := strings.Join(empty[:min(len(empty), namedMax)], ", ")
-	if len(empty) > namedMax {
-		named += fmt.Sprintf(" and %d more", len(empty)-namedMax)
+	named := strings.Join(empty[:min(len(empty), survey.NamedMax)], ", ")
+	if len(empty) > survey.NamedMax {
+		named += fmt.Sprintf(" and %d more", len(empty)-survey.NamedMax)
 	}
 	finding := Finding{
 		Status: Warning, What: "ACLs name groups that have no members: " + named, Meaning: why + " Such an ACL allows or denies nothing.",

@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"github.com/chronik/chronik/internal/client/admin/survey"
 )
 
 // These are the Produce and Fetch versions of Kafka 2.1. They brought zstd.
@@ -24,7 +26,7 @@ func checkClients(f *Facts, out *findings) {
 		}
 		for _, advice := range slices.Sorted(maps.Keys(refused)) {
 			found := Finding{
-				Status: Warning, What: "unsupported requests came in the last hour from " + some("client", refused[advice]),
+				Status: Warning, What: "unsupported requests came in the last hour from " + survey.Named("client", refused[advice]),
 				Meaning: "Such a client sees only an error code or that its connection is closed, and tries again.", Remedy: remedy,
 			}
 			if advice != "" {
@@ -42,7 +44,7 @@ func checkClients(f *Facts, out *findings) {
 		older("Fetch", fetchOldest)
 		if len(old) > 0 {
 			out.add(Finding{
-				Status: Note, What: "clients have used the " + some("request", old) + ", from before Kafka 2.1",
+				Status: Note, What: "clients have used the " + survey.Named("request", old) + ", from before Kafka 2.1",
 				Meaning: "They are served, but they cannot produce or consume records that are compressed with zstd.", Remedy: remedy,
 			})
 		}

@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client/admin/groups"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/platform/printable"
@@ -72,12 +73,12 @@ func checkTransactions(f *Facts, out *findings) {
 		findings[i] = t.finding(waiting)
 	}
 	slices.SortStableFunc(findings, func(a, b Finding) int { return cmp.Compare(b.Status, a.Status) })
-	for _, finding := range findings[:min(len(findings), namedMax)] {
+	for _, finding := range findings[:min(len(findings), survey.NamedMax)] {
 		out.add(finding)
 	}
-	if len(findings) > namedMax {
+	if len(findings) > survey.NamedMax {
 		out.add(Finding{
-			Status: findings[namedMax].Status, What: fmt.Sprintf("%d more transactions are open", len(findings)-namedMax),
+			Status: findings[survey.NamedMax].Status, What: fmt.Sprintf("%d more transactions are open", len(findings)-survey.NamedMax),
 			Meaning: blocksReaders, Remedy: "List them.",
 			Commands: append(run("chronik txn list --state ongoing"), run("chronik txn find-hanging --older-than 0")...),
 		})
@@ -118,7 +119,7 @@ func (t *heldPartitions) finding(waiting map[transactions.Place][]*groups.Summar
 		finding.What = fmt.Sprintf("a transaction of producer %d hangs at offset %d of partition %s", *t.ProducerID, t.StartOffset, t.Place)
 	} else {
 		finding.What = fmt.Sprintf("transaction %q has been open for %s in %s", *t.ID, ageOf(t.OpenTransaction).Round(time.Second),
-			some("partition", t.places))
+			survey.Named("partition", t.places))
 		finding.Remedy = fmt.Sprintf("It ends when its producer commits, or after %s. If the producer is stuck or gone, abort it.",
 			time.Duration(*t.TimeoutMs)*time.Millisecond)
 		if ageOf(t.OpenTransaction) >= openLong && slices.ContainsFunc(blocked, hasMembers) {
@@ -126,7 +127,7 @@ func (t *heldPartitions) finding(waiting map[transactions.Place][]*groups.Summar
 		}
 	}
 	if len(blocked) > 0 {
-		finding.What += ", and holds up " + some("group", quotedNames(slices.Compact(blocked)))
+		finding.What += ", and holds up " + survey.Named("group", quotedNames(slices.Compact(blocked)))
 	}
 	return finding
 }
@@ -150,8 +151,8 @@ func checkGroups(f *Facts, out *findings) {
 		if len(matching) == 0 {
 			return
 		}
-		finding.What += some("group", quotedNames(matching))
-		for _, g := range matching[:min(len(matching), namedMax)] {
+		finding.What += survey.Named("group", quotedNames(matching))
+		for _, g := range matching[:min(len(matching), survey.NamedMax)] {
 			if strings.HasPrefix(g.Group, "-") {
 				finding.Commands = append(finding.Commands, run("chronik group describe -- %s", g.Group)...)
 			} else {
@@ -207,12 +208,12 @@ func checkDiscards(f *Facts, out *findings) {
 		if strings.HasPrefix(group, "-") {
 			command = "chronik group config set -- %s share.retry.backoff.ms=5s"
 		}
-		if len(names) <= namedMax {
+		if len(names) <= survey.NamedMax {
 			finding.Commands = append(finding.Commands, run(command, group)...)
 		}
 	}
 	finding.What = fmt.Sprintf("records have used up their deliveries and were dropped by %s (records: %d)",
-		some("share group", names), records)
+		survey.Named("share group", names), records)
 	out.add(finding)
 }
 
@@ -228,10 +229,10 @@ func checkDeadLetters(f *Facts, out *findings) {
 		}
 		if len(names) > 0 {
 			out.add(Finding{
-				Status: status, What: "dead letters are not written for " + some("share group", names),
+				Status: status, What: "dead letters are not written for " + survey.Named("share group", names),
 				Meaning:  "Records that are rejected or delivered too often leave no trace.",
-				Remedy:   "Remove the cause: " + strings.Join(reasons[:min(len(reasons), namedMax)], "; ") + ". Then check:",
-				Commands: commands[:min(len(commands), namedMax)],
+				Remedy:   "Remove the cause: " + strings.Join(reasons[:min(len(reasons), survey.NamedMax)], "; ") + ". Then check:",
+				Commands: commands[:min(len(commands), survey.NamedMax)],
 			})
 		}
 	}

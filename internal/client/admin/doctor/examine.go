@@ -287,7 +287,7 @@ func unreadTopics(f *Facts, out *findings) {
 		}
 	}
 	if first != nil {
-		out.unchecked("settings of "+some("topic", names)+" were not read: "+first.Error(),
+		out.unchecked("settings of "+survey.Named("topic", names)+" were not read: "+first.Error(),
 			"The user needs DESCRIBE_CONFIGS on all topics.")
 	}
 }

@@ -64,7 +64,7 @@ func checkVoterCount(f *Facts, out *findings) {
 		}
 	}
 	if wanted := max(3-voters, 1); len(others) >= wanted {
-		finding.Commands = each("chronik cluster quorum add-controller %d", others[:wanted])
+		finding.Commands = survey.Commands("chronik cluster quorum add-controller %d", others[:wanted])
 	}
 	out.add(finding)
 }
@@ -126,7 +126,7 @@ func checkVersion(f *Facts, out *findings) {
 	}
 	switch {
 	case len(releases) > 1:
-		mixed.What = "the nodes run " + some("release", releases)
+		mixed.What = "the nodes run " + survey.Named("release", releases)
 		out.add(mixed)
 	case lowest < highest:
 		mixed.What = fmt.Sprintf("some nodes support metadata.version %d, others only %d", highest, lowest)

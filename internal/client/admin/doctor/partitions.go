@@ -62,10 +62,10 @@ func checkReplication(f *Facts, out *findings) {
 	_, single := partitionsWhere(f, func(_ *Topic, p survey.Partition) bool { return len(p.Replicas) == 1 })
 	if len(single) > 0 && len(f.Nodes) > 1 {
 		out.add(Finding{
-			Status: Warning, What: "the replication factor is 1 for " + some("topic", single),
+			Status: Warning, What: "the replication factor is 1 for " + survey.Named("topic", single),
 			Meaning: "The records are unavailable while their node is down, and lost with its disk.",
 			Remedy:  "Add replicas on other nodes.", Commands: run("chronik cluster balance --topics %s --replication-factor %d",
-				strings.Join(single[:min(len(single), namedMax)], ","), min(3, len(f.Nodes))),
+				strings.Join(single[:min(len(single), survey.NamedMax)], ","), min(3, len(f.Nodes))),
 		})
 	}
 	checkThrottle(f, out)

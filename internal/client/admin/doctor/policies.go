@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
+
+	"github.com/chronik/chronik/internal/client/admin/survey"
 )
 
 const policyPercentMax = 90
@@ -13,7 +15,7 @@ func checkPolicies(f *Facts, out *findings) {
 	case f.PoliciesErr != nil:
 		out.unchecked("the topic policies were not read: "+f.PoliciesErr.Error(), "The user needs DESCRIBE_CONFIGS on the cluster.")
 	case len(f.PoliciesUnread) > 0:
-		out.unchecked("the settings of "+some("topic", f.PoliciesUnread)+" were not read", "The user needs DESCRIBE_CONFIGS on all topics.")
+		out.unchecked("the settings of "+survey.Named("topic", f.PoliciesUnread)+" were not read", "The user needs DESCRIBE_CONFIGS on all topics.")
 	}
 	for _, p := range f.Policies {
 		describe := run("chronik policy describe %s", p.Prefix)
@@ -23,7 +25,7 @@ func checkPolicies(f *Facts, out *findings) {
 		}
 		if len(topics) > 0 {
 			out.add(Finding{
-				Status: Warning, What: fmt.Sprintf("the policy for %q is violated by %s", p.Prefix, some("topic", slices.Compact(topics))),
+				Status: Warning, What: fmt.Sprintf("the policy for %q is violated by %s", p.Prefix, survey.Named("topic", slices.Compact(topics))),
 				Meaning: fmt.Sprintf("Such topics keep working, but could not be undeleted. For example, %s.", p.Violations[0]),
 				Remedy:  "Alter the topics, or the policy.", Commands: describe,
 			})

@@ -81,7 +81,7 @@ func checkProbes(f *Facts, out *findings) {
 		case n.Probe.Err != nil:
 			finding.What = "no answer for the partitions that it leads: " + n.Probe.Err.Error()
 		case len(n.Probe.Failed) > 0:
-			finding.What = "it leads but does not serve " + some("partition", n.Probe.Failed)
+			finding.What = "it leads but does not serve " + survey.Named("partition", n.Probe.Failed)
 			finding.cause = f.damageBehind(&n)
 		case n.Probe.Took > probeSlow:
 			finding.Status, finding.What = Warning, "the answer for its partitions took "+n.Probe.Took.Round(time.Millisecond).String()

@@ -77,7 +77,7 @@ func checkRacks(f *Facts, out *findings) {
 			status = Note
 		}
 		out.add(Finding{
-			Status: status, What: "all nodes are in " + some("rack", slices.Sorted(maps.Keys(sizes))),
+			Status: status, What: "all nodes are in " + survey.Named("rack", slices.Sorted(maps.Keys(sizes))),
 			Meaning: "The loss of a rack can lose acknowledged records, and stop all elections.",
 			Remedy:  "Add nodes until there are three racks.", Commands: append(setRack, run("chronik node join ID")...),
 		})
@@ -146,8 +146,8 @@ func (r racks) checkPartitions(f *Facts, sizes map[string]int, out *findings) {
 	for _, risk := range risks {
 		partitions, topics := partitionsWhere(f, func(t *Topic, p survey.Partition) bool { return r.riskOf(t, p, sizes, chronik) == risk })
 		out.add(Finding{
-			Status: Warning, What: risk.what + " " + some("partition", partitions), Meaning: risk.meaning, Remedy: risk.remedy,
-			Commands: each(risk.command, topics),
+			Status: Warning, What: risk.what + " " + survey.Named("partition", partitions), Meaning: risk.meaning, Remedy: risk.remedy,
+			Commands: survey.Commands(risk.command, topics),
 		})
 	}
 }

@@ -70,7 +70,7 @@ func (f *Finding) Headline() string {
 	if len(f.Nodes) == 0 {
 		return f.What
 	}
-	return some("node", f.Nodes) + ": " + f.What
+	return survey.Named("node", f.Nodes) + ": " + f.What
 }
 
 // Count returns how many checks have the given status.
@@ -82,26 +82,6 @@ func (r *Report) Count(s Status) int {
 		}
 	}
 	return n
-}
-
-// namedMax is how many things a finding names. The others are counted.
-const namedMax = 5
-
-// some lists the first namedMax things after a noun, as in "topics a, b and 3 more".
-func some[T any](noun string, things []T) string {
-	if len(things) > 1 {
-		noun += "s"
-	}
-	return noun + " " + survey.Some(things)
-}
-
-// each returns one command for each of the things that some would name.
-func each[T any](format string, things []T) []string {
-	var commands []string
-	for _, thing := range things[:min(len(things), namedMax)] {
-		commands = append(commands, run(format, thing)...)
-	}
-	return commands
 }
 
 // run returns one command, with its string arguments quoted.

@@ -3,6 +3,8 @@ package doctor
 import (
 	"fmt"
 	"slices"
+
+	"github.com/chronik/chronik/internal/client/admin/survey"
 )
 
 // SchemasName is the check that needs Facts.Schemas.
@@ -29,7 +31,7 @@ func checkSchemas(f *Facts, out *findings) {
 	}
 	if len(partlyChecked) > 0 {
 		out.add(Finding{
-			Status: Note, What: "payloads are checked only in part in " + some("topic", partlyChecked),
+			Status: Note, What: "payloads are checked only in part in " + survey.Named("topic", partlyChecked),
 			Meaning:  "Records that break such a constraint are accepted. " + constraints[0],
 			Remedy:   "Use keywords that are checked, such as pattern for a format. The command lists all of a topic, and changes nothing.",
 			Commands: run("chronik topic alter %s -c value.schema.validation=payload -c key.schema.validation=payload --dry-run", partlyChecked[0]),

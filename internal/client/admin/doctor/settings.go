@@ -64,8 +64,8 @@ func checkTopicSettings(f *Facts, out *findings) {
 	} {
 		if _, topics := partitionsWhere(f, risk.is); len(topics) > 0 {
 			out.add(Finding{
-				Status: Warning, What: risk.what + " for " + some("topic", topics), Meaning: risk.meaning, Remedy: risk.remedy,
-				Commands: each(risk.command, topics),
+				Status: Warning, What: risk.what + " for " + survey.Named("topic", topics), Meaning: risk.meaning, Remedy: risk.remedy,
+				Commands: survey.Commands(risk.command, topics),
 			})
 		}
 	}
@@ -164,7 +164,7 @@ func checkDifferences(f *Facts, out *findings) {
 		}
 		slices.SortStableFunc(values, func(a, b string) int { return len(holders[b]) - len(holders[a]) })
 		for _, value := range values {
-			told = append(told, fmt.Sprintf("%q on %s", value, some("node", holders[value])))
+			told = append(told, fmt.Sprintf("%q on %s", value, survey.Named("node", holders[value])))
 		}
 		// Suggest no value: the majority may be wrong, and a shorter retention deletes records.
 		out.add(settingTo(name, "VALUE", Finding{

@@ -36,7 +36,7 @@ func checkStore(f *Facts, out *findings) {
 	if store == nil && slices.ContainsFunc(f.Nodes, func(n Node) bool { return n.Report != nil && !n.Report.Limited }) {
 		if names := f.userTopics(func(v *settings.TopicValues) bool { return v.Remote.Enable }); len(names) > 0 {
 			out.add(Finding{
-				Status: Warning, What: "remote.storage.enable is on for " + some("topic", names) + ", and no node has an object store",
+				Status: Warning, What: "remote.storage.enable is on for " + survey.Named("topic", names) + ", and no node has an object store",
 				Meaning: "Nothing is copied, and local retention has no effect.", Remedy: "Restart every node with the same store.",
 				Commands: run("chronik-server -o %s", storeURLName+"=URL"),
 			})
@@ -110,10 +110,10 @@ func checkRestore(f *Facts, out *findings) {
 	unreadTopics(f, out)
 	if names := f.userTopics(func(v *settings.TopicValues) bool { return !v.Remote.Enable }); len(names) > 0 {
 		out.add(Finding{
-			Status: Note, What: "a restore from the object store would bring back " + some("topic", names) + " empty",
+			Status: Note, What: "a restore from the object store would bring back " + survey.Named("topic", names) + " empty",
 			Meaning:  "Only the records of tiered topics are in the store.",
 			Remedy:   "Tier those whose records must survive the loss of all disks.",
-			Commands: each("chronik topic alter %s -c remote.storage.enable=true", names),
+			Commands: survey.Commands("chronik topic alter %s -c remote.storage.enable=true", names),
 		})
 	}
 	heldBack := func(v *settings.TopicValues) bool {
@@ -121,10 +121,10 @@ func checkRestore(f *Facts, out *findings) {
 	}
 	if names := f.userTopics(heldBack); len(names) > 0 {
 		out.add(Finding{
-			Status: Note, What: "copying is disabled or delayed for " + some("topic", names),
+			Status: Note, What: "copying is disabled or delayed for " + survey.Named("topic", names),
 			Meaning:  "A restore brings back only what has been copied, and may have parts of transactions.",
 			Remedy:   "Copy without delay if their newest records matter.",
-			Commands: each("chronik topic alter %s -c remote.log.copy.disable=false -c remote.copy.lag.ms=0", names),
+			Commands: survey.Commands("chronik topic alter %s -c remote.log.copy.disable=false -c remote.copy.lag.ms=0", names),
 		})
 	}
 }
@@ -139,9 +139,9 @@ func checkLocalRetention(f *Facts, out *findings) {
 	})
 	if len(names) > 0 {
 		out.add(Finding{
-			Status: Note, What: "local retention has no effect on compacted " + some("topic", names),
+			Status: Note, What: "local retention has no effect on compacted " + survey.Named("topic", names),
 			Meaning: "Compacted topics are copied to the object store, and also stay whole on the disks.",
-			Remedy:  "Plan the disks for their full size. This shows it:", Commands: each("chronik topic describe %s", names),
+			Remedy:  "Plan the disks for their full size. This shows it:", Commands: survey.Commands("chronik topic describe %s", names),
 		})
 	}
 }

@@ -3,12 +3,9 @@ package health
 import (
 	"cmp"
 	"fmt"
-	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
-	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Finding is something that is wrong. Its texts can contain names that users chose, and the errors of other programs.
@@ -229,26 +226,6 @@ func (e *examination) blame(cause, f *Finding, line string) {
 	if line != "" && f.CausedBy != NoQuorum { // the partitions may be stale then, and none is served
 		e.effects[f.Cause] = append(e.effects[f.Cause], Effect{f.Kind, f.Status, line})
 	}
-}
-
-// namedMax is how many things a finding has commands for. survey.Some names as many.
-const namedMax = 5
-
-// some lists the first things after a noun, as in "topics a, b and 3 more".
-func some[T any](noun string, things []T) string {
-	if len(things) > 1 {
-		noun += "s"
-	}
-	return noun + " " + survey.Some(things)
-}
-
-// each returns a command for each of the first things, in their order.
-func each[T comparable](format string, things []T) (commands []string) {
-	things = slices.Compact(slices.Clone(things))
-	for _, thing := range things[:min(len(things), namedMax)] {
-		commands = append(commands, printable.Command(format, thing))
-	}
-	return commands
 }
 
 // agree returns the form of a verb that agrees with a count.

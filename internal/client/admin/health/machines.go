@@ -108,14 +108,14 @@ func (e *examination) checkAlarms(node int32, alarms []nodeinfo.Alarm) (closed [
 	for _, a := range alarms {
 		name := model.TopicPartition{Topic: a.Topic, Partition: model.Partition(a.Partition)}
 		seen[a.Kind]++
-		if seen[a.Kind] <= namedMax {
+		if seen[a.Kind] <= survey.NamedMax {
 			what := alarmWords(a.Kind)
 			if a.Topic != "" {
 				what += " in partition " + name.String()
 			} else if a.Path != "" {
 				what += " in " + a.Path
 			}
-			if more := total[a.Kind] - namedMax; seen[a.Kind] == namedMax && more > 0 {
+			if more := total[a.Kind] - survey.NamedMax; seen[a.Kind] == survey.NamedMax && more > 0 {
 				what += fmt.Sprintf(", and %d more alarms of this kind", more)
 			}
 			last[a.Kind] = e.addAs(classOfAlarm(a.Kind), Finding{Kind: Kind(a.Kind), Node: &node, What: what, Meaning: a.Reason, Remedy: a.Remedy})

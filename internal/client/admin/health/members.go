@@ -22,14 +22,14 @@ func (e *examination) checkQuorum() {
 	if lost := e.Lost; lost != nil {
 		voters := "the voters"
 		if len(lost.Voters) > 0 {
-			voters = some("voter", lost.Voters)
+			voters = survey.Named("voter", lost.Voters)
 		}
 		f.What = fmt.Sprintf("the metadata quorum is lost: node %d reaches no majority of %s", lost.Node, voters)
 		f.Meaning, f.Reason = "Producers and consumers are not served, and nothing can be changed.", "the metadata quorum is lost"
 	}
 	start := "a majority of the voters"
 	if silent := e.IDs(notUp); len(silent) > 0 {
-		start = some("node", silent)
+		start = survey.Named("node", silent)
 		f.What, f.Reason = f.What+"; no answer from "+start, f.Reason+"; nodes that do not answer: "+survey.Some(silent)
 	} else if e.Lost != nil {
 		f.Reason = f.What
@@ -77,7 +77,7 @@ func (e *examination) checkNodes() {
 		default:
 			silent := e.IDs(func(n survey.Node) bool { return n.State == survey.Unreachable })
 			f = Finding{
-				Kind: NodeSilent, What: "does not answer", Reason: some("node", silent) + agree(len(silent), " does", " do") + " not answer",
+				Kind: NodeSilent, What: "does not answer", Reason: survey.Named("node", silent) + agree(len(silent), " does", " do") + " not answer",
 				Meaning: "The cluster counts such a node as up, but it was not reached from here. Other clients may not reach it either.",
 				Remedy:  "Check the network path to its address in advertised.listeners. A node that has stopped is reported as down in a moment.",
 			}
@@ -91,7 +91,7 @@ func (e *examination) checkNodes() {
 func (e *examination) downFinding(n survey.Node) Finding {
 	how := e.outageOf(n)
 	alike := e.IDs(func(o survey.Node) bool { return o.State == survey.Down && e.outageOf(o) == how })
-	nodes := some("node", alike)
+	nodes := survey.Named("node", alike)
 	f := Finding{Kind: NodeDown, Meaning: "The cluster tolerates fewer failures until all nodes are back.", Commands: []string{readLog}}
 	switch how {
 	case stopped:
@@ -152,11 +152,11 @@ func (e *examination) checkVoters() {
 		return
 	}
 	f := Finding{
-		Kind: VoterMissing, What: "a voter is missing: the metadata quorum has " + some("voter", voters), Meaning: meaning,
-		Remedy: "Start " + some("node", others) + ". The command that gives the vote is shown then.",
+		Kind: VoterMissing, What: "a voter is missing: the metadata quorum has " + survey.Named("voter", voters), Meaning: meaning,
+		Remedy: "Start " + survey.Named("node", others) + ". The command that gives the vote is shown then.",
 	}
 	if spare := e.IDs(func(n survey.Node) bool { return !n.Votes() && n.Serves() }); len(spare) > 0 {
-		f.Remedy, f.Commands = "Make another node a voter.", each("chronik cluster quorum add-controller %d", spare[:1])
+		f.Remedy, f.Commands = "Make another node a voter.", survey.Commands("chronik cluster quorum add-controller %d", spare[:1])
 	}
 	e.add(f)
 }

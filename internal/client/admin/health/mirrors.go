@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/printable"
@@ -29,7 +30,7 @@ func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 	}
 	if topics, first := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.Halt != "" }); len(topics) > 0 {
 		add(Finding{
-			Kind: MirrorHalted, What: " has halted in " + some("topic", topics), Detail: first.Halt,
+			Kind: MirrorHalted, What: " has halted in " + survey.Named("topic", topics), Detail: first.Halt,
 			Meaning: "Continuing would diverge from the source. What has been copied is kept.",
 			Remedy:  "The status has the cause and its remedy for each partition.",
 		})
@@ -45,13 +46,13 @@ func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 	}
 	if len(written) > 0 {
 		add(Finding{
-			Kind: SourceWritten, What: " is promoted, and its source has accepted writes to " + some("topic", written),
+			Kind: SourceWritten, What: " is promoted, and its source has accepted writes to " + survey.Named("topic", written),
 			Meaning: "Those records are not copied.", Remedy: "Move their producers to this cluster.",
 		})
 	}
 	if topics, _ := mirroredWhere(m, func(p mirrorjob.PartitionStatus) bool { return p.Notice != "" }); len(topics) > 0 {
 		add(Finding{
-			Kind: MirrorSkipped, What: " has truncated or skipped records of " + some("topic", topics),
+			Kind: MirrorSkipped, What: " has truncated or skipped records of " + survey.Named("topic", topics),
 			Meaning: "Consumers may have read records that no longer exist, or have missed records.",
 			Remedy:  "The status has the offsets.",
 		})
@@ -61,7 +62,7 @@ func (e *examination) checkMirror(m *mirrorjob.MirrorStatus) {
 	}
 	if len(held) > 0 {
 		add(Finding{
-			Kind: MirrorHolds, What: " holds " + some("topic", held), Meaning: "Nothing is copied, and nobody can write.",
+			Kind: MirrorHolds, What: " holds " + survey.Named("topic", held), Meaning: "Nothing is copied, and nobody can write.",
 			Remedy: "Unless a promotion, failover or reversal is running, repeat the one that was interrupted.",
 		})
 	}
@@ -103,7 +104,7 @@ func warningsAndFences(m *mirrorjob.MirrorStatus) (all []Finding) {
 	fences := slices.DeleteFunc(slices.Clone(m.Fences), func(f mirrorjob.Fence) bool { return f.Stray })
 	if len(fences) > 0 {
 		all = append(all, Finding{
-			Kind: SourceFenced, What: " has fenced " + some("topic", mirrorjob.TopicsOf(fences)) + " at its source",
+			Kind: SourceFenced, What: " has fenced " + survey.Named("topic", mirrorjob.TopicsOf(fences)) + " at its source",
 			Meaning: "The source refuses writes there.", Remedy: "That is right for topics that have moved here.",
 		})
 	}

@@ -32,7 +32,7 @@ func (e *examination) describe(all partitions) []string {
 			topics = append(topics, p.Name.Topic)
 		}
 	}
-	return each("chronik topic describe %s", topics)
+	return survey.Commands("chronik topic describe %s", topics)
 }
 
 // byCause calls report once for each cause of the partitions that meet a condition. Those without a cause come together too.
@@ -145,7 +145,7 @@ func (e *examination) checkLeaders() {
 func (e *examination) addOffline(o obstacle, cause *Finding, found partitions) {
 	names := found.names()
 	f := Finding{
-		Kind: Offline, What: "no leader for " + some("partition", names), Reason: "partitions without a leader: " + survey.Some(names),
+		Kind: Offline, What: "no leader for " + survey.Named("partition", names), Reason: "partitions without a leader: " + survey.Some(names),
 		Meaning: "These partitions are offline: producers and consumers cannot use them.",
 	}
 	switch o {
@@ -162,7 +162,7 @@ func (e *examination) addOffline(o obstacle, cause *Finding, found partitions) {
 		f.Remedy = "All their nodes are up, but too few replicas are known to be complete, so waiting will not help. " +
 			"First check that no disk is merely not mounted. An unclean election then takes the best replica that is left, " +
 			"and loses the records that it lacks."
-		f.Commands = append(e.describe(found), each("chronik cluster elect --unclean %s", unclean)...)
+		f.Commands = append(e.describe(found), survey.Commands("chronik cluster elect --unclean %s", unclean)...)
 	case electing:
 		f.Remedy, f.Commands = "An election takes a moment. If this lasts, read the logs of the nodes that hold the replicas.", []string{readLog}
 	}
@@ -207,10 +207,10 @@ func (e *examination) checkReplicas() {
 	short := func(f Finding, is func(*survey.Partition) bool, line func(partitions) string) {
 		e.byCause(is, e.whyShort, func(cause *Finding, found partitions) {
 			f, names := f, found.names()
-			f.What, f.Reason = f.What+some("partition", names), f.Reason+survey.Some(names)
+			f.What, f.Reason = f.What+survey.Named("partition", names), f.Reason+survey.Some(names)
 			f.Remedy, f.Commands = "The replicas catch up once the cause has ended.", e.describe(found)
 			if behind := e.catchingUp(found); cause == nil && len(behind) > 0 {
-				f.Remedy = "Wait for " + some("node", behind) + " to catch up. " +
+				f.Remedy = "Wait for " + survey.Named("node", behind) + " to catch up. " +
 					"A replica that makes no progress is reported as stalled after replica.lag.time.max.ms."
 				f.Commands = f.Commands[:min(len(f.Commands), 1)]
 			}
@@ -252,7 +252,7 @@ func (e *examination) catchingUp(found partitions) []int32 {
 // checkReplicasOf reports the stalled and the lost replicas of a node.
 func (e *examination) checkReplicasOf(node int32) {
 	report := func(cause *Finding, found partitions, f Finding) {
-		f.Node, f.What, f.Reason = &node, f.What+some("partition", found.names()), f.Reason+survey.Some(found.names())
+		f.Node, f.What, f.Reason = &node, f.What+survey.Named("partition", found.names()), f.Reason+survey.Some(found.names())
 		added := e.add(f)
 		e.blame(cause, added, f.Reason)
 		for _, p := range found {

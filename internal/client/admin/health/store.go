@@ -29,7 +29,7 @@ func (e *examination) checkStore() {
 			f.Commands = []string{"chronik-server -o remote.storage.url=URL"}
 		}
 		if f.Kind == StoreMissing && len(missing) > 1 {
-			f.Reason = some("node", missing) + " have no remote.storage.url"
+			f.Reason = survey.Named("node", missing) + " have no remote.storage.url"
 			f.Meaning = "The partitions that they lead are not copied, and they cannot serve records that are only in the object store."
 			f.Remedy = "Restart them with the remote.storage.url of the cluster's store."
 		}

@@ -8,9 +8,7 @@
 package survey
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -131,17 +129,4 @@ func (s *State) Names(keep func(*Partition) bool) []string {
 		}
 	}
 	return names
-}
-
-// Some formats the first five items of a list, and counts the rest.
-func Some[T any](items []T) string {
-	const shown = 5
-	var words []string
-	for _, item := range items[:min(len(items), shown)] {
-		words = append(words, fmt.Sprint(item))
-	}
-	if len(items) > shown {
-		return fmt.Sprintf("%s and %d more", strings.Join(words, ", "), len(items)-shown)
-	}
-	return strings.Join(words, ", ")
 }
