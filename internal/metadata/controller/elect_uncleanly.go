@@ -68,7 +68,8 @@ func checkUncleanElection(image *meta.Image, p *meta.Partition) *wire.Error {
 	case p.Leader != model.NoNode:
 		return wire.Errorf(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	case !cleanlyElectable(image, p) && len(uncleanCandidates(image, p)) == 0:
-		return wire.Errorf(kerr.EligibleLeadersNotAvailable, "None of the replicas %v is available.", p.Replicas)
+		return wire.Errorf(kerr.EligibleLeadersNotAvailable,
+			"None of the replicas %v is available. Start one of their nodes, and try again once it is up.", p.Replicas)
 	}
 	return nil
 }

@@ -92,7 +92,8 @@ func checkPreferredElection(image *meta.Image, key partitionKey, p *meta.Partiti
 	case p.Leader == first:
 		return wire.Errorf(kerr.ElectionNotNeeded, "Leader election not needed for topic partition.")
 	case p.Leader == model.NoNode:
-		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "An election is under way.")
+		return wire.Errorf(kerr.PreferredLeaderNotAvailable,
+			"The partition has no leader. It gets one when enough of its in-sync replicas %v answer.", p.ISR)
 	case !slices.Contains(p.ISR, first) || !mayLead(image, p, first) || image.Brokers.ByID(first).Leaving:
 		return wire.Errorf(kerr.PreferredLeaderNotAvailable, "The preferred leader %d is not in sync, or not available.", first)
 	case verdicts.hasBetter(image, ref, p, first):

@@ -117,7 +117,7 @@ func checkPreferredLeader(image *meta.Image, name controller.PartitionName) *wir
 		return nil
 	}
 	return wire.Errorf(kerr.PreferredLeaderNotAvailable,
-		"The preferred leader %d has not answered in time, or holds less than %d, which was elected.", p.Replicas[0], p.Leader)
+		"The preferred leader %d has not answered in time, or has fewer records than node %d, which was elected.", p.Replicas[0], p.Leader)
 }
 
 // electUncleanly repeats the request until each partition has a leader or an error.

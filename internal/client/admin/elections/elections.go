@@ -23,64 +23,62 @@ import (
 // pollInterval is the pause before each look at the leaders.
 const pollInterval = 250 * time.Millisecond
 
-// Failures says for each partition why its election has failed. A partition whose election was not needed has no entry.
-type Failures map[model.TopicPartition]error
+// Result is the outcome of one partition's election.
+type Result struct {
+	Name model.TopicPartition
+	// NotNeeded is set if the controller held no election, because it already counted on a leader.
+	NotNeeded bool
+	Err       error
+}
 
-// Prefer makes the first replica of each partition its leader.
-func Prefer(ctx context.Context, c *client.Cluster, partitions []model.TopicPartition) (Failures, error) {
-	answers, err := ask(ctx, c, kadm.ElectPreferredReplica, partitions)
-	if err != nil {
-		return nil, err
-	}
-	failures := Failures{}
-	for name, answer := range answers {
-		if answer != nil && !errors.Is(answer, kerr.ElectionNotNeeded) {
-			failures[name] = answer
-		}
-	}
-	return failures, nil
+// Prefer makes the first replica of each partition its leader. The results are in the order of the partitions.
+func Prefer(ctx context.Context, c *client.Cluster, partitions []model.TopicPartition) ([]Result, error) {
+	return ask(ctx, c, kadm.ElectPreferredReplica, partitions)
 }
 
 // Unclean gives offline partitions a leader that may lack records. It waits while the new leaders get records back from the
 // object store. timeout bounds each question to a node.
-func Unclean(ctx context.Context, c *client.Cluster, partitions []model.TopicPartition, timeout time.Duration) (Failures, error) {
-	answers, err := ask(ctx, c, kadm.ElectLiveReplica, partitions)
+func Unclean(ctx context.Context, c *client.Cluster, partitions []model.TopicPartition, timeout time.Duration) ([]Result, error) {
+	results, err := ask(ctx, c, kadm.ElectLiveReplica, partitions)
 	if err != nil {
 		return nil, err
 	}
-	for {
+	for waiting := slices.ContainsFunc(results, func(r Result) bool { return r.Err == nil }); waiting; {
 		s, err := look(ctx, c, timeout)
 		if err != nil {
-			return nil, fmt.Errorf("the controller has answered, but no leader was seen to serve yet. Check with chronik cluster health: %w", err)
+			return nil, fmt.Errorf("the controller has answered, but no leader was seen to serve (see chronik cluster health): %w", err)
 		}
-		if failures, refilling := judge(s, answers); !refilling {
-			return failures, nil
-		}
+		waiting = s.judge(results)
 	}
+	return results, nil
 }
 
-// ask returns the controller's answer for each partition: nil if it has elected a leader.
-func ask(ctx context.Context, c *client.Cluster, how kadm.ElectLeadersHow, partitions []model.TopicPartition) (map[model.TopicPartition]error, error) {
-	answers := make(map[model.TopicPartition]error, len(partitions))
+// ask returns the controller's answers.
+func ask(ctx context.Context, c *client.Cluster, how kadm.ElectLeadersHow, partitions []model.TopicPartition) ([]Result, error) {
 	if len(partitions) == 0 { // an empty request would mean all partitions
-		return answers, nil
+		return nil, nil
 	}
 	set := kadm.TopicsSet{}
 	for _, name := range partitions {
 		set.Add(name.Topic, int32(name.Partition))
 	}
-	results, err := c.ElectLeaders(ctx, how, set)
+	answers, err := c.ElectLeaders(ctx, how, set)
 	if err != nil {
 		return nil, err
 	}
-	for _, name := range partitions {
-		if r, ok := results[name.Topic][int32(name.Partition)]; ok {
-			answers[name] = client.Explain(r.Err, r.ErrMessage)
-		} else {
-			answers[name] = errors.New("the cluster has not answered for it")
+	results := make([]Result, len(partitions))
+	for i, name := range partitions {
+		results[i].Name = name
+		switch a, ok := answers[name.Topic][int32(name.Partition)]; {
+		case !ok:
+			results[i].Err = errors.New("the cluster has not answered for it")
+		case errors.Is(a.Err, kerr.ElectionNotNeeded):
+			results[i].NotNeeded = true
+		default:
+			results[i].Err = client.Explain(a.Err, a.ErrMessage)
 		}
 	}
-	return answers, nil
+	return results, nil
 }
 
 // look returns the cluster's state after a pause, and its partitions' leaders as the metadata has them.
@@ -106,29 +104,25 @@ type seen struct {
 	leaders map[model.TopicPartition]int32
 }
 
-// judge returns the partitions that an unclean election has left offline, and whether a leader still gets records back.
-func judge(s seen, answers map[model.TopicPartition]error) (_ Failures, refilling bool) {
-	failures := Failures{}
-	for name, answer := range answers {
+// judge sets the error of each partition that is still offline. It reports whether a leader still gets records back.
+func (s seen) judge(results []Result) (refilling bool) {
+	for i := range results {
+		r := &results[i]
 		var leader survey.Node
-		if id, ok := s.leaders[name]; ok && id >= 0 {
+		if id, ok := s.leaders[r.Name]; ok && id >= 0 {
 			leader = s.state.Node(id)
 		}
-		alarm, closed := closedAt(leader, name)
-		switch {
+		switch alarm, closed := closedAt(leader, r.Name); {
+		case r.Err != nil:
 		case closed && alarm.Refilling:
 			refilling = true
 		case closed:
-			failures[name] = errors.New("The partition is still offline. " + alarm.Reason + " " + alarm.Remedy)
-		case !errors.Is(answer, kerr.ElectionNotNeeded):
-			if answer != nil {
-				failures[name] = answer
-			}
-		case leader.State != survey.Up:
-			failures[name] = errNotHeld
+			r.Err = errors.New("The partition is still offline. " + alarm.Reason + " " + alarm.Remedy)
+		case r.NotNeeded && leader.State != survey.Up:
+			r.Err = errNotHeld
 		}
 	}
-	return failures, refilling
+	return refilling
 }
 
 // errNotHeld is for a failed leader that the controller had not fenced yet, as when the quorum has just come back.

@@ -72,16 +72,14 @@ func elect(ctx context.Context, c endpoint.Call, asked election) (done struct{},
 	for i, p := range asked.Partitions {
 		names[i] = model.TopicPartition{Topic: p.Topic, Partition: model.Partition(p.Partition)}
 	}
-	var failures elections.Failures
+	var results []elections.Result
 	if asked.Unclean {
-		failures, err = elections.Unclean(ctx, c.Cluster, names, surveyTimeout)
+		results, err = elections.Unclean(ctx, c.Cluster, names, surveyTimeout)
 	} else {
-		failures, err = elections.Prefer(ctx, c.Cluster, names)
+		results, err = elections.Prefer(ctx, c.Cluster, names)
 	}
-	for _, name := range names {
-		if first := failures[name]; first != nil {
-			return done, explainDenial(fmt.Errorf("%d of %d elections have failed. %s: %w", len(failures), len(names), name, first))
-		}
+	if failed := slices.DeleteFunc(results, func(r elections.Result) bool { return r.Err == nil }); len(failed) > 0 {
+		err = fmt.Errorf("%d of %d elections have failed. %s: %w", len(failed), len(names), failed[0].Name, failed[0].Err)
 	}
 	return done, explainDenial(err)
 }

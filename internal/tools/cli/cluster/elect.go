@@ -3,6 +3,7 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -45,7 +46,7 @@ func electCommand(env *cli.Env) *cobra.Command {
 
 // dueElections returns those of the named topics' or partitions' partitions that need an election. No names means all.
 func dueElections(s *survey.State, names []string, unclean bool) (due []model.TopicPartition, _ error) {
-	unseen := slices.Clone(names)
+	unseen, down := slices.Clone(names), s.Down()
 	for _, p := range s.Partitions {
 		means := func(name string) bool {
 			return name == p.Name.Topic || name == fmt.Sprint(p.Name.Topic, ":", p.Name.Partition)
@@ -54,7 +55,7 @@ func dueElections(s *survey.State, names []string, unclean bool) (due []model.To
 			continue
 		}
 		unseen = slices.DeleteFunc(unseen, means)
-		if unclean && p.Leader < 0 || !unclean && p.Leader != p.Replicas[0] {
+		if unclean && p.Offline(down) || !unclean && p.Leader != p.Replicas[0] {
 			due = append(due, p.Name)
 		}
 	}
@@ -79,37 +80,49 @@ func elect(ctx context.Context, env *cli.Env, names []string, unclean bool) erro
 	if err != nil {
 		return err
 	}
+	if len(due) == 0 && s.QuorumLost() {
+		return errors.New("without a metadata quorum, it is not known whether an election is needed; see chronik cluster health")
+	}
 	if len(due) == 0 {
 		return env.Print([]election{}, func(p *cli.Page) { p.Line("No election is needed.") })
 	}
 	if unclean {
-		if err := env.Confirm(fmt.Sprintf("Lose the records that only the failed replicas have, in %d partitions?", len(due))); err != nil {
+		if err := env.Confirm("Lose the records that only the failed replicas have, in " + survey.Named("partition", due) + "?"); err != nil {
 			return err
 		}
 	}
-	var failures elections.Failures
+	var results []elections.Result
 	progress := env.Progress("Electing", 0)
 	if unclean {
-		failures, err = elections.Unclean(ctx, c, due, env.Timeout())
+		results, err = elections.Unclean(ctx, c, due, env.Timeout())
 	} else {
-		failures, err = elections.Prefer(ctx, c, due)
+		results, err = elections.Prefer(ctx, c, due)
 	}
 	progress.Done()
 	if err != nil {
 		return err
 	}
+	return printElections(env, results)
+}
+
+// printElections prints the results, and fails if any election has failed.
+func printElections(env *cli.Env, results []elections.Result) error {
 	var failed error
-	results := make([]election, len(due))
-	for i, name := range due {
-		results[i] = election{Topic: name.Topic, Partition: int32(name.Partition)}
-		if err := failures[name]; err != nil {
-			results[i].Error, failed = err.Error(), cli.Exit(1)
+	rows := make([]election, len(results))
+	for i, r := range results {
+		rows[i] = election{Topic: r.Name.Topic, Partition: int32(r.Name.Partition)}
+		if r.Err != nil {
+			rows[i].Error, failed = r.Err.Error(), cli.Exit(1)
 		}
 	}
-	return cmp.Or(env.Print(results, func(p *cli.Page) {
+	return cmp.Or(env.Print(rows, func(p *cli.Page) {
 		t := p.Table("topic", "partition", "result")
-		for _, e := range results {
-			t.Row(e.Topic, e.Partition, cmp.Or(e.Error, "elected"))
+		for i, e := range rows {
+			result := "elected"
+			if results[i].NotNeeded {
+				result = "not needed"
+			}
+			t.Row(e.Topic, e.Partition, cmp.Or(e.Error, result))
 		}
 	}), failed)
 }
