@@ -56,6 +56,7 @@ func (l *Load) startExtraGroup(ctx context.Context) error {
 		l.others.start(func() error { return newMember(o, "consumer-go").run(ctx) })
 	case history.Share:
 		l.others.start(func() error { return rejoinRepeatedly(ctx, (&shareConsumer{o: o}).runOnce) })
+		return await(starting, func() error { return shareConsumerWorks(o) })
 	default: // only Java has Streams
 	}
 	return nil

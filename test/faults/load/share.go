@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"sync"
 	"time"
 
@@ -55,9 +56,10 @@ func (a *answers) take() map[int32]error {
 // another broker fail, and lose its lock meanwhile.
 type arrivals struct{}
 
-// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered.
+// OnFetchRecordBuffered implements kgo.HookFetchRecordBuffered. It extends the context, because Record.Ack does nothing
+// without what the client keeps there.
 func (a arrivals) OnFetchRecordBuffered(r *kgo.Record) {
-	r.Context = context.WithValue(context.Background(), a, history.Now())
+	r.Context = context.WithValue(r.Context, a, history.Now())
 }
 
 // acceptance is what one poll has accepted of a partition.
@@ -120,6 +122,15 @@ func (s *shareConsumer) poll(ctx context.Context, client *kgo.Client) map[int32]
 		accepted[r.Partition] = a
 	})
 	return accepted
+}
+
+// shareConsumerWorks returns nil once the broker has confirmed an acknowledgement of the franz-go member. Without that check,
+// Java's members would do its work unnoticed.
+func shareConsumerWorks(o Options) error {
+	if slices.ContainsFunc(o.History.Ops(), func(op history.Op) bool { return op.Client == shareConsumerName && op.Outcome == history.Acked }) {
+		return nil
+	}
+	return fmt.Errorf("%s has had no acknowledgement confirmed in %s without faults", shareConsumerName, extraGroupStartMax)
 }
 
 // checkShareLag fetches and records the share group's start offsets. It returns nil if the group has no lag.
