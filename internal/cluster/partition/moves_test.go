@@ -103,7 +103,7 @@ func TestMoveEndsEarly(t *testing.T) {
 	fs := vfs.NewMem()
 	n := newDisksNode(t, fs)
 	n.topic("t", 1, 1)
-	n.set.Moves.limiter.Set(0)
+	n.apply(&meta.ConfigRecord{Resource: meta.Resource{Type: meta.BrokerResource}, Name: moveRate, Value: "0"}) // pauses the copy
 	p := n.partition()
 	home := p.Directory()
 	n.append(p, AcksLeader, "x")
