@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/metadata/balance"
 )
 
@@ -102,9 +103,6 @@ func (o *session) factors(ctx context.Context, s *state) (map[string]int, error)
 	return highest, nil
 }
 
-// namedMax is how many topics a remark names.
-const namedMax = 5
-
 // noteLowReplication adds a remark about topics that keep few replicas: those in chosen, and all others with a single replica.
 func (s *state) noteLowReplication(chosen map[string]bool) {
 	if len(s.racks) < 2 {
@@ -122,13 +120,9 @@ func (s *state) noteLowReplication(chosen map[string]bool) {
 	if len(names) == 0 {
 		return
 	}
-	more := ""
-	if n := len(names) - namedMax; n > 0 {
-		names, more = names[:namedMax], fmt.Sprintf(" and %d more", n)
-	}
-	s.remarks = append(s.remarks, fmt.Sprintf("topics that keep a low replication factor, by choice or by the settings: %s%s; "+
+	s.remarks = append(s.remarks, fmt.Sprintf("topics that keep a low replication factor, by choice or by the settings: %s; "+
 		"a single replica is lost with its broker. "+
-		"--replication-factor 3 gives them more, with --topics only some", strings.Join(names, ", "), more))
+		"--replication-factor 3 gives them more, with --topics only some", survey.Some(names)))
 }
 
 // printShortages prints the topics that get more replicas.

@@ -62,13 +62,10 @@ func checkUserGroups(f *Facts, out *findings) {
 	if len(empty) == 0 || f.ACLsErr != nil {
 		return
 	}
-	named := strings.Join(empty[:min(len(empty), survey.NamedMax)], ", ")
-	if len(empty) > survey.NamedMax {
-		named += fmt.Sprintf(" and %d more", len(empty)-survey.NamedMax)
-	}
 	finding := Finding{
-		Status: Warning, What: "ACLs name groups that have no members: " + named, Meaning: why + " Such an ACL allows or denies nothing.",
-		Remedy: "Add the members with chronik user group add, or delete the ACLs.",
+		Status: Warning, What: "ACLs name groups that have no members: " + survey.Some(empty),
+		Meaning: why + " Such an ACL allows or denies nothing.",
+		Remedy:  "Add the members with chronik user group add, or delete the ACLs.",
 	}
 	if f.UserGroups == nil {
 		finding.Remedy = "Once all nodes run this release, raise metadata.version with chronik cluster upgrade."

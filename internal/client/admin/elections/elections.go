@@ -98,10 +98,10 @@ func look(ctx context.Context, c *client.Cluster, timeout time.Duration) (seen, 
 	return seen{s, leaders}, ctx.Err()
 }
 
-// seen is the cluster after an election.
+// seen is the cluster's state after an election.
 type seen struct {
 	state   *survey.State
-	leaders map[model.TopicPartition]int32
+	leaders map[model.TopicPartition]int32 // by the metadata, so including leaders whose replica is closed
 }
 
 // judge sets the error of each partition that is still offline. It reports whether a leader still gets records back.
