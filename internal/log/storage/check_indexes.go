@@ -57,7 +57,7 @@ func (l *Log) checkIndexesLocked(segments []*logSegment, snapshots []model.Offse
 	s.unverified.Store(nil)
 	l.findLastBatch(s)
 	if rebuilt || !s.record.Times.known() || s.record.Last != s.last { // files from before there were manifests are taken as they are
-		return rebuilt, l.recordSealed(s)
+		return rebuilt, l.saved.recordSealed(s)
 	}
 	return false, nil
 }
@@ -75,7 +75,7 @@ func (l *Log) verifyIndexes(s *logSegment) error {
 // for the cleaner, which destroys records by them. A sealed segment's damaged index is rebuilt. The caller holds maintenance.
 func (l *Log) checkedAborted(segments []*logSegment) ([]segment.TxnEntry, error) {
 	s := segments[len(segments)-1]
-	want := l.manifest.find(s.base)
+	want := l.saved.manifest.find(s.base)
 	if want == nil || want.Aborted.Bytes <= 0 {
 		return s.aborted.all(&l.disk.handles)
 	}

@@ -33,24 +33,25 @@ type checkpointState struct {
 // Crash points: the new recovery point takes effect with the manifest, which is written last, and for release 0.4
 // when Disk writes it to its file. Indexes, epochs and snapshots that are durable before do no harm: recovery cuts them back to the old
 // point.
-func (l *Log) checkpoint() error {
+func (st *savedState) checkpoint() error {
+	l := st.log
 	if !l.isInPlace() {
 		return nil // its appends fail, and the other logs go on
 	}
-	if err := l.syncSealed(); err != nil {
+	if err := st.syncSealed(); err != nil {
 		return err
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	l.write.Lock()
-	if l.unchangedSinceCheckpoint() {
+	if st.unchangedSinceCheckpoint() {
 		l.mu.Lock()
-		l.clearUncheckedLocked() // truncated since they were counted
+		st.clearUncheckedLocked() // truncated since they were counted
 		l.mu.Unlock()
 		l.write.Unlock()
 		return nil
 	}
-	s, err := l.beginCheckpoint()
+	s, err := st.beginCheckpoint()
 	l.write.Unlock()
 	if err != nil {
 		return err
@@ -59,34 +60,35 @@ func (l *Log) checkpoint() error {
 	err = l.syncAll()
 	l.syncing.Unlock()
 	if err == nil {
-		err = l.syncCheckpoint(&s)
+		err = st.syncCheckpoint(&s)
 	}
 	if err != nil {
 		return err
 	}
 	l.write.Lock()
 	defer l.write.Unlock()
-	return l.endCheckpoint(&s)
+	return st.endCheckpoint(&s)
 }
 
 // unchangedSinceCheckpoint reports whether there is nothing to do for a checkpoint. The caller holds maintenance and write.
-func (l *Log) unchangedSinceCheckpoint() bool {
-	return l.closed || l.RecoveryPoint() == l.end && !l.write.epochsDirty && !l.manifest.incomplete
+func (st *savedState) unchangedSinceCheckpoint() bool {
+	l := st.log
+	return l.closed || l.RecoveryPoint() == l.end && !l.write.epochsDirty && !st.incomplete
 }
 
 // checkpointLocked is checkpoint for callers that exclude appends: they hold maintenance, write and syncing.
-func (l *Log) checkpointLocked() error {
-	s, err := l.beginCheckpoint()
+func (st *savedState) checkpointLocked() error {
+	s, err := st.beginCheckpoint()
 	if err != nil {
 		return err
 	}
-	if err := l.syncAll(); err != nil {
+	if err := st.log.syncAll(); err != nil {
 		return err
 	}
-	if err := l.syncCheckpoint(&s); err != nil {
+	if err := st.syncCheckpoint(&s); err != nil {
 		return err
 	}
-	return l.endCheckpoint(&s)
+	return st.endCheckpoint(&s)
 }
 
 // sealedSyncsAtOnce is how many sealed segments have their files synced at a time. Each sync of a new
@@ -95,12 +97,13 @@ func (l *Log) checkpointLocked() error {
 const sealedSyncsAtOnce = 32
 
 // syncSealed syncs the indexes and producer snapshots of all sealed segments.
-func (l *Log) syncSealed() error {
+func (st *savedState) syncSealed() error {
+	l := st.log
 	l.mu.RLock()
 	end := l.active().base
 	l.mu.RUnlock()
 	for {
-		if more, err := l.syncSomeSealed(end); !more || err != nil {
+		if more, err := st.syncSomeSealed(end); !more || err != nil {
 			return err
 		}
 	}
@@ -108,7 +111,8 @@ func (l *Log) syncSealed() error {
 
 // syncSomeSealed syncs the indexes and snapshots of the next few sealed segments that need it and begin below end. It
 // reports whether there were any.
-func (l *Log) syncSomeSealed(end model.Offset) (more bool, err error) {
+func (st *savedState) syncSomeSealed(end model.Offset) (more bool, err error) {
+	l := st.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	l.mu.RLock()
@@ -121,7 +125,7 @@ func (l *Log) syncSomeSealed(end model.Offset) (more bool, err error) {
 	if err := l.checkUsable(); err != nil {
 		return false, err
 	}
-	return true, l.syncIndexesAndSnapshots(sealed[:min(len(sealed), sealedSyncsAtOnce)])
+	return true, st.syncIndexesAndSnapshots(sealed[:min(len(sealed), sealedSyncsAtOnce)])
 }
 
 // firstUnsynced returns the index of the first sealed segment whose indexes may not be durable,
@@ -136,7 +140,8 @@ func firstUnsynced(segments []*logSegment) int {
 
 // syncIndexesAndSnapshots syncs the indexes of sealed segments, and the snapshots at their bases. The
 // caller holds maintenance.
-func (l *Log) syncIndexesAndSnapshots(sealed []*logSegment) error {
+func (st *savedState) syncIndexesAndSnapshots(sealed []*logSegment) error {
+	l := st.log
 	group := l.disk.syncGroup(sealedSyncsAtOnce)
 	for _, s := range sealed {
 		group.Go(func() error {
@@ -156,7 +161,8 @@ func (l *Log) syncIndexesAndSnapshots(sealed []*logSegment) error {
 }
 
 // beginCheckpoint returns what has to be made durable. The caller holds maintenance and write.
-func (l *Log) beginCheckpoint() (checkpointState, error) {
+func (st *savedState) beginCheckpoint() (checkpointState, error) {
+	l := st.log
 	if err := l.checkUsable(); err != nil {
 		return checkpointState{}, err
 	}
@@ -166,20 +172,21 @@ func (l *Log) beginCheckpoint() (checkpointState, error) {
 	}
 	l.write.producers.expire(nowOr(0), l.config().ProducerIDExpiration)
 	s := checkpointState{end: l.end, segments: l.segments, producers: encodeSnapshot(l.write.producers)}
-	l.write.checkpointing = s.end
+	st.checkpointing = s.end
 	s.epochs, s.epochsDirty, l.write.epochsDirty = l.epochs, l.write.epochsDirty, false
 	s.start, s.cleaned, s.activeSizes = l.start, l.cleanedTo, active.lastingSizes()
 	s.activeLast, s.activeGaps = active.last, active.gaps.all()
 	l.mu.Lock()
-	l.clearUncheckedLocked() // later records belong to the next checkpoint
+	st.clearUncheckedLocked() // later records belong to the next checkpoint
 	l.mu.Unlock()
 	return s, nil
 }
 
 // syncCheckpoint makes a checkpoint's state durable, except for the records. The caller holds maintenance.
-func (l *Log) syncCheckpoint(s *checkpointState) error {
+func (st *savedState) syncCheckpoint(s *checkpointState) error {
+	l := st.log
 	last := len(s.segments) - 1
-	if err := l.syncIndexesAndSnapshots(s.segments[firstUnsynced(s.segments):last]); err != nil {
+	if err := st.syncIndexesAndSnapshots(s.segments[firstUnsynced(s.segments):last]); err != nil {
 		return err
 	}
 	active := s.segments[last] // may have been sealed since
@@ -200,18 +207,19 @@ func (l *Log) syncCheckpoint(s *checkpointState) error {
 	if err := l.fs.SyncDir(l.dir); err != nil { // the names of indexes and snapshots
 		return l.disk.fail("sync directory", err)
 	}
-	return l.recordCheckpoint(s)
+	return st.recordCheckpoint(s)
 }
 
 // endCheckpoint moves the recovery point. The caller holds maintenance and write.
-func (l *Log) endCheckpoint(s *checkpointState) error {
-	l.write.checkpointing = 0
+func (st *savedState) endCheckpoint(s *checkpointState) error {
+	l := st.log
+	st.checkpointing = 0
 	l.noteSnapshot(s.end)
 	if err := l.dropStraySnapshots(); err != nil {
 		return l.disk.fail("remove producer snapshots", err)
 	}
 	l.mu.Lock()
-	l.recoveryPoint = s.end
+	st.recoveryPoint = s.end
 	l.mu.Unlock()
 	return nil
 }

@@ -60,7 +60,7 @@ func (d *Disk) checkpointWaiting(ctx context.Context) error {
 	for i := range logs {
 		l := d.checkpointing.take()
 		l.mu.Lock()
-		l.checkpointQueued = false
+		l.saved.checkpointQueued = false
 		l.mu.Unlock()
 		logs[i] = l
 	}
@@ -72,7 +72,7 @@ func (d *Disk) checkpointRolled(ctx context.Context) error {
 	logs := make([]*Log, min(d.rolled.len(), rolledCheckpointsMax))
 	for i := range logs {
 		logs[i] = d.rolled.take()
-		logs[i].rollQueued.Store(false)
+		logs[i].saved.rollQueued.Store(false)
 	}
 	return d.checkpointLogs(ctx, logs)
 }
@@ -87,7 +87,7 @@ func (d *Disk) checkpointLargest(ctx context.Context) error {
 	unchecked := make(map[*Log]int64, len(logs))
 	for _, l := range logs {
 		l.mu.RLock()
-		unchecked[l] = l.uncheckedBytes
+		unchecked[l] = l.saved.uncheckedBytes
 		l.mu.RUnlock()
 	}
 	slices.SortFunc(logs, func(a, b *Log) int { return cmp.Compare(unchecked[b], unchecked[a]) })
@@ -109,7 +109,7 @@ func (d *Disk) checkpointLogs(ctx context.Context, logs []*Log) error {
 		if ctx.Err() != nil { // stopping makes a checkpoint of everything
 			break
 		}
-		if err := l.checkpoint(); err != nil {
+		if err := l.saved.checkpoint(); err != nil {
 			return err
 		}
 	}
@@ -122,9 +122,10 @@ func (d *Disk) checkpointLogs(ctx context.Context, logs []*Log) error {
 }
 
 // addUnchecked counts bytes above the recovery point, and queues the log if there are many.
-func (l *Log) addUnchecked(n int64) {
+func (st *savedState) addUnchecked(n int64) {
+	l := st.log
 	l.mu.Lock()
-	due := l.addUncheckedLocked(n)
+	due := st.addUncheckedLocked(n)
 	l.mu.Unlock()
 	if due {
 		l.disk.checkpointing.add(l)
@@ -132,18 +133,20 @@ func (l *Log) addUnchecked(n int64) {
 }
 
 // addUncheckedLocked adds n to the bytes above the recovery point, and reports whether the caller has to queue the log.
-func (l *Log) addUncheckedLocked(n int64) bool {
-	l.uncheckedBytes += n
+func (st *savedState) addUncheckedLocked(n int64) bool {
+	l := st.log
+	st.uncheckedBytes += n
 	if l.disk.uncheckedBytes.Add(n) >= l.disk.diskUncheckedBytesMax {
 		signal(l.disk.muchUnchecked)
 	}
-	return l.uncheckedBytes >= l.disk.uncheckedBytesMax && l.queueCheckpointLocked()
+	return st.uncheckedBytes >= l.disk.uncheckedBytesMax && st.queueCheckpointLocked()
 }
 
 // queueCheckpoint has a checkpoint made after the next interval.
-func (l *Log) queueCheckpoint() {
+func (st *savedState) queueCheckpoint() {
+	l := st.log
 	l.mu.Lock()
-	due := l.queueCheckpointLocked()
+	due := st.queueCheckpointLocked()
 	l.mu.Unlock()
 	if due {
 		l.disk.checkpointing.add(l)
@@ -152,14 +155,14 @@ func (l *Log) queueCheckpoint() {
 
 // queueCheckpointLocked marks the log as queued for a checkpoint, and reports whether the caller has to add it to the
 // queue.
-func (l *Log) queueCheckpointLocked() bool {
-	add := !l.checkpointQueued
-	l.checkpointQueued = true
+func (st *savedState) queueCheckpointLocked() bool {
+	add := !st.checkpointQueued
+	st.checkpointQueued = true
 	return add
 }
 
 // clearUncheckedLocked stops counting the log's bytes above the recovery point.
-func (l *Log) clearUncheckedLocked() {
-	l.disk.uncheckedBytes.Add(-l.uncheckedBytes)
-	l.uncheckedBytes = 0
+func (st *savedState) clearUncheckedLocked() {
+	st.log.disk.uncheckedBytes.Add(-st.uncheckedBytes)
+	st.uncheckedBytes = 0
 }

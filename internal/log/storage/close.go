@@ -64,7 +64,7 @@ func (l *Log) closeFiles() error {
 	if err := s.file.Sync(); err != nil {
 		return l.disk.fail("sync "+s.logPath, err)
 	}
-	if err := l.checkpointLocked(); err != nil {
+	if err := l.saved.checkpointLocked(); err != nil {
 		return err
 	}
 	return l.leaveJournal()
@@ -74,7 +74,7 @@ func (l *Log) closeFiles() error {
 func (l *Log) markClosed(deleted bool) {
 	l.mu.Lock()
 	l.closed = true
-	l.clearUncheckedLocked()
+	l.saved.clearUncheckedLocked()
 	l.generation++
 	if l.flushTimer != nil {
 		l.flushTimer.Stop()

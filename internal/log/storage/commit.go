@@ -21,30 +21,25 @@ type commitState struct {
 	// closing wait for a sync under way. Order: write, syncing, mu.
 	syncing sync.Mutex
 
-	synced        model.Offset // everything below has been synced in the segments
-	journaledEnd  model.Offset // of the last append that has been synced in the journal
-	bypassEnd     model.Offset // of the last append that has bypassed the journal
-	durableEnd    model.Offset // last value reported to Options.Durable
-	recoveryPoint model.Offset // nothing below needs to be checked after a crash
+	synced       model.Offset // everything below has been synced in the segments
+	journaledEnd model.Offset // of the last append that has been synced in the journal
+	bypassEnd    model.Offset // of the last append that has bypassed the journal
+	durableEnd   model.Offset // last value reported to Options.Durable
 
-	queued           bool       // the log is in Disk.commit's queue, or will be after the current commit
-	committing       bool       // a commit is under way
-	inReportQueue    bool       // the log is in Disk.report's queue
-	unreported       bool       // durableEnd has grown, and Options.Durable was not called yet
-	checkpointQueued bool       // the log is in Disk.checkpointing's queue
-	sealedDirty      []*handle  // sealed segments that are not synced yet, oldest first
-	dirDirty         bool       // a segment's name is not durable, and no sync under way includes it
-	dirSyncing       bool       // a sync under way includes it
-	removalUnsynced  bool       // segments before the first may come back after a crash
-	unsyncedCount    int64      // records since the last sync, for flush.messages
-	nextCommit       commitSize // what the next commit makes durable
-	syncBytes        int64      // the most that a recent sync had of appends that bypassed the journal
-	journaledBytes   int64      // what has gone to the journal since the last sync
-	// uncheckedBytes is how much recovery would have to check. It may be too much after a
-	// truncation.
-	uncheckedBytes int64
-	flushTimer     *time.Timer
-	syncedChanged  chan struct{} // closed when synced changes; nil if nobody waits
+	queued          bool       // the log is in Disk.commit's queue, or will be after the current commit
+	committing      bool       // a commit is under way
+	inReportQueue   bool       // the log is in Disk.report's queue
+	unreported      bool       // durableEnd has grown, and Options.Durable was not called yet
+	sealedDirty     []*handle  // sealed segments that are not synced yet, oldest first
+	dirDirty        bool       // a segment's name is not durable, and no sync under way includes it
+	dirSyncing      bool       // a sync under way includes it
+	removalUnsynced bool       // segments before the first may come back after a crash
+	unsyncedCount   int64      // records since the last sync, for flush.messages
+	nextCommit      commitSize // what the next commit makes durable
+	syncBytes       int64      // the most that a recent sync had of appends that bypassed the journal
+	journaledBytes  int64      // what has gone to the journal since the last sync
+	flushTimer      *time.Timer
+	syncedChanged   chan struct{} // closed when synced changes; nil if nobody waits
 
 	eviction evictionState
 	appended appendRate
@@ -62,13 +57,6 @@ func (l *Log) DurableEnd() model.Offset {
 	return l.durableEnd
 }
 
-// RecoveryPoint returns the offset below which nothing needs to be checked after a crash.
-func (l *Log) RecoveryPoint() model.Offset {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.recoveryPoint
-}
-
 // publish makes written records readable, and has them synced: by the journal if they suit it and it has room, otherwise in
 // their segment.
 func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
@@ -82,7 +70,7 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 		l.noteBypassLocked(bytes, end, c)
 	}
 	l.noteAppended(bytes)
-	due := l.addUncheckedLocked(bytes)
+	due := l.saved.addUncheckedLocked(bytes)
 	s.size.Add(bytes)
 	l.end = end
 	commit, tell := !journaled || l.journaledBytes >= writeBehindBytes, false

@@ -167,7 +167,7 @@ func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
 	if damage := l.Damage(); len(damage) > 0 { // a repair compares how far the replicas are compacted
 		return nil, fmt.Errorf("clean %s: %w", l.tp, damage[0].Cause)
 	}
-	if err := l.checkpoint(); err != nil {
+	if err := l.saved.checkpoint(); err != nil {
 		return nil, err
 	}
 	l.maintenance.Lock()
@@ -188,7 +188,7 @@ func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
 	if n == 0 || !p.config.Compact || s.segments[n].base <= s.cleanedTo {
 		return nil, nil
 	}
-	if err := l.disk.writeRecoveryPoints(); err != nil {
+	if err := l.disk.writePoints(recoveryPointFile()); err != nil {
 		return nil, err
 	}
 	p.segments, p.end = s.segments[:n], s.segments[n].base

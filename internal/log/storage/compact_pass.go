@@ -57,10 +57,10 @@ func (p *cleanPass) run() error {
 	if p.wasTruncated() {
 		return ErrCleanStopped
 	}
-	l.manifest.incomplete = true
+	l.saved.incomplete = true
 	l.mu.Lock()
 	l.cleanedTo = min(p.newest.end, l.end)
-	due := l.queueCheckpointLocked() // which writes cleanedTo too
+	due := l.saved.queueCheckpointLocked() // which writes cleanedTo too
 	l.mu.Unlock()
 	if due {
 		l.disk.checkpointing.add(l)

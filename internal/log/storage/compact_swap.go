@@ -134,7 +134,7 @@ func (p *cleanPass) swap(group []*logSegment, w *cleanWriter) error {
 		return err
 	}
 	for _, s := range group { // after the swap, nothing would show that one of them was an old copy
-		if err := l.checkLastBatch(s); err != nil {
+		if err := l.saved.checkLastBatch(s); err != nil {
 			return errors.Join(err, w.discard())
 		}
 	}
@@ -148,7 +148,7 @@ func (p *cleanPass) swap(group []*logSegment, w *cleanWriter) error {
 // crash can no longer bring the group back. The caller holds cleaning and maintenance.
 func (l *Log) swapIn(w *cleanWriter, group []*logSegment, removedTo model.Offset, beforeRemoval func() error) error {
 	cleaned := w.s
-	if err := l.recordSwapping(group, cleaned, removedTo); err != nil {
+	if err := l.saved.recordSwapping(group, cleaned, removedTo); err != nil {
 		return err
 	}
 	if err := l.saveTombstoneRemoval(removedTo); err != nil {
@@ -172,7 +172,7 @@ func (l *Log) swapIn(w *cleanWriter, group []*logSegment, removedTo model.Offset
 		return l.disk.fail("swap cleaned segment", err)
 	}
 	cleaned.indexesSynced = true
-	if err := l.recordSealed(cleaned); err != nil {
+	if err := l.saved.recordSealed(cleaned); err != nil {
 		return err
 	}
 	return l.dropSnapshotsWithin(group)

@@ -154,6 +154,7 @@ func NewDisk(o DiskOptions) *Disk {
 	d.space.onLowSpace = o.OnLowSpace
 	d.remover.wake = make(chan struct{}, 1)
 	d.points.open = make(map[model.TopicPartition]*Log)
+	d.points.records = make(map[model.TopicPartition]*logRecord)
 	d.points.deleted = make(map[model.TopicPartition]uint64)
 	return d
 }

@@ -12,22 +12,19 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// checkpoints has the content of a data directory's three checkpoint files: recovery points, log start offsets and
-// cleaner offsets, together called a partition's points. Open logs supply theirs whenever the files are written;
-// those of other logs stay as they were read.
+// checkpoints has a record of each log in a log directory. Four files are derived from the records: the ledger, and Kafka's files of
+// recovery points, log start offsets and cleaner offsets. Open logs update theirs whenever a file is written; the others stay as they
+// were read.
 type checkpoints struct {
 	// write is held while the files are written, so that an older state cannot
 	// overwrite a newer one.
 	write sync.Mutex
 	mu    sync.Mutex // guards the rest; taken after write and before Log.mu
 
-	loaded   bool
-	open     map[model.TopicPartition]*Log
-	opened   atomic.Int64 // number of open logs, for callers without mu
-	recovery map[model.TopicPartition]model.Offset
-	start    map[model.TopicPartition]model.Offset
-	cleaned  map[model.TopicPartition]model.Offset
-	ledger   ledger // the fourth file, which is not Kafka's
+	loaded  bool
+	open    map[model.TopicPartition]*Log
+	opened  atomic.Int64 // number of open logs, for callers without mu
+	records map[model.TopicPartition]*logRecord
 
 	// deleted has the deleted partitions whose points may still be in the files, each with a sequence number. The
 	// files are not rewritten for every deletion, since there may be thousands at once.
@@ -41,34 +38,89 @@ type checkpoints struct {
 	inOrder bool
 }
 
-// savedPoints has what the files say about one partition.
-type savedPoints struct {
-	recovery, start, cleaned model.Offset
+// logRecord is what the files of a log directory say about one log. Its two parts may differ, since a crash can come between two files,
+// and release 0.4 keeps only Kafka's.
+type logRecord struct {
+	ledger ledgerEntry
+	kafka  savedPoints
+	listed bool // the file of recovery points names the log, even if its point is 0
 }
 
-// loadedPoints returns a partition's points, and reads the checkpoint files first if that was not
-// done. Broken files do not prevent a start: without a recovery point everything is checked, and
-// without a start the first segment's base is used.
-func (d *Disk) loadedPoints(tp model.TopicPartition) (saved savedPoints, err error) {
+// kafkaFile is one of Kafka's checkpoint files, with the field of savedPoints that it has.
+type kafkaFile struct {
+	name  string
+	point func(*savedPoints) *model.Offset
+}
+
+func recoveryPointFile() kafkaFile {
+	return kafkaFile{RecoveryPointCheckpoint, func(p *savedPoints) *model.Offset { return &p.Recovery }}
+}
+
+func logStartFile() kafkaFile {
+	return kafkaFile{LogStartCheckpoint, func(p *savedPoints) *model.Offset { return &p.Start }}
+}
+
+func cleanerFile() kafkaFile {
+	return kafkaFile{CleanerCheckpoint, func(p *savedPoints) *model.Offset { return &p.Cleaned }}
+}
+
+// formatLocked returns the content of the file.
+func (f kafkaFile) formatLocked(p *checkpoints) []byte {
+	offsets := make(map[model.TopicPartition]model.Offset)
+	for tp, r := range p.records {
+		if point := *f.point(&r.kafka); point > 0 || r.listed && f.name == RecoveryPointCheckpoint {
+			offsets[tp] = point
+		}
+	}
+	return formatOffsetCheckpoint(offsets)
+}
+
+// record returns what the files say about a log that is not open, and reads them first if that was not done.
+func (d *Disk) record(tp model.TopicPartition) (logRecord, error) {
 	p := &d.points
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.loaded {
-		if p.recovery, err = d.readPoints(RecoveryPointCheckpoint); err != nil {
-			return savedPoints{}, err
+		if err := d.loadRecordsLocked(); err != nil {
+			return logRecord{}, err
 		}
-		if p.start, err = d.readPoints(LogStartCheckpoint); err != nil {
-			return savedPoints{}, err
-		}
-		if p.cleaned, err = d.readPoints(CleanerCheckpoint); err != nil {
-			return savedPoints{}, err
-		}
-		if p.ledger, err = d.loadLedger(); err != nil {
-			return savedPoints{}, err
-		}
-		p.loaded = true
 	}
-	return savedPoints{p.recovery[tp], p.start[tp], p.cleaned[tp]}, nil
+	if r := p.records[tp]; r != nil {
+		return *r, nil
+	}
+	return logRecord{}, nil
+}
+
+// loadRecordsLocked reads the four files. Broken ones do not prevent a start: without a recovery point everything is checked, and
+// without a start the first segment's base is used.
+func (d *Disk) loadRecordsLocked() error {
+	p := &d.points
+	for _, f := range []kafkaFile{recoveryPointFile(), logStartFile(), cleanerFile()} {
+		offsets, err := d.readPoints(f.name)
+		if err != nil {
+			return err
+		}
+		for tp, offset := range offsets {
+			r := p.recordLocked(tp)
+			*f.point(&r.kafka), r.listed = offset, r.listed || f.name == RecoveryPointCheckpoint
+		}
+	}
+	entries, err := d.loadLedger()
+	for tp, entry := range entries {
+		p.recordLocked(tp).ledger = entry
+	}
+	p.loaded = err == nil
+	return err
+}
+
+// recordLocked returns a log's record, which it adds if there is none.
+func (p *checkpoints) recordLocked(tp model.TopicPartition) *logRecord {
+	r := p.records[tp]
+	if r == nil {
+		r = new(logRecord)
+		p.records[tp] = r
+	}
+	return r
 }
 
 func (d *Disk) readPoints(name string) (map[model.TopicPartition]model.Offset, error) {
@@ -104,18 +156,12 @@ func (d *Disk) unregister(l *Log, deleted bool) {
 		p.dropLocked(l.tp)
 		return
 	}
-	p.recovery[l.tp] = l.RecoveryPoint()
-	l.putStart(p.start)
-	l.putCleaned(p.cleaned)
-	l.putEntry(p.ledger)
+	l.saved.update(p.recordLocked(l.tp))
 }
 
 // dropLocked removes a partition's points from memory. The files still have them.
 func (p *checkpoints) dropLocked(tp model.TopicPartition) {
-	delete(p.recovery, tp)
-	delete(p.start, tp)
-	delete(p.cleaned, tp)
-	delete(p.ledger, tp)
+	delete(p.records, tp)
 	p.deletions++
 	p.deleted[tp] = p.deletions
 }
@@ -130,20 +176,14 @@ func (d *Disk) adopt(tp model.TopicPartition, saved savedPoints) error {
 
 // setPoints replaces the points of a log that is not open, in memory.
 func (d *Disk) setPoints(tp model.TopicPartition, saved savedPoints) error {
-	if _, err := d.loadedPoints(tp); err != nil {
+	if _, err := d.record(tp); err != nil {
 		return fmt.Errorf("adopt %s: %w", tp, err)
 	}
 	p := &d.points
 	p.mu.Lock()
 	p.dropLocked(tp)
 	delete(p.deleted, tp)
-	p.recovery[tp] = saved.recovery
-	if saved.start > 0 {
-		p.start[tp] = saved.start
-	}
-	if saved.cleaned > 0 {
-		p.cleaned[tp] = saved.cleaned
-	}
+	p.records[tp] = &logRecord{kafka: saved, listed: true}
 	p.mu.Unlock()
 	return nil
 }
@@ -153,13 +193,13 @@ func (d *Disk) setPoints(tp model.TopicPartition, saved savedPoints) error {
 // apply to the new one after a crash: records below its recovery point would be missing, which
 // counts as damage. For a new name it costs nothing.
 func (d *Disk) Forget(tp model.TopicPartition) error {
-	saved, err := d.loadedPoints(tp)
+	r, err := d.record(tp)
 	if err != nil {
 		return fmt.Errorf("forget %s: %w", tp, err)
 	}
 	p := &d.points
 	p.mu.Lock()
-	if saved != (savedPoints{}) || p.ledger[tp] != (ledgerEntry{}) {
+	if r.kafka != (savedPoints{}) || r.ledger != (ledgerEntry{}) {
 		p.dropLocked(tp)
 	}
 	_, inFiles := p.deleted[tp]
@@ -177,13 +217,13 @@ func (d *Disk) writeAll() error {
 	p.mu.Lock()
 	before := p.deletions
 	p.mu.Unlock()
-	if err := d.writeRecoveryPoints(); err != nil {
+	if err := d.writePoints(recoveryPointFile()); err != nil {
 		return err
 	}
 	if err := d.writeStarts(); err != nil {
 		return err
 	}
-	if err := d.writeCleaned(); err != nil {
+	if err := d.writePoints(cleanerFile()); err != nil {
 		return err
 	}
 	p.mu.Lock()
@@ -205,7 +245,7 @@ func (d *Disk) openLogs() []*Log {
 // Meanwhile Run does the same for logs that need it (serveCheckpoints).
 func (d *Disk) Checkpoint() error {
 	for _, l := range d.openLogs() {
-		if err := l.checkpoint(); err != nil {
+		if err := l.saved.checkpoint(); err != nil {
 			return err
 		}
 	}
@@ -221,47 +261,36 @@ func (d *Disk) Checkpoint() error {
 // It lowers the recovery points of all small logs too, which are as quick to check as to open. A node that rejoins
 // truncates thousands of logs one after the other, and this way the file is written only for the first.
 func (d *Disk) lowerRecoveryPoint(tp model.TopicPartition, to model.Offset) error {
-	p := &d.points
-	p.mu.Lock()
-	p.recovery[tp] = min(p.recovery[tp], to)
-	p.mu.Unlock()
-	lowered := make(map[*Log]model.Offset)
-	return d.writePoints(RecoveryPointCheckpoint, func(p *checkpoints) map[model.TopicPartition]model.Offset {
+	f, lowered := recoveryPointFile(), make(map[*Log]model.Offset)
+	d.lowerPoint(f, tp, to)
+	return d.writeCheckpointFile(f.name, func(p *checkpoints) []byte {
 		for tp, l := range p.open {
-			p.recovery[tp] = l.RecoveryPoint()
-			if start, small := l.isQuickToCheck(); small && start < p.recovery[tp] {
-				p.recovery[tp], lowered[l] = start, start
+			if start, small := l.saved.isQuickToCheck(); small && start < p.records[tp].kafka.Recovery {
+				p.records[tp].kafka.Recovery, lowered[l] = start, start
 			}
 		}
-		return p.recovery
+		return f.formatLocked(p)
 	}, func() {
 		for l, start := range lowered {
 			l.mu.Lock()
-			l.recoveryPoint = min(l.recoveryPoint, start)
+			l.saved.recoveryPoint = min(l.saved.recoveryPoint, start)
 			l.mu.Unlock()
 		}
 	})
 }
 
-// isQuickToCheck reports whether checking all of a log costs less than a checkpoint of it, and
-// where checking would begin.
-func (l *Log) isQuickToCheck() (from model.Offset, quickly bool) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if len(l.segments) != 1 || l.closed {
-		return 0, false
-	}
-	s := l.segments[0]
-	return s.base, s.size.Load() < l.disk.uncheckedBytesMax
+// lowerCleaned durably lowers the offset up to which a partition counts as compacted. It also works while the log is
+// still being opened.
+func (d *Disk) lowerCleaned(tp model.TopicPartition, to model.Offset) error {
+	d.lowerPoint(cleanerFile(), tp, to)
+	return d.writePoints(cleanerFile())
 }
 
-func (d *Disk) writeRecoveryPoints() error {
-	return d.writePoints(RecoveryPointCheckpoint, func(p *checkpoints) map[model.TopicPartition]model.Offset {
-		for tp, l := range p.open {
-			p.recovery[tp] = l.RecoveryPoint()
-		}
-		return p.recovery
-	}, nil)
+func (d *Disk) lowerPoint(f kafkaFile, tp model.TopicPartition, to model.Offset) {
+	d.points.mu.Lock()
+	defer d.points.mu.Unlock()
+	point := f.point(&d.points.recordLocked(tp).kafka)
+	*point = min(*point, to)
 }
 
 // writeStarts makes the logs' starts durable: in the ledger, and in Kafka's file.
@@ -269,42 +298,15 @@ func (d *Disk) writeStarts() error {
 	if err := d.writeLedger(); err != nil {
 		return err
 	}
-	return d.writePoints(LogStartCheckpoint, func(p *checkpoints) map[model.TopicPartition]model.Offset {
-		for _, l := range p.open {
-			l.putStart(p.start)
-		}
-		return p.start
-	}, nil)
+	return d.writePoints(logStartFile())
 }
 
-// lowerCleaned durably lowers the offset up to which a partition counts as compacted. It also works while the log is
-// still being opened.
-func (d *Disk) lowerCleaned(tp model.TopicPartition, to model.Offset) error {
-	p := &d.points
-	p.mu.Lock()
-	if p.cleaned[tp] > to {
-		p.cleaned[tp] = to
-	}
-	p.mu.Unlock()
-	return d.writeCleaned()
+func (d *Disk) writePoints(f kafkaFile) error {
+	return d.writeCheckpointFile(f.name, f.formatLocked, nil)
 }
 
-func (d *Disk) writeCleaned() error {
-	return d.writePoints(CleanerCheckpoint, func(p *checkpoints) map[model.TopicPartition]model.Offset {
-		for _, l := range p.open {
-			l.putCleaned(p.cleaned)
-		}
-		return p.cleaned
-	}, nil)
-}
-
-// writePoints writes one of the files. written, if not nil, is called when that is durable, and
-// before the file is written again.
-func (d *Disk) writePoints(name string, collect func(*checkpoints) map[model.TopicPartition]model.Offset, written func()) error {
-	return d.writeCheckpointFile(name, func(p *checkpoints) []byte { return formatOffsetCheckpoint(collect(p)) }, written)
-}
-
-// writeCheckpointFile is writePoints for any content.
+// writeCheckpointFile updates the records of the open logs, and writes one of the files. written, if not nil, is called when that is
+// durable, and before any of them is written again.
 func (d *Disk) writeCheckpointFile(name string, content func(*checkpoints) []byte, written func()) error {
 	p := &d.points
 	p.write.Lock()
@@ -313,6 +315,9 @@ func (d *Disk) writeCheckpointFile(name string, content func(*checkpoints) []byt
 	if !p.loaded { // no log was ever opened: the files are still right
 		p.mu.Unlock()
 		return nil
+	}
+	for tp, l := range p.open {
+		l.saved.update(p.recordLocked(tp))
 	}
 	data := content(p)
 	p.mu.Unlock()
@@ -335,32 +340,4 @@ func (d *Disk) WriteFile(name string, data []byte) error {
 		return d.fail("write "+name, err)
 	}
 	return nil
-}
-
-// putStart puts the log start offset into the entries of the log-start checkpoint, unless the first segment's name
-// already gives it. That name is not enough while it may be lost in a crash, or while removed segments may come back.
-//
-// It is called for all open logs whenever the file is written, so possibly in the middle of another goroutine's
-// change to this log. Therefore each of the three flags stays set until the directory's sync has returned, not only
-// until it was requested, and dropOldest sets removalUnsynced together with the new first segment.
-func (l *Log) putStart(starts map[model.TopicPartition]model.Offset) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	unsynced := l.dirDirty || l.dirSyncing || l.removalUnsynced
-	if len(l.segments) > 0 && l.start > l.segments[0].base || l.start > 0 && unsynced {
-		starts[l.tp] = l.start
-	} else {
-		delete(starts, l.tp)
-	}
-}
-
-// putCleaned puts the offset up to which the log is compacted into the entries of the cleaner checkpoint.
-func (l *Log) putCleaned(cleaned map[model.TopicPartition]model.Offset) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if l.cleanedTo > 0 {
-		cleaned[l.tp] = l.cleanedTo
-	} else {
-		delete(cleaned, l.tp)
-	}
 }

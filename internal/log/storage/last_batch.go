@@ -72,12 +72,12 @@ func (l *Log) findLastBatch(s *logSegment) {
 
 // checkLastBatch returns a *CorruptError if a segment's file lacks the last batch that the manifest has for it. The caller holds
 // maintenance.
-func (l *Log) checkLastBatch(s *logSegment) error {
-	want := l.manifest.find(s.base)
+func (st *savedState) checkLastBatch(s *logSegment) error {
+	want := st.manifest.find(s.base)
 	if want == nil || !want.Last.known() || want.State == segmentSwapping {
 		return nil
 	}
-	found, err := readBatchID(l.fs, s, want.Last.Position)
+	found, err := readBatchID(st.log.fs, s, want.Last.Position)
 	if err != nil || found == want.Last {
 		return err
 	}

@@ -19,9 +19,9 @@ import (
 type ledger map[model.TopicPartition]ledgerEntry
 
 type ledgerEntry struct {
-	Revision                 int64 // of the log's manifest; 0 if only Replayed is known
-	Start, Recovery, Cleaned model.Offset
-	Synced                   model.Offset
+	Revision int64 // of the log's manifest; 0 if only Replayed is known
+	savedPoints
+	Synced model.Offset
 	// Replayed is how far the journal has shown the log to be durable, and ReplayedAt when that was, as a revision.
 	Replayed   model.Offset
 	ReplayedAt int64
@@ -69,40 +69,23 @@ func (d *Disk) loadLedger() (ledger, error) {
 	return make(ledger), nil
 }
 
-// ledgerEntry returns what the ledger has about a log that is not open. The points are loaded.
-func (d *Disk) ledgerEntry(tp model.TopicPartition) ledgerEntry {
-	d.points.mu.Lock()
-	defer d.points.mu.Unlock()
-	return d.points.ledger[tp]
-}
-
-// putEntry puts the log's state into the ledger, unless it is being truncated.
-func (l *Log) putEntry(g ledger) {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if !l.cutting {
-		g[l.tp] = ledgerEntry{Revision: l.revision, Start: l.start, Recovery: l.recoveryPoint, Cleaned: l.cleanedTo, Synced: l.synced}
-	}
-}
-
 // recordReplayed puts into the ledger how far the journal has shown logs to be durable, by the names of their directories. No log is
 // open. A full disk has to start without the file.
 func (d *Disk) recordReplayed(ends map[string]model.Offset) error {
 	if len(ends) == 0 {
 		return nil
 	}
-	if _, err := d.loadedPoints(model.TopicPartition{}); err != nil {
+	if _, err := d.record(model.TopicPartition{}); err != nil {
 		return err
 	}
 	p := &d.points
 	p.mu.Lock()
 	for name, end := range ends {
 		tp, _ := ParsePartitionDir(name)
-		e := p.ledger[tp]
+		e := &p.recordLocked(tp).ledger
 		e.Replayed, e.ReplayedAt = end, max(time.Now().UnixNano(), e.Revision, e.ReplayedAt)
-		p.ledger[tp] = e
 	}
-	data := p.ledger.encode()
+	data := p.ledgerLocked().encode()
 	p.mu.Unlock()
 	if err := vfs.WriteFileAtomically(d.fs, filepath.Join(d.dir, LedgerCheckpoint), data); !vfs.IsNoSpace(err) {
 		return err
@@ -111,10 +94,15 @@ func (d *Disk) recordReplayed(ends map[string]model.Offset) error {
 }
 
 func (d *Disk) writeLedger() error {
-	return d.writeCheckpointFile(LedgerCheckpoint, func(p *checkpoints) []byte {
-		for _, l := range p.open {
-			l.putEntry(p.ledger)
+	return d.writeCheckpointFile(LedgerCheckpoint, func(p *checkpoints) []byte { return p.ledgerLocked().encode() }, nil)
+}
+
+func (p *checkpoints) ledgerLocked() ledger {
+	g := make(ledger, len(p.records))
+	for tp, r := range p.records {
+		if r.ledger != (ledgerEntry{}) {
+			g[tp] = r.ledger
 		}
-		return p.ledger.encode()
-	}, nil)
+	}
+	return g
 }

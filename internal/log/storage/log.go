@@ -33,13 +33,9 @@ type Log struct {
 	// be appended anyway, and when open files are short (WriteFiles). Readers do not need it.
 	write struct {
 		sync.Mutex
-		producers *producerTable
-		snapshots []model.Offset // offsets of the producer snapshots on disk, ascending
-		// checkpointing is the offset whose snapshot a checkpoint is about to write, or 0.
-		checkpointing model.Offset
-		epochsDirty   bool // epochs have changed since their file was written
-		// raising is the number of callers that have raised the start offset and wait until that is durable.
-		raising     int
+		producers   *producerTable
+		snapshots   []model.Offset // offsets of the producer snapshots on disk, ascending
+		epochsDirty bool           // epochs have changed since their file was written
 		ahead       aheadState
 		place       placeState
 		reservedTo  int64       // with preallocate, the active segment has disk space up to here
@@ -51,17 +47,16 @@ type Log struct {
 	// during a sync.
 	maintenance sync.Mutex
 	stableCache stableAtCache // guarded by maintenance
-	manifest    manifestState // likewise
 
 	// cleaning is held during a pass of the cleaner, so that there is one at a time. Order:
 	// cleaning, maintenance, write, syncing, mu.
-	cleaning   sync.Mutex
-	stopping   atomic.Bool // the log is being closed: the cleaner has to stop
-	rollQueued atomic.Bool // the log is in Disk.rolled
+	cleaning sync.Mutex
+	stopping atomic.Bool // the log is being closed: the cleaner has to stop
 
 	isFollower atomic.Bool  // the last records came from a leader, and this node was not elected since
 	lastRead   atomic.Int64 // time of the last read by a client; Unix nanoseconds
 
+	saved      savedState
 	removal    tombstoneRemoval
 	entries    journalEntries
 	activeFile activeFileState
@@ -92,8 +87,6 @@ type published struct {
 	truncations      uint64       // counts truncations, which abort a pass of the cleaner
 	unstable         unstableTxns // what holds back the last stable offset
 	closed           bool
-	revision         int64 // of the manifest
-	cutting          bool  // the log is being truncated or started over: between beginCut and endCut
 }
 
 // config returns the settings in force.

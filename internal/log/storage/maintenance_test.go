@@ -16,7 +16,7 @@ import (
 // maintenanceOperations returns the operations that work on sealed segments and checkpoint files.
 func maintenanceOperations(b *fixture) map[string]func() error {
 	return map[string]func() error{
-		"checkpoint": b.log.checkpoint,
+		"checkpoint": b.log.saved.checkpoint,
 		"retention": func() error {
 			kept, err := b.log.Retain(testNow, b.log.SyncedEnd())
 			if err == nil && kept.Segments == 0 {
@@ -107,7 +107,7 @@ func TestAnAppendIsAcknowledgedWhileAClosedSegmentHangs(t *testing.T) {
 	defer stop()
 	ran, done := make(chan error, 1), make(chan error, 1)
 	go func() { ran <- b.disk.Run(ctx) }()
-	go func() { done <- b.log.checkpoint() }()
+	go func() { done <- b.log.saved.checkpoint() }()
 	t.Log("hangs:", <-hangs)
 	a := b.append(1)
 	b.must(b.log.Flush(ctx))

@@ -11,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// manifest says what a log's directory has to contain: everything below End, as the last checkpoint made it durable. Open compares
+// manifest says what a log's directory has to contain: everything below its recovery point, as the last checkpoint made it durable. Open compares
 // the files with it (recover_expected.go). docs/internals/format.md has the layout.
 //
 // Invariant: whatever a crash leaves has at least what the file lists. So the file is written after files have grown, and before
@@ -31,10 +31,9 @@ type manifestHead struct {
 	// Cut is the revision at which the log was last created or truncated. What the ledger knew before is void.
 	Cut int64
 
-	Start, End        model.Offset // End is the recovery point
-	Cleaned           model.Offset
+	savedPoints
 	TombstonesRemoved model.Offset
-	Snapshot          fileSum // of the producer snapshot at End
+	Snapshot          fileSum // of the producer snapshot at Recovery
 }
 
 // segmentRecord describes a segment. Unless it is sealed, its files may have grown since.
@@ -99,7 +98,7 @@ func (m *manifest) endOf(i int) model.Offset {
 	if i+1 < len(m.segments) {
 		return m.segments[i+1].Base
 	}
-	return max(m.End, m.segments[i].Base)
+	return max(m.Recovery, m.segments[i].Base)
 }
 
 const manifestMagic = "CMAN\x00\x00\x00\x02"

@@ -17,7 +17,7 @@ import (
 
 func sampleManifest() *manifest {
 	return &manifest{
-		manifestHead{Revision: 1, Cut: 2, Start: 3, End: 4, Cleaned: 5, TombstonesRemoved: 6, Snapshot: fileSum{7, 8}},
+		manifestHead{Revision: 1, Cut: 2, savedPoints: savedPoints{3, 4, 5}, TombstonesRemoved: 6, Snapshot: fileSum{7, 8}},
 		[]segmentRecord{{
 			Base: 1, Bytes: 2, State: segmentSealed, Last: batchID{9, 10, 11, 12}, Newest: segment.TimeEntry{Timestamp: 3, Offset: 4},
 			Offsets: fileSum{5, 6}, Times: fileSum{7, 8}, Aborted: unknownSum(), Gaps: []gapSum{{1, 13, 14}},
@@ -87,21 +87,21 @@ func TestAManifestIsComparedWithTheLedger(t *testing.T) {
 		t.Helper()
 		var entry ledgerEntry
 		if revision > 0 {
-			entry = ledgerEntry{Revision: revision, Recovery: 60, Start: 6, Cleaned: 16, Synced: 70, Replayed: 80, ReplayedAt: replayedAt}
+			entry = ledgerEntry{Revision: revision, savedPoints: savedPoints{6, 60, 16}, Synced: 70, Replayed: 80, ReplayedAt: replayedAt}
 		}
-		e := decideExpectation(m, entry, savedPoints{40, 4, 14})
+		e := decideExpectation(m, entry, savedPoints{4, 40, 14})
 		if (e.manifest != nil) != current || e.savedPoints != points || e.durable != durable {
 			t.Errorf("got %+v", e)
 		}
 	}
-	m := &manifest{manifestHead: manifestHead{Revision: 20, Cut: 10, End: 50, Start: 5, Cleaned: 15}}
-	f(m, 0, 0, true, savedPoints{50, 5, 15}, 0)     // no ledger
-	f(m, 20, 0, true, savedPoints{50, 6, 16}, 70)   // the ledger knows more
-	f(m, 10, 10, true, savedPoints{50, 6, 16}, 80)  // and so did the journal
-	f(m, 9, 9, true, savedPoints{50, 5, 15}, 0)     // a truncation has voided both
-	f(m, 21, 21, false, savedPoints{60, 6, 15}, 80) // the manifest is an old copy
-	f(nil, 9, 9, false, savedPoints{60, 6, 16}, 80) // it is damaged
-	f(nil, 0, 0, false, savedPoints{40, 4, 14}, 0)  // and there is no ledger
+	m := &manifest{manifestHead: manifestHead{Revision: 20, Cut: 10, savedPoints: savedPoints{5, 50, 15}}}
+	f(m, 0, 0, true, savedPoints{5, 50, 15}, 0)     // no ledger
+	f(m, 20, 0, true, savedPoints{6, 50, 16}, 70)   // the ledger knows more
+	f(m, 10, 10, true, savedPoints{6, 50, 16}, 80)  // and so did the journal
+	f(m, 9, 9, true, savedPoints{5, 50, 15}, 0)     // a truncation has voided both
+	f(m, 21, 21, false, savedPoints{6, 60, 15}, 80) // the manifest is an old copy
+	f(nil, 9, 9, false, savedPoints{6, 60, 16}, 80) // it is damaged
+	f(nil, 0, 0, false, savedPoints{4, 40, 14}, 0)  // and there is no ledger
 }
 
 func TestAManifestIsComparedWithTheSegments(t *testing.T) {

@@ -14,13 +14,6 @@ import (
 
 // This file has every change of a log's manifest. All callers hold maintenance, or are recovery.
 
-// manifestState is a log's manifest in memory. Log.maintenance guards it.
-type manifestState struct {
-	manifest
-	// incomplete is set if the next checkpoint has something to add although no record was appended.
-	incomplete bool
-}
-
 // segmentSums has the checksums of a segment's index files, as far as they were computed.
 type segmentSums struct{ offsets, times, aborted fileSum }
 
@@ -46,10 +39,10 @@ func (s *logSegment) lastingSizes() segmentSizes {
 // describe returns the record of a segment whose files are written up to these sizes. It reads back what was added since the last call.
 //
 // An index that was removed or shortened under the running node is recorded with a checksum that it cannot match, and so is rebuilt.
-func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID, gaps []gapSum) (segmentRecord, error) {
+func (st *savedState) describe(s *logSegment, sizes segmentSizes, last batchID, gaps []gapSum) (segmentRecord, error) {
 	var failures []error
 	extend := func(sum *fileSum, path string, size int64) fileSum {
-		next, err := sum.extend(l.fs, path, size)
+		next, err := sum.extend(st.log.fs, path, size)
 		*sum = next
 		if !isNotExist(err) && !errors.Is(err, io.EOF) {
 			failures = append(failures, err)
@@ -63,18 +56,18 @@ func (l *Log) describe(s *logSegment, sizes segmentSizes, last batchID, gaps []g
 }
 
 // describeSealed returns the record of a sealed segment, which is made once.
-func (l *Log) describeSealed(s *logSegment) (segmentRecord, error) {
+func (st *savedState) describeSealed(s *logSegment) (segmentRecord, error) {
 	if s.record != nil {
 		s.record.Last, s.record.Gaps = s.last, s.gaps.all() // they may have been found since
 		return *s.record, nil
 	}
-	record, err := l.describe(s, s.sizes(), s.last, s.gaps.all())
+	record, err := st.describe(s, s.sizes(), s.last, s.gaps.all())
 	if err != nil {
 		return record, err
 	}
 	record.Newest = s.times.last
 	if record.Newest.Timestamp == model.NoTimestamp { // not known, or there is no entry
-		if record.Newest, err = s.times.newest(&l.disk.handles); err != nil {
+		if record.Newest, err = s.times.newest(&st.log.disk.handles); err != nil {
 			return record, err
 		}
 	}
@@ -83,9 +76,10 @@ func (l *Log) describeSealed(s *logSegment) (segmentRecord, error) {
 }
 
 // recordCheckpoint writes the manifest of a checkpoint, all of which is durable.
-func (l *Log) recordCheckpoint(c *checkpointState) error {
-	m := manifest{manifestHead: l.manifest.manifestHead, epochs: c.epochs, segments: make([]segmentRecord, len(c.segments))}
-	m.End, m.Snapshot = c.end, sumOf(c.producers)
+func (st *savedState) recordCheckpoint(c *checkpointState) error {
+	l := st.log
+	m := manifest{manifestHead: st.manifest.manifestHead, epochs: c.epochs, segments: make([]segmentRecord, len(c.segments))}
+	m.Recovery, m.Snapshot = c.end, sumOf(c.producers)
 	m.Start, m.Cleaned, m.TombstonesRemoved = c.start, c.cleaned, model.Offset(l.removal.saved.Load())
 	for i, s := range c.segments {
 		var err error
@@ -93,52 +87,52 @@ func (l *Log) recordCheckpoint(c *checkpointState) error {
 			if l.config().Compact { // other logs seldom rewrite a segment, and can wait for the background check
 				l.findLastBatch(s)
 			}
-			m.segments[i], err = l.describeSealed(s)
+			m.segments[i], err = st.describeSealed(s)
 		} else {
-			m.segments[i], err = l.describe(s, c.activeSizes, c.activeLast, c.activeGaps)
+			m.segments[i], err = st.describe(s, c.activeSizes, c.activeLast, c.activeGaps)
 		}
 		if err != nil {
 			return l.disk.fail("read the indexes of "+s.logPath, err)
 		}
 	}
-	if !l.manifest.incomplete && bytes.Equal(m.encode(), l.manifest.encode()) {
+	if !st.incomplete && bytes.Equal(m.encode(), st.manifest.encode()) {
 		return nil
 	}
-	l.manifest.incomplete = false
-	return l.writeManifest(m)
+	st.incomplete = false
+	return st.writeManifest(m)
 }
 
 // recordRemovalBelow takes the segments before first out of the manifest. The one at first is durable.
-func (l *Log) recordRemovalBelow(first model.Offset) error {
-	m := l.manifest.manifest
+func (st *savedState) recordRemovalBelow(first model.Offset) error {
+	m := st.manifest
 	m.Start, m.segments = max(m.Start, first), m.segments[m.countBelow(first):]
 	if len(m.segments) == 0 {
 		m.segments = []segmentRecord{bareRecord(first, 0)}
 	}
-	return l.writeManifest(m)
+	return st.writeManifest(m)
 }
 
 // recordSwapping lets either a group of segments or its cleaned segment be found. The ledger follows, since an older manifest
 // must not be believed from now on.
-func (l *Log) recordSwapping(group []*logSegment, cleaned *logSegment, tombstonesRemoved model.Offset) error {
+func (st *savedState) recordSwapping(group []*logSegment, cleaned *logSegment, tombstonesRemoved model.Offset) error {
 	record := bareRecord(group[0].base, 0)
 	record.State, record.Last = segmentSwapping, cleaned.last
-	m := l.manifest.replaced(record, group[len(group)-1].base)
+	m := st.manifest.replaced(record, group[len(group)-1].base)
 	m.TombstonesRemoved = max(m.TombstonesRemoved, tombstonesRemoved)
-	if err := l.writeManifest(m); err != nil {
+	if err := st.writeManifest(m); err != nil {
 		return err
 	}
-	return l.disk.writeLedger()
+	return st.log.disk.writeLedger()
 }
 
 // recordSealed replaces the record of a sealed segment whose files are new, and durable.
-func (l *Log) recordSealed(s *logSegment) error {
+func (st *savedState) recordSealed(s *logSegment) error {
 	s.record, s.sums = nil, segmentSums{}
-	record, err := l.describeSealed(s)
+	record, err := st.describeSealed(s)
 	if err != nil {
-		return l.disk.fail("read the indexes of "+s.logPath, err)
+		return st.log.disk.fail("read the indexes of "+s.logPath, err)
 	}
-	return l.writeManifest(l.manifest.replaced(record, s.base))
+	return st.writeManifest(st.manifest.replaced(record, s.base))
 }
 
 // replaced returns a copy in which one record stands for those from its base up to and including last.
@@ -150,55 +144,56 @@ func (m *manifest) replaced(record segmentRecord, last model.Offset) manifest {
 
 // recordTruncation takes what is behind a cut in the segment at base out of the manifest. The caller calls endCut when the log
 // is truncated.
-func (l *Log) recordTruncation(base model.Offset, cut logCut) error {
-	m := l.manifest.manifest
-	if cut.end < m.End {
-		m.End, m.Snapshot = cut.end, unknownSum()
+func (st *savedState) recordTruncation(base model.Offset, cut logCut) error {
+	m := st.manifest
+	if cut.end < m.Recovery {
+		m.Recovery, m.Snapshot = cut.end, unknownSum()
 		m.segments = append(slices.Clone(m.segments[:m.countBelow(base)]), bareRecord(base, cut.position))
-		l.manifest.incomplete = true
+		st.incomplete = true
 	}
 	m.epochs, _ = m.epochs.truncateEnd(cut.end)
-	m.Start, m.Cleaned, m.TombstonesRemoved = min(l.start, cut.end), min(l.cleanedTo, cut.end), min(m.TombstonesRemoved, cut.end)
-	return l.beginCut(m)
+	m.Start, m.Cleaned, m.TombstonesRemoved = min(st.log.start, cut.end), min(st.log.cleanedTo, cut.end), min(m.TombstonesRemoved, cut.end)
+	return st.beginCut(m)
 }
 
 // emptyManifest returns a manifest that expects no file.
 func emptyManifest(start, end model.Offset) manifest {
-	return manifest{manifestHead: manifestHead{Start: start, End: end, Snapshot: unknownSum()}}
+	return manifest{manifestHead: manifestHead{savedPoints: savedPoints{Start: start, Recovery: end}, Snapshot: unknownSum()}}
 }
 
 // beginCut writes a manifest that voids what the ledger knows of the log. The ledger learns nothing new until endCut.
-func (l *Log) beginCut(m manifest) error {
-	l.mu.Lock()
-	l.cutting = true
-	l.mu.Unlock()
-	m.Cut = l.nextRevision()
-	return l.writeManifest(m)
+func (st *savedState) beginCut(m manifest) error {
+	st.log.mu.Lock()
+	st.cutting = true
+	st.log.mu.Unlock()
+	m.Cut = st.nextRevision()
+	return st.writeManifest(m)
 }
 
-func (l *Log) endCut() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.cutting = false
+func (st *savedState) endCut() {
+	st.log.mu.Lock()
+	defer st.log.mu.Unlock()
+	st.cutting = false
 }
 
-func (l *Log) nextRevision() int64 { return revisionAfter(l.manifest.Revision) }
+func (st *savedState) nextRevision() int64 { return revisionAfter(st.manifest.Revision) }
 
 func revisionAfter(revision int64) int64 { return max(revision+1, time.Now().UnixNano()) }
 
 // writeManifest durably replaces the manifest.
-func (l *Log) writeManifest(m manifest) error {
-	m.Revision = max(l.nextRevision(), m.Cut)
+func (st *savedState) writeManifest(m manifest) error {
+	l := st.log
+	m.Revision = max(st.nextRevision(), m.Cut)
 	if err := vfs.WriteFileAtomically(l.fs, l.path(ManifestFile), m.encode()); err != nil {
 		return l.disk.fail("write "+l.path(ManifestFile), err)
 	}
-	l.setManifest(m)
+	st.setManifest(m)
 	return nil
 }
 
-func (l *Log) setManifest(m manifest) {
-	l.manifest.manifest = m
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.revision = m.Revision
+func (st *savedState) setManifest(m manifest) {
+	st.manifest = m
+	st.log.mu.Lock()
+	defer st.log.mu.Unlock()
+	st.revision = m.Revision
 }

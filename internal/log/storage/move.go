@@ -338,7 +338,7 @@ const indexBytesMax = 1 << 31
 
 // Checkpoint makes a checkpoint of the log, so that Finish has little left to sync while nobody may
 // append.
-func (m *Move) Checkpoint() error { return m.log.checkpoint() }
+func (m *Move) Checkpoint() error { return m.log.saved.checkpoint() }
 
 // HoldCleaner keeps the cleaner away from the log until release is called. It waits for a pass in progress, which
 // Finish must not do while appends are blocked.
@@ -365,7 +365,7 @@ func (m *Move) Finish(durable func(model.Offset), replaced func(*Log)) error {
 	if err := l.active().seal(l.fs); err != nil {
 		return l.disk.fail("write index of "+l.active().logPath, err)
 	}
-	if err := l.checkpointLocked(); err != nil {
+	if err := l.saved.checkpointLocked(); err != nil {
 		return err
 	}
 	if err := l.leaveJournal(); err != nil { // the log may move back
@@ -377,9 +377,9 @@ func (m *Move) Finish(durable func(model.Offset), replaced func(*Log)) error {
 	if err := m.to.CheckNameFree(l.tp); err != nil {
 		return fmt.Errorf("move %s: %w", l.tp, err)
 	}
-	saved := savedPoints{recovery: l.end, cleaned: l.cleanedTo}
+	saved := savedPoints{Recovery: l.end, Cleaned: l.cleanedTo}
 	if l.start > l.segments[0].base {
-		saved.start = l.start
+		saved.Start = l.start
 	}
 	if err := m.to.adopt(l.tp, saved); err != nil {
 		return err

@@ -24,6 +24,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		fs: o.FS, disk: o.Disk, dir: o.Dir, name: filepath.Base(o.Dir), tp: o.TopicPartition, logger: o.Logger,
 		durable: o.Durable, reported: o.Reported,
 	}
+	l.saved.log = l
 	if l.reported == nil {
 		l.reported = func() {}
 	}
@@ -61,17 +62,17 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		return nil, r.found, err
 	}
 	if r.mended {
-		l.manifest.incomplete = true
-		if err := l.checkpoint(); err != nil {
+		l.saved.incomplete = true
+		if err := l.saved.checkpoint(); err != nil {
 			l.markClosed(false)
 			return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
 		}
 	}
 	l.countProducers()
-	if l.manifest.incomplete {
-		l.queueCheckpoint()
+	if l.saved.incomplete {
+		l.saved.queueCheckpoint()
 	}
-	l.addUnchecked(r.found.BytesChecked) // otherwise the next crash would have all of it checked again
+	l.saved.addUnchecked(r.found.BytesChecked) // otherwise the next crash would have all of it checked again
 	r.found.Took = time.Since(r.started)
 	r.report()
 	l.keepOrCloseActiveFile()
@@ -120,9 +121,9 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 		r.forgetExpectation()
 	}
 	l.write.snapshots, r.snapshots = found.snapshots, slices.Clone(found.snapshots)
-	r.point = e.recovery
+	r.point = e.Recovery
 	if len(found.segments) == 0 {
-		return r.create(max(e.start, startIfNew))
+		return r.create(max(e.Start, startIfNew))
 	}
 	r.cleanShutdown = clean && e.isAsClosed(found)
 	if err := r.loadFiles(found); err != nil {
@@ -131,7 +132,7 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 	if err := r.load(); err != nil {
 		return err
 	}
-	l.cleanedTo = e.cleaned
+	l.cleanedTo = e.Cleaned
 	if !r.cleanShutdown {
 		l.compactedAtCrash = l.CompactedTo()
 	}
@@ -165,7 +166,7 @@ func (r *recovery) loadFiles(found *dirListing) error {
 		l.segments = append(l.segments, s)
 	}
 	r.noteFaulty()
-	l.start = max(r.expected.start, found.segments[0])
+	l.start = max(r.expected.Start, found.segments[0])
 	if err := r.loadEpochs(); err != nil {
 		return err
 	}
@@ -211,7 +212,7 @@ func (r *recovery) create(start model.Offset) error {
 		return r.failed("create segment", err)
 	}
 	l.segments = []*logSegment{s}
-	l.start, l.end, l.synced, l.durableEnd, l.recoveryPoint = start, start, start, start, start
+	l.start, l.end, l.synced, l.durableEnd, l.saved.recoveryPoint = start, start, start, start, start
 	l.dirDirty = true // durable with the first records
 	if err := l.dropAllSnapshots(); err != nil {
 		return err

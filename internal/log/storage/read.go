@@ -31,7 +31,7 @@ func (l *Log) view() view {
 
 func (l *Log) viewLocked() view {
 	v := view{segments: l.segments, start: l.start, end: l.end, generation: l.generation, closed: l.closed}
-	if !l.cutting {
+	if !l.saved.cutting {
 		v.epochs = l.epochs
 	}
 	s := l.active()

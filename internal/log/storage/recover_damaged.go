@@ -86,7 +86,7 @@ func (d *Disk) SetDamagedEndAside(tp model.TopicPartition, cause error) (aside s
 	}
 	m := *e.manifest
 	kept := m.countSound(cause)
-	if kept == 0 || m.segments[kept].Base <= e.start {
+	if kept == 0 || m.segments[kept].Base <= e.Start {
 		return "", false, nil
 	}
 	end := m.segments[kept].Base
@@ -97,7 +97,7 @@ func (d *Disk) SetDamagedEndAside(tp model.TopicPartition, cause error) (aside s
 		}
 	}
 	slices.Sort(paths)
-	m.Start, m.End, m.Snapshot = e.start, end, unknownSum()
+	m.Start, m.Recovery, m.Snapshot = e.Start, end, unknownSum()
 	m.segments = append(m.segments[:kept], bareRecord(end, 0))
 	m.epochs, _ = m.epochs.truncateEnd(end)
 	m.Cleaned, m.TombstonesRemoved = min(m.Cleaned, end), min(m.TombstonesRemoved, end)

@@ -74,9 +74,9 @@ func (r *recovery) outdatedIndexes() map[*logSegment]indexFaults {
 	if old == nil {
 		return nil
 	}
-	r.replayFrom = min(r.replayFrom, max(old.End, segments[0].base))
+	r.replayFrom = min(r.replayFrom, max(old.Recovery, segments[0].base))
 	all := make(map[*logSegment]indexFaults)
-	for _, s := range segments[segmentFor(segments, max(old.End-1, segments[0].base)):] {
+	for _, s := range segments[segmentFor(segments, max(old.Recovery-1, segments[0].base)):] {
 		all[s] = indexFaults{positions: true, aborted: true}
 	}
 	return all
@@ -125,16 +125,16 @@ func (r *recovery) checkSnapshots() error {
 		return nil
 	}
 	wrong := false
-	if m.Snapshot.known() && m.End >= l.start {
-		data, err := readFile(l.fs, l.snapshotPath(m.End))
+	if m.Snapshot.known() && m.Recovery >= l.start {
+		data, err := readFile(l.fs, l.snapshotPath(m.Recovery))
 		if err != nil && !isNotExist(err) && !isCorrupt(err) {
 			return err
 		}
 		// A crash in the next checkpoint at the same offset may have left a newer one, which alone knows the producers of an empty log.
-		wrong = sumOf(data) != m.Snapshot && m.End > l.start
-		l.manifest.incomplete = l.manifest.incomplete || wrong
+		wrong = sumOf(data) != m.Snapshot && m.Recovery > l.start
+		l.saved.incomplete = l.saved.incomplete || wrong
 	}
-	if err := l.dropSnapshots(func(at model.Offset) bool { return wrong && at == m.End || r.cleanShutdown && at > m.End }); err != nil {
+	if err := l.dropSnapshots(func(at model.Offset) bool { return wrong && at == m.Recovery || r.cleanShutdown && at > m.Recovery }); err != nil {
 		return r.failed("drop producer snapshots", err)
 	}
 	return nil
@@ -147,7 +147,7 @@ func (r *recovery) takeRecordedEpochs(m *manifest, fileErr error) {
 	if inFile, _ := r.epochs.truncateStart(r.log.start); fileErr == nil && slices.Equal(inFile, recorded) {
 		return
 	}
-	r.epochs, _ = m.epochs.truncateEnd(m.End)
+	r.epochs, _ = m.epochs.truncateEnd(m.Recovery)
 	r.epochsDiffer = len(m.epochs) > 0 || !isNotExist(fileErr)
 }
 

@@ -18,6 +18,7 @@ import (
 //	missing                    Kafka's checkpoint files: release 0.4 may have changed the log, and keeps only those
 type expectation struct {
 	savedPoints
+	ledger   ledgerEntry  // as it is in the file
 	manifest *manifest    // nil unless it is current
 	outdated *manifest    // nil unless it is an old copy; the directory's other files may then be as old
 	hasFile  bool         // there is a manifest of any kind
@@ -27,15 +28,15 @@ type expectation struct {
 
 // expectation reads what the log in a directory should have. It changes nothing.
 func (d *Disk) expectation(tp model.TopicPartition, dir string) (expectation, error) {
-	saved, err := d.loadedPoints(tp)
+	record, err := d.record(tp)
 	if err != nil {
 		return expectation{}, err
 	}
-	entry := d.ledgerEntry(tp)
+	entry, saved := record.ledger, record.kafka
 	m, err := readManifest(d.fs, filepath.Join(dir, ManifestFile))
 	switch {
 	case isNotExist(err):
-		return expectation{savedPoints: saved, revision: max(entry.Revision, entry.ReplayedAt)}, nil
+		return expectation{savedPoints: saved, ledger: entry, revision: max(entry.Revision, entry.ReplayedAt)}, nil
 	case err != nil && !isCorrupt(err):
 		return expectation{}, err
 	}
@@ -44,16 +45,16 @@ func (d *Disk) expectation(tp model.TopicPartition, dir string) (expectation, er
 
 // decideExpectation combines the witnesses of a log that has a manifest file. m is nil if that cannot be read.
 func decideExpectation(m *manifest, entry ledgerEntry, saved savedPoints) expectation {
-	e := expectation{savedPoints: saved, hasFile: true, revision: max(entry.Revision, entry.ReplayedAt)}
+	e := expectation{savedPoints: saved, ledger: entry, hasFile: true, revision: max(entry.Revision, entry.ReplayedAt)}
 	if entry.Revision > 0 {
-		e.savedPoints = savedPoints{entry.Recovery, entry.Start, entry.Cleaned}
+		e.savedPoints = entry.savedPoints
 	}
 	switch {
 	case m == nil:
 		e.durable = max(entry.Synced, entry.Replayed)
 		return e
 	case m.Revision < entry.Revision: // the segments may be as old, and not cleaned yet
-		e.durable, e.cleaned = max(entry.Synced, entry.Replayed), min(e.cleaned, m.Cleaned)
+		e.durable, e.Cleaned = max(entry.Synced, entry.Replayed), min(e.Cleaned, m.Cleaned)
 		e.outdated = m
 		return e
 	case entry.Revision >= m.Cut:
@@ -64,7 +65,7 @@ func decideExpectation(m *manifest, entry ledgerEntry, saved savedPoints) expect
 	if entry.ReplayedAt >= m.Cut {
 		e.durable = max(e.durable, entry.Replayed)
 	}
-	e.savedPoints = savedPoints{m.End, max(e.start, m.Start), max(e.cleaned, m.Cleaned)}
+	e.savedPoints = savedPoints{Start: max(e.Start, m.Start), Recovery: m.Recovery, Cleaned: max(e.Cleaned, m.Cleaned)}
 	e.manifest, e.revision = m, max(e.revision, m.Revision)
 	return e
 }
@@ -120,7 +121,7 @@ func (d *Disk) Expected(tp model.TopicPartition) (Expected, error) {
 }
 
 func (e *expectation) compare(found *dirListing) Expected {
-	x := Expected{Start: e.start, End: max(e.start, e.recovery, e.durable)}
+	x := Expected{Start: e.Start, End: max(e.Start, e.Recovery, e.durable)}
 	if m := e.manifest; m != nil && len(m.segments) > 0 {
 		x.compareSegments(m, found)
 		return x
@@ -130,8 +131,8 @@ func (e *expectation) compare(found *dirListing) Expected {
 		first = found.segments[0]
 	}
 	switch {
-	case e.durable > e.start && first > e.start:
-		x.Faulty = []FaultySegment{{Base: e.start, End: first, FoundBytes: -1}}
+	case e.durable > e.Start && first > e.Start:
+		x.Faulty = []FaultySegment{{Base: e.Start, End: first, FoundBytes: -1}}
 	case len(found.segments) > 0:
 		x.Start = max(x.Start, first)
 	}
@@ -146,7 +147,7 @@ func (e *expectation) findHoles(found *dirListing, from model.Offset) (holes []F
 		base, suffix, _ := parseName(name)
 		_, renamed := found.sizes[baseName(base)+logSuffix+deletedSuffix]
 		next, exists := slices.BinarySearch(found.segments, base)
-		if suffix == indexSuffix && !exists && !renamed && max(from, e.cleaned) <= base && base < e.recovery && next < len(found.segments) {
+		if suffix == indexSuffix && !exists && !renamed && max(from, e.Cleaned) <= base && base < e.Recovery && next < len(found.segments) {
 			holes = append(holes, FaultySegment{Base: base, End: found.segments[next], FoundBytes: -1})
 		}
 	}
@@ -245,7 +246,7 @@ func (e *expectation) isAsClosed(found *dirListing) bool {
 	}
 	last := e.manifest.segments[len(e.manifest.segments)-1]
 	return last.Base == found.segments[len(found.segments)-1] && last.Bytes == found.sizes[baseName(last.Base)+logSuffix] &&
-		e.durable <= e.recovery
+		e.durable <= e.Recovery
 }
 
 // removeSuperseded removes the segments that have come back.
@@ -265,20 +266,20 @@ func (r *recovery) removeSuperseded() error {
 func (r *recovery) takeManifest() error {
 	l, e := r.log, &r.expected
 	if e.manifest != nil {
-		l.setManifest(*e.manifest)
-		l.manifest.Revision = e.revision
+		l.saved.setManifest(*e.manifest)
+		l.saved.manifest.Revision = e.revision
 		return nil
 	}
-	m := emptyManifest(l.start, l.recoveryPoint)
+	m := emptyManifest(l.start, l.saved.recoveryPoint)
 	m.Cleaned, m.TombstonesRemoved = l.cleanedTo, model.Offset(l.removal.saved.Load())
-	m.epochs, _ = l.epochs.truncateEnd(m.End)
-	for i, s := range l.segments[:segmentFor(l.segments, m.End-1)+1] {
+	m.epochs, _ = l.epochs.truncateEnd(m.Recovery)
+	for i, s := range l.segments[:segmentFor(l.segments, m.Recovery-1)+1] {
 		record, err := r.describeFound(i)
 		if err != nil {
 			return err
 		}
-		if s.base < m.End {
-			m.segments, l.manifest.incomplete = append(m.segments, record), true
+		if s.base < m.Recovery {
+			m.segments, l.saved.incomplete = append(m.segments, record), true
 		}
 	}
 	return r.beginManifest(m)
@@ -292,7 +293,7 @@ func (r *recovery) describeFound(i int) (segmentRecord, error) {
 		return record, nil
 	}
 	if l.disk.mayReadIndexes(sizes) {
-		return l.describeSealed(s)
+		return l.saved.describeSealed(s)
 	}
 	var err error
 	record.Bytes, record.State, s.record = sizes.log, segmentSealed, &record
@@ -304,19 +305,19 @@ func (r *recovery) describeFound(i int) (segmentRecord, error) {
 // create or recover thousands of logs at once.
 func (r *recovery) beginManifest(m manifest) error {
 	l, e := r.log, &r.expected
-	l.manifest.Revision = e.revision
+	l.saved.manifest.Revision = e.revision
 	if e.hasFile && e.manifest == nil && e.revision > 0 && !r.accepting { // the ledger stands in until the next checkpoint
 		m.Revision, m.Cut = e.revision, 1
-		l.setManifest(m)
-		l.manifest.incomplete = l.manifest.incomplete || len(m.segments) > 0
+		l.saved.setManifest(m)
+		l.saved.incomplete = l.saved.incomplete || len(m.segments) > 0
 		return nil
 	}
-	m.Cut = l.nextRevision()
+	m.Cut = l.saved.nextRevision()
 	if e.revision > 0 {
-		return l.writeManifest(m)
+		return l.saved.writeManifest(m)
 	}
 	m.Revision = m.Cut
-	l.setManifest(m)
+	l.saved.setManifest(m)
 	if err := vfs.WriteFile(l.fs, l.path(ManifestFile), m.encode()); err != nil && !vfs.IsNoSpace(err) { // a full disk must start
 		return r.failed("write "+l.path(ManifestFile), err)
 	}

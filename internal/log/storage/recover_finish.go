@@ -62,7 +62,7 @@ func (r *recovery) finishSegment(i int, trusted bool) error {
 	if !trusted && max(r.begin, s.base) < r.point {
 		// Entries below the recovery point were written again. A recovery that finds a snapshot at that point relies on them.
 		// Those of transactions that were compacted away are gone, so the checksum may be another.
-		l.manifest.incomplete = true
+		l.saved.incomplete = true
 		if err := errors.Join(s.aborted.sync(l.fs), l.fs.SyncDir(l.dir)); err != nil {
 			return r.failed("sync "+s.aborted.path, err)
 		}
@@ -111,7 +111,7 @@ func (r *recovery) finish(drop int) error {
 	r.finishEpochs()
 	l.write.producers.dropEndedBelow(l.start)
 	l.noteTransactions()
-	l.recoveryPoint = min(r.checkedPoint(), l.end)
+	l.saved.recoveryPoint = min(r.checkedPoint(), l.end)
 	r.found.Clean = r.cleanShutdown && r.found.BytesCut == 0
 	r.found.ProducersLoaded = len(l.write.producers.byID)
 	if r.cleanShutdown || l.disk.syncedAtStart && !r.changedFiles() {

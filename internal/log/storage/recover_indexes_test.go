@@ -69,7 +69,7 @@ func TestANewSegmentLeavesTheSnapshotOfACheckpoint(t *testing.T) {
 		}), compacted())
 		b.append(1)
 		if during {
-			_, err := b.log.beginCheckpoint()
+			_, err := b.log.saved.beginCheckpoint()
 			b.must(err)
 		} else {
 			b.must(b.disk.Checkpoint())

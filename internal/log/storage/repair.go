@@ -87,7 +87,7 @@ func (l *Log) BeginRepair(at model.Offset) (*Repair, error) {
 func (r *Repair) describeOld() {
 	l, s := r.log, r.old
 	r.newest = s.newest.Timestamp
-	if want := l.manifest.find(s.base); want != nil && want.State == segmentSealed {
+	if want := l.saved.manifest.find(s.base); want != nil && want.State == segmentSealed {
 		r.newest = max(r.newest, want.Newest.Timestamp)
 		found, err := fileSum{}.extend(l.fs, s.aborted.path, max(want.Aborted.Bytes, 0))
 		r.abortsKnown = err == nil && found == want.Aborted
@@ -222,7 +222,7 @@ func (l *Log) cleanAgainFrom(from model.Offset) error {
 	if before <= from {
 		return nil
 	}
-	l.manifest.Cleaned = min(l.manifest.Cleaned, l.cleanedTo)
+	l.saved.manifest.Cleaned = min(l.saved.manifest.Cleaned, l.cleanedTo)
 	return l.disk.lowerCleaned(l.tp, l.cleanedTo)
 }
 

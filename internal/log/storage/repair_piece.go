@@ -116,7 +116,7 @@ func (l *Log) readPiece(want Range, bytesMax int) (Piece, error) {
 	s := v.segments[i]
 	// A file that lacks its recorded last batch may be an old copy, with records that compaction has removed since. Otherwise only its
 	// end may be lost, and a gap in it proves nothing.
-	unrecorded := l.checkLastBatch(s)
+	unrecorded := l.saved.checkLastBatch(s)
 	if unrecorded != nil && piece.Compaction.Changed > s.base {
 		return piece, asDamage(s, unrecorded)
 	}
@@ -146,7 +146,7 @@ func (l *Log) readByName(v *view, i int, from model.Offset, bytesMax int) ([]byt
 			return nil, err
 		}
 		size = s.size.Load()
-		if info.Size > 0 && s.damage.Load() != nil && l.checkLastBatch(s) != nil {
+		if info.Size > 0 && s.damage.Load() != nil && l.saved.checkLastBatch(s) != nil {
 			size = info.Size
 		}
 	}

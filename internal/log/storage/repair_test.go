@@ -28,7 +28,7 @@ func withTransactions(t *testing.T, fs vfs.FS) *fixture {
 		sequences[id]++
 	}
 	b.sync()
-	b.must(b.log.checkpoint())
+	b.must(b.log.saved.checkpoint())
 	return b
 }
 

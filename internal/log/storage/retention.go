@@ -18,7 +18,7 @@ func (l *Log) AdvanceStart(start model.Offset) error {
 		return err
 	}
 	points := &l.disk.points
-	if start <= l.start && l.write.raising == 0 && points.startsRaised.Load() == points.startsSaved.Load() {
+	if start <= l.start && l.saved.raising == 0 && points.startsRaised.Load() == points.startsSaved.Load() {
 		l.write.Unlock()
 		return nil
 	}
@@ -60,11 +60,11 @@ func (l *Log) raiseStartLazily(start model.Offset) {
 // write, which is released: appends do not wait for the file.
 func (l *Log) raiseStartAndUnlock(start model.Offset) error {
 	l.raiseStart(start)
-	l.write.raising++
+	l.saved.raising++
 	l.write.Unlock()
 	err := l.disk.writeStarts()
 	l.write.Lock()
-	l.write.raising--
+	l.saved.raising--
 	l.write.Unlock()
 	return err
 }
@@ -242,7 +242,7 @@ func (l *Log) dropOldest(n int) (Retained, error) {
 	if err := l.raiseStartAndUnlock(first); err != nil {
 		return Retained{}, err
 	}
-	if err := l.recordRemovalBelow(first); err != nil {
+	if err := l.saved.recordRemovalBelow(first); err != nil {
 		return Retained{}, err
 	}
 	result := Retained{Segments: n, StartOffset: l.forgetOldest(n)}

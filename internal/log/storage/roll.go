@@ -116,7 +116,7 @@ func (l *Log) roll(base model.Offset) error {
 	behind := len(l.sealedDirty) > 1
 	l.mu.Unlock()
 	l.write.ahead.filledTo, l.write.reservedTo, l.activeFile.cut = 0, 0, false
-	if !l.rollQueued.Swap(true) {
+	if !l.saved.rollQueued.Swap(true) {
 		l.disk.rolled.add(l)
 	}
 	if behind { // flush.ms or flush.messages must not keep ever more files open

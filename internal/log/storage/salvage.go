@@ -66,9 +66,9 @@ func (d *Disk) Evidence(tp model.TopicPartition) (*Evidence, error) {
 	if err != nil && !isNotExist(err) {
 		return nil, err
 	}
-	e := &Evidence{Recorded: err == nil, SealedBytes: make(map[model.Offset]int64), epochsEnd: x.recovery}
-	if entry := d.ledgerEntry(tp); len(found.segments) == 0 && x.manifest == nil { // only the ledger is left
-		x.start, x.durable = max(x.start, entry.Start), max(x.durable, entry.Recovery, entry.Synced, entry.Replayed)
+	e := &Evidence{Recorded: err == nil, SealedBytes: make(map[model.Offset]int64), epochsEnd: x.Recovery}
+	if entry := x.ledger; len(found.segments) == 0 && x.manifest == nil { // only the ledger is left
+		x.Start, x.durable = max(x.Start, entry.Start), max(x.durable, entry.Recovery, entry.Synced, entry.Replayed)
 		e.Recorded = e.Recorded || entry != ledgerEntry{}
 	}
 	if err := found.readLastBatches(d.fs, dir, x.manifest); err != nil {
@@ -77,7 +77,7 @@ func (d *Disk) Evidence(tp model.TopicPartition) (*Evidence, error) {
 	e.Expected = x.compare(&found)
 	e.findMovedBatches(d.fs, dir, x.manifest)
 	_, removed := found.sizes[removalFile]
-	e.Recorded, e.Compacted = e.Recorded || e.End > 0, removed || x.cleaned > 0
+	e.Recorded, e.Compacted = e.Recorded || e.End > 0, removed || x.Cleaned > 0
 	if m := x.manifest; m != nil {
 		e.epochs = m.epochs
 		for i, s := range m.segments {

@@ -178,7 +178,7 @@ func (s *segmentScrub) open(from model.Offset) (err error) {
 	if err := s.checkSizes(); err != nil || s.scan.Size == 0 {
 		return err
 	}
-	if err := l.checkLastBatch(s.segment); err != nil {
+	if err := l.saved.checkLastBatch(s.segment); err != nil {
 		return err
 	}
 	if s.cached, err = l.fs.Open(s.segment.logPath); err != nil {
@@ -262,7 +262,7 @@ func (s *segmentScrub) recordGaps(found *gapSums) {
 	defer l.maintenance.Unlock()
 	if seg.truncations == s.truncations && !slices.Equal(found.list, seg.gaps.all()) {
 		seg.gaps.set(found.list)
-		l.manifest.incomplete = true
+		l.saved.incomplete = true
 	}
 }
 

@@ -9,7 +9,7 @@ func (l *Log) SealDamage(at model.Offset) error {
 	if done, err := l.sealSegmentOf(at); done || err != nil {
 		return err
 	}
-	if err := l.checkpoint(); err != nil {
+	if err := l.saved.checkpoint(); err != nil {
 		return err
 	}
 	return l.disk.writeAll()
@@ -25,10 +25,10 @@ func (l *Log) sealSegmentOf(at model.Offset) (done bool, err error) {
 		return true, err
 	}
 	s := l.segments[segmentFor(l.segments, at)]
-	if l.manifest.hasSealed(s.base) || l.checkPlace() != nil {
+	if l.saved.manifest.hasSealed(s.base) || l.checkPlace() != nil {
 		return true, nil
 	}
-	l.manifest.incomplete = true
+	l.saved.incomplete = true
 	if found, err := readBatchID(l.fs, s, s.last.Position); err == nil && found != s.last {
 		s.last = batchID{} // it is the damaged one, and the next start would take the file for an old copy
 	}

@@ -144,7 +144,7 @@ func (l *Log) writeSnapshot(at model.Offset) error {
 	if n > 0 && l.write.snapshots[n-1] == at {
 		return nil
 	}
-	if at != l.write.checkpointing {
+	if at != l.saved.checkpointing {
 		if err := l.writeSnapshotUnsynced(at, encodeSnapshot(l.write.producers)); err != nil {
 			return err
 		}

@@ -29,7 +29,7 @@ type SoftDeletedLog struct {
 }
 
 func softDeletedName(tp model.TopicPartition, topic model.TopicID, p savedPoints) string {
-	rest := fmt.Sprintf(".%s.%d.%d.%d.%d%s", topic, tp.Partition, p.recovery, p.start, p.cleaned, softDeletedDirSuffix)
+	rest := fmt.Sprintf(".%s.%d.%d.%d.%d%s", topic, tp.Partition, p.Recovery, p.Start, p.Cleaned, softDeletedDirSuffix)
 	name := tp.Topic
 	if vfs.ReservedOnWindows(name + rest) {
 		name = "_" + name
@@ -58,7 +58,7 @@ func (d *Disk) FindSoftDeleted(name string) (SoftDeletedLog, bool) {
 	}
 	return SoftDeletedLog{
 		Topic: topic, Partition: model.Partition(numbers[0]), Bytes: d.sizeOf(name), name: name,
-		points: savedPoints{model.Offset(numbers[1]), model.Offset(numbers[2]), model.Offset(numbers[3])},
+		points: savedPoints{Recovery: model.Offset(numbers[1]), Start: model.Offset(numbers[2]), Cleaned: model.Offset(numbers[3])},
 	}, true
 }
 
@@ -110,12 +110,12 @@ func (d *Disk) softDeleteOne(tp model.TopicPartition, topic model.TopicID) (_ So
 	if err != nil {
 		return SoftDeletedLog{}, err
 	}
-	points, err := d.loadedPoints(tp)
+	record, err := d.record(tp)
 	if err != nil {
 		return SoftDeletedLog{}, err
 	}
 	deleted := SoftDeletedLog{
-		Topic: topic, Partition: tp.Partition, Bytes: d.sizeOf(tp.String()), name: softDeletedName(tp, topic, points), points: points,
+		Topic: topic, Partition: tp.Partition, Bytes: d.sizeOf(tp.String()), name: softDeletedName(tp, topic, record.kafka), points: record.kafka,
 	}
 	return deleted, d.fs.Rename(dir, filepath.Join(d.dir, deleted.name))
 }
@@ -148,11 +148,11 @@ func (d *Disk) syncSegments(dir string, tp model.TopicPartition) error {
 		return nil
 	}
 	if len(found.segments) == 0 {
-		points, err := d.loadedPoints(tp)
+		record, err := d.record(tp)
 		if err != nil {
 			return err
 		}
-		found.segments = []model.Offset{points.start} // OpenReadWrite creates it
+		found.segments = []model.Offset{record.kafka.Start} // OpenReadWrite creates it
 	}
 	for _, base := range found.segments {
 		f, err := d.fs.OpenReadWrite(segmentPath(dir, base) + logSuffix)

@@ -56,10 +56,10 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	if err := l.leaveJournal(); err != nil { // the new segment may get the name of an old one
 		return err
 	}
-	if err := l.beginCut(emptyManifest(l.start, min(start, l.segments[0].base))); err != nil {
+	if err := l.saved.beginCut(emptyManifest(l.start, min(start, l.segments[0].base))); err != nil {
 		return err
 	}
-	if err := l.lowerRecoveryPoint(min(start, l.segments[0].base)); err != nil {
+	if err := l.saved.lowerRecoveryPoint(min(start, l.segments[0].base)); err != nil {
 		return err
 	}
 	if err := l.forgetFrom(0); err != nil {
@@ -97,10 +97,10 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	l.mu.Unlock()
 	m := emptyManifest(start, start)
 	m.segments = []segmentRecord{bareRecord(start, 0)}
-	if err := l.beginCut(m); err != nil {
+	if err := l.saved.beginCut(m); err != nil {
 		return err
 	}
-	l.endCut()
+	l.saved.endCut()
 	// An older start that was recorded would be read back.
 	if err := l.disk.writeStarts(); err != nil {
 		return err
@@ -134,7 +134,7 @@ func (l *Log) replaceAll(start model.Offset) error {
 	}
 	l.segments = []*logSegment{s}
 	l.countSmallSegmentsLocked()
-	l.start, l.end, l.synced, l.durableEnd, l.recoveryPoint = start, start, start, start, start
+	l.start, l.end, l.synced, l.durableEnd, l.saved.recoveryPoint = start, start, start, start, start
 	l.sealedDirty, l.dirDirty, l.dirSyncing = nil, false, true
 	return nil
 }

@@ -24,7 +24,7 @@ func TestAStartIsKeptUntilTheSegmentsNameIsDurable(t *testing.T) {
 	const end = 600 // where starting over begins again
 	operations := map[string]func(b *fixture){
 		"commit":     func(b *fixture) { b.append(1); b.sync() },
-		"checkpoint": func(b *fixture) { b.append(1); b.must(b.log.checkpoint()) },
+		"checkpoint": func(b *fixture) { b.append(1); b.must(b.log.saved.checkpoint()) },
 		"start over": func(b *fixture) { b.must(b.log.TruncateFullyAndStartAt(end)) },
 	}
 	for name, do := range operations {

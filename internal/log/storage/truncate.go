@@ -63,10 +63,10 @@ func (l *Log) TruncateTo(to model.Offset) error {
 	if err := l.unshare(l.segments[i]); err != nil {
 		return err
 	}
-	if err := l.recordTruncation(l.segments[i].base, cut); err != nil {
+	if err := l.saved.recordTruncation(l.segments[i].base, cut); err != nil {
 		return err
 	}
-	if err := l.lowerRecoveryPoint(cut.end); err != nil {
+	if err := l.saved.lowerRecoveryPoint(cut.end); err != nil {
 		return err
 	}
 	if err := l.forgetFrom(cut.end); err != nil {
@@ -79,7 +79,7 @@ func (l *Log) TruncateTo(to model.Offset) error {
 	if err := l.truncateSegments(i, cut); err != nil {
 		return l.disk.fail("truncate "+l.tp.String(), err)
 	}
-	l.endCut()           // ends the truncation that recordTruncation began
+	l.saved.endCut()     // ends the truncation that recordTruncation began
 	if l.start < start { // otherwise the old start would be read back, and be beyond the end
 		if err := l.disk.writeStarts(); err != nil {
 			return err
@@ -119,18 +119,6 @@ func (l *Log) findCut(i int, to model.Offset) (logCut, error) {
 		return true
 	})
 	return cut, err
-}
-
-// lowerRecoveryPoint durably lowers the recovery point, so that recovery checks everything above it.
-func (l *Log) lowerRecoveryPoint(to model.Offset) error {
-	l.mu.Lock()
-	lower := to < l.recoveryPoint
-	l.recoveryPoint = min(l.recoveryPoint, to)
-	l.mu.Unlock()
-	if !lower {
-		return nil
-	}
-	return l.disk.lowerRecoveryPoint(l.tp, to)
 }
 
 // forgetFrom removes the epochs that start at or after an offset, and the producer snapshots above it.

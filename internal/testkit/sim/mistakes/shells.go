@@ -27,7 +27,7 @@ func logs() []Mistake {
 		),
 		tested("point-kept-at-cut", "keeps the recovery point beyond the end of a truncated log, so later records are not checked",
 			storageDir, "TestATruncatedLogIsOpenedAfterACrash",
-			Edit{storageDir + "/truncate.go", `lower := to < l.recoveryPoint`, `lower := false`},
+			Edit{storageDir + "/saved_state.go", `lower := to < st.recoveryPoint`, `lower := false`},
 		),
 		tested("newer-snapshot-loaded", "loads a producer snapshot from beyond the end of a truncated log",
 			storageDir, "TestATruncationForgetsWhatProducersSentBehindIt",
