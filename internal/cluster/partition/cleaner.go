@@ -102,7 +102,7 @@ func (c *Cleaner) compactionCandidates(now time.Time) (all []compactionCandidate
 			c.markUncleanable(n, now, errRemoteOnly)
 			continue
 		}
-		dirty, err := p.log().Cleanable(model.TimestampOf(now), p.Mirror().belowCheckpoint(n.stable))
+		dirty, err := p.log().Compactor().Cleanable(model.TimestampOf(now), p.Mirror().belowCheckpoint(n.stable))
 		if err != nil {
 			c.markUncleanable(n, now, err)
 			continue
@@ -143,7 +143,7 @@ func (c *Cleaner) compact(n compactionCandidate, now time.Time) bool {
 	p.mu.Lock()
 	o.Copied, o.Copying = p.mu.replica.Copied(began)
 	p.mu.Unlock()
-	cleaned, err := p.log().Clean(o)
+	cleaned, err := p.log().Compactor().Clean(o)
 	if err != nil {
 		c.markUncleanable(n, now, err)
 		return false

@@ -153,8 +153,8 @@ func (m Mirror) CheckTruncation(offset model.Offset) error {
 // checkTruncation is CheckTruncation for a log whose records below tiered stay in the object store.
 func (m Mirror) checkTruncation(offset, tiered model.Offset) error {
 	p := m.p
-	cleaned := p.log().CleanedTo()
-	if bound := p.log().CompactedAtCrash(); bound > cleaned {
+	cleaned := p.log().Compactor().CleanedTo()
+	if bound := p.log().Compactor().ChangedTo(); bound > cleaned {
 		unrecorded, err := m.finalEnd(bound)
 		if err != nil {
 			return err

@@ -239,8 +239,10 @@ func (l replicaLog) EpochEnd(e model.LeaderEpoch) (model.LeaderEpoch, model.Offs
 }
 
 // RemovedTombstones implements replica.Log.
-func (l replicaLog) RemovedTombstones() (model.Offset, int64) { return l.p.log().RemovedTombstones() }
-func (l replicaLog) CompactedTo() model.Offset                { return l.p.log().CompactedTo() }
+func (l replicaLog) RemovedTombstones() (model.Offset, int64) {
+	return l.p.log().Compactor().RemovedTombstones()
+}
+func (l replicaLog) CompactedTo() model.Offset { return l.p.log().Compactor().CompactedTo() }
 
 // LastEpoch implements replica.Log.
 func (l replicaLog) LastEpoch() model.LeaderEpoch {

@@ -35,7 +35,7 @@ func (c Source) CopyState(epoch model.LeaderEpoch, objectBytes int64) (policy.Lo
 			Remote: remote, Start: state.Start, LocalStart: o.LocalStart, Sealed: log.SegmentBase(stable), Stable: stable,
 			Diverged: log.EndOffset() < remote.End || replica.Diverges(log, remote, remote.End),
 		}
-		l.RemovedTo, _ = log.RemovedTombstones()
+		l.RemovedTo, _ = log.Compactor().RemovedTombstones()
 		if l.WaitingBytes, err = log.BytesBetween(l.From(), math.MaxInt64); err == nil && l.WaitingBytes >= objectBytes {
 			l.WaitingBytes, err = log.BytesBetween(l.From(), l.Stable)
 		}
@@ -105,14 +105,14 @@ type Removed struct {
 // RemovedTombstones returns what the cleaner has removed. The result changes before a read can miss something more.
 func (c Source) RemovedTombstones() Removed {
 	r := Removed{log: c.p.log()}
-	r.End, r.count = r.log.RemovedTombstones()
+	r.End, r.count = r.log.Compactor().RemovedTombstones()
 	return r
 }
 
 // NoteCopied tells the cleaner how far a copy of the whole log has come. While that makes progress, the cleaner keeps the
 // tombstones that it still needs, as it does for followers. Otherwise a long copy might have to start over for ever.
 func (c Source) NoteCopied(end model.Offset) {
-	c.p.log().KeepTombstones(end, time.Now().Add(c.p.set.options.LagMax))
+	c.p.log().Compactor().KeepTombstones(end, time.Now().Add(c.p.set.options.LagMax))
 }
 
 // LocalEpochAt returns the leader epoch of an offset of the local log, or model.NoLeaderEpoch.

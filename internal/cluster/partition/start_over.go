@@ -50,7 +50,7 @@ func (s *Streams) awaitsProducersLocked(to model.NodeID, m *replica.Message) boo
 // transaction whose marker the follower would never get.
 func (s *Streams) sendStartOvers() {
 	p := s.p
-	_, removalsBefore := p.log().RemovedTombstones()
+	_, removalsBefore := p.log().Compactor().RemovedTombstones()
 	state, err := onLog(p, (*storage.Log).StartState)
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -66,7 +66,7 @@ func (s *Streams) sendStartOvers() {
 		p.set.logger.Warn("A follower cannot start over yet; it will ask again", "partition", p.name, "error", err)
 		return
 	}
-	_, removalsAfter := p.log().RemovedTombstones()
+	_, removalsAfter := p.log().Compactor().RemovedTombstones()
 	for to, m := range replies {
 		if m.End == state.Start && removalsBefore == removalsAfter {
 			p.set.options.Peers.SendStartOver(to, p, m, state.Producers)

@@ -84,7 +84,7 @@ func (l *Log) appendChecked(batches []byte, follower bool) (model.Offset, error)
 	l.isFollower.Store(follower)
 	now := nowOr(0)
 	if compactedTo > 0 {
-		if err := l.noteCompactedCopy(compactedTo, follower); err != nil {
+		if err := l.compactor.noteCompactedCopy(compactedTo, follower); err != nil {
 			return model.NoOffset, err
 		}
 	}

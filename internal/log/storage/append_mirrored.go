@@ -51,16 +51,6 @@ func (l *Log) AppendMirrored(batches []byte, epoch model.LeaderEpoch) (Appended,
 	}, nil
 }
 
-// CleanedTo returns the offset up to which the log is compacted: any record below it may have replaced an older record
-// with the same key. If the cleaner is compacting the log, CleanedTo waits until that pass ends.
-func (l *Log) CleanedTo() model.Offset {
-	l.cleaning.Lock()
-	defer l.cleaning.Unlock()
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.cleanedTo
-}
-
 // SharedIDs describes the producer ids that both this cluster and a mirror's source may have allocated, to different
 // producers. The zero value describes none.
 type SharedIDs struct {

@@ -39,7 +39,7 @@ func TestMirroredBatchesKeepTheirBytesAndGapsThroughACrash(t *testing.T) {
 	}
 	b.must(b.log.StartEpoch(5))
 	b.mirror(5, sent...)
-	if end, _ := b.log.RemovedTombstones(); end > 1 {
+	if end, _ := b.log.Compactor().RemovedTombstones(); end > 1 {
 		t.Errorf("followers below %d would start over", end)
 	}
 	b.sync()

@@ -174,7 +174,7 @@ func (st *savedState) beginCheckpoint() (checkpointState, error) {
 	s := checkpointState{end: l.end, segments: l.segments, producers: encodeSnapshot(l.write.producers)}
 	st.checkpointing = s.end
 	s.epochs, s.epochsDirty, l.write.epochsDirty = l.epochs, l.write.epochsDirty, false
-	s.start, s.cleaned, s.activeSizes = l.start, l.cleanedTo, active.lastingSizes()
+	s.start, s.cleaned, s.activeSizes = l.start, l.compactor.cleanedTo, active.lastingSizes()
 	s.activeLast, s.activeGaps = active.last, active.gaps.all()
 	l.mu.Lock()
 	st.clearUncheckedLocked() // later records belong to the next checkpoint
@@ -201,7 +201,7 @@ func (st *savedState) syncCheckpoint(s *checkpointState) error {
 			return l.disk.fail("write leader epochs", err)
 		}
 	}
-	if err := l.saveTombstoneRemoval(model.Offset(l.removal.end.Load())); err != nil {
+	if err := l.compactor.save(); err != nil {
 		return err
 	}
 	if err := l.fs.SyncDir(l.dir); err != nil { // the names of indexes and snapshots

@@ -135,12 +135,12 @@ func TestTheCleanersProgressIsCheckpointed(t *testing.T) {
 		b.append(3)
 		b.sync()
 	}
-	if _, err := b.log.Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset()}); err != nil {
+	if _, err := b.log.Compactor().Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset()}); err != nil {
 		t.Fatal(err)
 	}
 	b.must(b.disk.checkpointWaiting(t.Context()))
 	after := newFixture(t, m.Crash(), c)
-	if got, want := after.log.cleanedTo, b.log.cleanedTo; got != want || want == model.Offset(0) {
+	if got, want := after.log.compactor.cleanedTo, b.log.compactor.cleanedTo; got != want || want == model.Offset(0) {
 		t.Errorf("cleaned up to %d, want %d", got, want)
 	}
 }

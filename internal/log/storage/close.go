@@ -32,8 +32,8 @@ func (l *Log) Close() error {
 
 // lockForClosing stops the cleaner, and takes every lock of the log but mu.
 func (l *Log) lockForClosing() (unlock func()) {
-	l.stopping.Store(true)
-	locks := []sync.Locker{&l.cleaning, &l.maintenance, &l.write, &l.syncing}
+	l.compactor.stopping.Store(true)
+	locks := []sync.Locker{&l.compactor.running, &l.maintenance, &l.write, &l.syncing}
 	for _, lock := range locks {
 		lock.Lock()
 	}

@@ -29,7 +29,8 @@ import (
 // Appends and reads go on meanwhile; only swapping files takes the log's locks.
 
 // Cleanable returns how much of the log waits for the cleaner.
-func (l *Log) Cleanable(now model.Timestamp, end model.Offset) (Cleanable, error) {
+func (cp *Compactor) Cleanable(now model.Timestamp, end model.Offset) (Cleanable, error) {
+	l := cp.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	l.write.Lock()
@@ -39,7 +40,7 @@ func (l *Log) Cleanable(now model.Timestamp, end model.Offset) (Cleanable, error
 	if err != nil || !c.Compact || l.Full() != nil { // cleaning needs space for a copy
 		return Cleanable{}, err
 	}
-	n, err := l.cleanableSegments(&s, now, end)
+	n, err := cp.cleanableSegments(&s, now, end)
 	if err != nil {
 		return Cleanable{}, fmt.Errorf("look at %s: %w", l.tp, err)
 	}
@@ -94,8 +95,8 @@ func (c *Config) tooYoung(newest segment.TimeEntry, now model.Timestamp) bool {
 }
 
 // cleanableSegments returns how many of the oldest segments may be compacted now.
-func (l *Log) cleanableSegments(s *segmentList, now model.Timestamp, end model.Offset) (int, error) {
-	c, sealed := l.config(), len(s.segments)-1
+func (cp *Compactor) cleanableSegments(s *segmentList, now model.Timestamp, end model.Offset) (int, error) {
+	c, sealed := cp.log.config(), len(s.segments)-1
 	for i := range sealed {
 		if s.endOf(i) > end {
 			return i, nil
@@ -103,7 +104,7 @@ func (l *Log) cleanableSegments(s *segmentList, now model.Timestamp, end model.O
 		if c.MinCompactionLag <= 0 {
 			continue
 		}
-		e, err := s.largestTimestamp(&l.disk.handles, i)
+		e, err := s.largestTimestamp(&cp.log.disk.handles, i)
 		if err != nil {
 			return 0, err
 		}
@@ -116,16 +117,16 @@ func (l *Log) cleanableSegments(s *segmentList, now model.Timestamp, end model.O
 
 // Clean runs one pass of the cleaner over the log. If the offset map fills up, the pass ends early, at
 // Cleaned.DirtyStart.
-func (l *Log) Clean(o CleanOptions) (Cleaned, error) {
-	l.cleaning.Lock()
-	defer l.cleaning.Unlock()
+func (cp *Compactor) Clean(o CleanOptions) (Cleaned, error) {
+	cp.running.Lock()
+	defer cp.running.Unlock()
 	if o.Now.IsZero() {
 		o.Now = time.Now()
 	}
-	if err := l.sealOverdue(o); err != nil {
+	if err := cp.sealOverdue(o); err != nil {
 		return Cleaned{}, err
 	}
-	pass, err := l.beginPass(o)
+	pass, err := cp.beginPass(o)
 	if err != nil || pass == nil {
 		return Cleaned{}, err
 	}
@@ -133,7 +134,7 @@ func (l *Log) Clean(o CleanOptions) (Cleaned, error) {
 		if (isCorrupt(err) || errors.Is(err, io.ErrUnexpectedEOF)) && pass.wasTruncated() {
 			err = ErrCleanStopped // it has read a file that was cut, or a new one of the same name
 		}
-		return pass.done, fmt.Errorf("clean %s: %w", l.tp, err)
+		return pass.done, fmt.Errorf("clean %s: %w", cp.log.tp, err)
 	}
 	return pass.done, nil
 }
@@ -143,7 +144,8 @@ func (l *Log) Clean(o CleanOptions) (Cleaned, error) {
 //
 // New records may replace overdue ones in the old segment. So the new segment inherits the old one's age, until the
 // old one would have been rolled by time.
-func (l *Log) sealOverdue(o CleanOptions) error {
+func (cp *Compactor) sealOverdue(o CleanOptions) error {
+	l := cp.log
 	l.write.Lock()
 	defer l.write.Unlock()
 	if err := l.checkUsable(); err != nil {
@@ -163,7 +165,8 @@ func (l *Log) sealOverdue(o CleanOptions) error {
 
 // beginPass prepares a pass, or returns nil if there is nothing to clean. It first writes a checkpoint: whatever the
 // pass changes must be below the durable recovery point, since recovery allows gaps only there.
-func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
+func (cp *Compactor) beginPass(o CleanOptions) (*cleanPass, error) {
+	l := cp.log
 	if damage := l.Damage(); len(damage) > 0 { // a repair compares how far the replicas are compacted
 		return nil, fmt.Errorf("clean %s: %w", l.tp, damage[0].Cause)
 	}
@@ -181,7 +184,7 @@ func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
 	s, synced := l.listSegments(), l.RecoveryPoint()
 	p.truncations, p.lastOf = l.truncations, lastBatches(l.write.producers)
 	l.write.Unlock()
-	n, err := l.cleanableSegments(&s, p.now, min(o.EndOffset, synced))
+	n, err := cp.cleanableSegments(&s, p.now, min(o.EndOffset, synced))
 	if err != nil {
 		return nil, fmt.Errorf("clean %s: %w", l.tp, err)
 	}
@@ -194,8 +197,8 @@ func (l *Log) beginPass(o CleanOptions) (*cleanPass, error) {
 	p.segments, p.end = s.segments[:n], s.segments[n].base
 	p.start, p.dirty = s.start, max(s.cleanedTo, s.segments[0].base)
 	p.newest = newOffsetMap(o.MapBytes)
-	removedTo, _ := l.RemovedTombstones()
-	needed, keep := max(p.end, removedTo), l.removal.keep.Load()
+	removedTo, _ := cp.RemovedTombstones()
+	needed, keep := max(p.end, removedTo), cp.removal.keep.Load()
 	p.keepsTombstones = o.Copying && o.Copied < needed || keep != nil && o.Now.Before(keep.until) && keep.copied < needed
 	if err := p.keepCommittedBatches(o.EndOffset); err != nil {
 		return nil, fmt.Errorf("clean %s: %w", l.tp, err)

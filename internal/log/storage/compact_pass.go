@@ -59,7 +59,7 @@ func (p *cleanPass) run() error {
 	}
 	l.saved.incomplete = true
 	l.mu.Lock()
-	l.cleanedTo = min(p.newest.end, l.end)
+	l.compactor.cleanedTo = min(p.newest.end, l.end)
 	due := l.saved.queueCheckpointLocked() // which writes cleanedTo too
 	l.mu.Unlock()
 	if due {
@@ -183,7 +183,7 @@ const cleanWindow = 1 << 20
 // a cleaned segment shows no trace of the damage that its content was decided by.
 func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err error)) error {
 	f, err := p.log.disk.openSealed(s)
-	if isNotExist(err) && !p.log.hasGroup([]*logSegment{s}) {
+	if isNotExist(err) && !p.log.compactor.hasGroup([]*logSegment{s}) {
 		return ErrCleanStopped
 	}
 	if err != nil {

@@ -127,7 +127,7 @@ func (p *cleanPass) swap(group []*logSegment, w *cleanWriter) error {
 	l := p.log
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	if !l.hasGroup(group) || l.closed || !l.config().Compact {
+	if !l.compactor.hasGroup(group) || l.closed || !l.config().Compact {
 		return errors.Join(ErrCleanStopped, w.discard())
 	}
 	if err := l.checkUsable(); err != nil {
@@ -138,32 +138,33 @@ func (p *cleanPass) swap(group []*logSegment, w *cleanWriter) error {
 			return errors.Join(err, w.discard())
 		}
 	}
-	l.mu.Lock()
-	l.swappedTo = max(l.swappedTo, w.s.last.End)
-	l.mu.Unlock()
-	return l.swapIn(w, group, p.removedTo, func() error { return nil })
+	if err := l.compactor.raiseMark(max(p.newest.end, w.s.last.End)); err != nil {
+		return err
+	}
+	return l.compactor.swapIn(w, group, p.removedTo, func() error { return nil })
 }
 
 // swapIn replaces a group by a finished segment, which may lack tombstones and markers below removedTo. It calls beforeRemoval once a
 // crash can no longer bring the group back. The caller holds cleaning and maintenance.
-func (l *Log) swapIn(w *cleanWriter, group []*logSegment, removedTo model.Offset, beforeRemoval func() error) error {
+func (cp *Compactor) swapIn(w *cleanWriter, group []*logSegment, removedTo model.Offset, beforeRemoval func() error) error {
+	l := cp.log
 	cleaned := w.s
 	if err := l.saved.recordSwapping(group, cleaned, removedTo); err != nil {
 		return err
 	}
-	if err := l.saveTombstoneRemoval(removedTo); err != nil {
+	if err := cp.saveTombstoneRemoval(removedTo); err != nil {
 		return err
 	}
 	// The cleaned segment gets the name of the group's first. All segments up to there were synced before the pass.
 	if err := l.disk.cancelJournalWrites(group[len(group)-1].base+1, l); err != nil {
 		return err
 	}
-	if err := l.renameToSwap(cleaned, w.suffix); err != nil {
+	if err := cp.renameToSwap(cleaned, w.suffix); err != nil {
 		return l.disk.fail("swap cleaned segment", err)
 	}
 	err := beforeRemoval()
 	if err == nil {
-		err = l.replace(group, cleaned, removedTo)
+		err = cp.replace(group, cleaned, removedTo)
 	}
 	if err == nil {
 		err = l.fs.SyncDir(l.dir)
@@ -175,25 +176,26 @@ func (l *Log) swapIn(w *cleanWriter, group []*logSegment, removedTo model.Offset
 	if err := l.saved.recordSealed(cleaned); err != nil {
 		return err
 	}
-	return l.dropSnapshotsWithin(group)
+	return cp.dropSnapshotsWithin(group)
 }
 
 // replace swaps a cleaned segment in for a group. It holds write and mu during the renames, so a reader sees either
 // the old files and segments or the new ones. removedTo is cleanPass.removedTo.
-func (l *Log) replace(group []*logSegment, cleaned *logSegment, removedTo model.Offset) error {
+func (cp *Compactor) replace(group []*logSegment, cleaned *logSegment, removedTo model.Offset) error {
+	l := cp.log
 	l.write.Lock()
 	defer l.write.Unlock()
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	at, _ := l.findGroupLocked(group)
+	at, _ := cp.findGroupLocked(group)
 	cleaned.gaps.coverGapBefore(l.segments[at+len(group)].base)
 	next := slices.Replace(slices.Clone(l.segments), at, at+len(group), cleaned)
 	l.generation++
 	if removedTo > 0 {
-		l.removal.raise(removedTo)
-		l.removal.count.Add(1)
+		cp.removal.raise(removedTo)
+		cp.removal.count.Add(1)
 	}
-	if err := l.replaceFiles(group, cleaned); err != nil {
+	if err := cp.replaceFiles(group, cleaned); err != nil {
 		return err
 	}
 	l.segments = next
@@ -202,7 +204,8 @@ func (l *Log) replace(group []*logSegment, cleaned *logSegment, removedTo model.
 }
 
 // dropSnapshotsWithin removes the snapshots of segments that were merged.
-func (l *Log) dropSnapshotsWithin(group []*logSegment) error {
+func (cp *Compactor) dropSnapshotsWithin(group []*logSegment) error {
+	l := cp.log
 	bases := make(map[model.Offset]bool, len(group))
 	for _, s := range group[1:] {
 		bases[s.base] = true
@@ -216,22 +219,23 @@ func (l *Log) dropSnapshotsWithin(group []*logSegment) error {
 }
 
 // hasGroup reports whether the segments are still sealed segments of the log.
-func (l *Log) hasGroup(group []*logSegment) bool {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	_, ok := l.findGroupLocked(group)
+func (cp *Compactor) hasGroup(group []*logSegment) bool {
+	cp.log.mu.RLock()
+	defer cp.log.mu.RUnlock()
+	_, ok := cp.findGroupLocked(group)
 	return ok
 }
 
 // findGroupLocked returns the current position of the segments in the log.
-func (l *Log) findGroupLocked(group []*logSegment) (int, bool) {
-	sealed := l.segments[:len(l.segments)-1]
+func (cp *Compactor) findGroupLocked(group []*logSegment) (int, bool) {
+	sealed := cp.log.segments[:len(cp.log.segments)-1]
 	i := slices.Index(sealed, group[0])
 	return i, i >= 0 && slices.Equal(sealed[i:min(i+len(group), len(sealed))], group)
 }
 
 // renameToSwap is step 2. Once the .log.swap exists, recovery completes the swap.
-func (l *Log) renameToSwap(s *logSegment, written string) error {
+func (cp *Compactor) renameToSwap(s *logSegment, written string) error {
+	l := cp.log
 	for _, suffix := range []string{indexSuffix, timeSuffix, txnSuffix, logSuffix} {
 		err := l.fs.Rename(s.path+suffix+written, s.path+suffix+swapSuffix)
 		if err != nil && !(isNotExist(err) && suffix != logSuffix) {
@@ -243,7 +247,8 @@ func (l *Log) renameToSwap(s *logSegment, written string) error {
 }
 
 // replaceFiles is steps 3 and 4.
-func (l *Log) replaceFiles(group []*logSegment, cleaned *logSegment) error {
+func (cp *Compactor) replaceFiles(group []*logSegment, cleaned *logSegment) error {
+	l := cp.log
 	for n := len(group) - 1; n >= 0; n-- {
 		if err := l.renameForDeletion(group[n]); err != nil {
 			return err

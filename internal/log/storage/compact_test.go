@@ -101,7 +101,7 @@ func wantTable(t tester, b *fixture, want map[string]string, when string) {
 func (b *fixture) clean(now time.Time, mapBytes int) Cleaned {
 	b.t.Helper()
 	b.sync()
-	done, err := b.log.Clean(CleanOptions{Now: now, EndOffset: b.log.LastStableOffset(b.log.EndOffset()), MapBytes: mapBytes})
+	done, err := b.log.Compactor().Clean(CleanOptions{Now: now, EndOffset: b.log.LastStableOffset(b.log.EndOffset()), MapBytes: mapBytes})
 	b.must(err)
 	return done
 }
@@ -112,7 +112,7 @@ func TestCleaningKeepsTheNewestRecordOfEachKey(t *testing.T) {
 		b.mustAppend(keyed(nil, false, fmt.Sprintf("k%d", i%7), fmt.Sprintf("v%d", i)), Append{Now: testNow})
 	}
 	want, size := table(t, b), b.log.Size()
-	before, err := b.log.Cleanable(testNow, b.log.EndOffset())
+	before, err := b.log.Compactor().Cleanable(testNow, b.log.EndOffset())
 	b.must(err)
 	if before.Ratio != 1 {
 		t.Errorf("before the first pass %+v is cleanable", before)
@@ -122,7 +122,7 @@ func TestCleaningKeepsTheNewestRecordOfEachKey(t *testing.T) {
 	if b.log.Size() > size/4 || done.RecordsKept > 7 {
 		t.Errorf("%d of %d bytes are left; %+v", b.log.Size(), size, done)
 	}
-	after, err := b.log.Cleanable(testNow, b.log.EndOffset())
+	after, err := b.log.Compactor().Cleanable(testNow, b.log.EndOffset())
 	b.must(err)
 	if after.DirtyBytes != 0 {
 		t.Errorf("after the pass %+v is cleanable", after)
@@ -130,7 +130,7 @@ func TestCleaningKeepsTheNewestRecordOfEachKey(t *testing.T) {
 	for _, clean := range []bool{true, false} {
 		b = b.reopen(clean)
 		wantTable(t, b, want, "reopened")
-		if after, err := b.log.Cleanable(testNow, b.log.EndOffset()); err != nil || after.DirtyBytes != 0 {
+		if after, err := b.log.Compactor().Cleanable(testNow, b.log.EndOffset()); err != nil || after.DirtyBytes != 0 {
 			t.Errorf("reopened, %+v is cleanable, %v", after, err)
 		}
 	}
@@ -174,7 +174,7 @@ func TestCompactionKeepsABatchThatWouldGrowBeyondTheMemory(t *testing.T) {
 	b.log.SetConfig(c)
 	want := table(t, b)
 	b.sync()
-	_, err := b.log.Clean(CleanOptions{Now: time.Now().Add(time.Hour), EndOffset: b.log.EndOffset()})
+	_, err := b.log.Compactor().Clean(CleanOptions{Now: time.Now().Add(time.Hour), EndOffset: b.log.EndOffset()})
 	if !errors.Is(err, record.ErrTooLarge) || !strings.Contains(err.Error(), "grows by more than 1 MiB") || !maps.Equal(table(t, b), want) {
 		t.Errorf("the table has changed, or the error is %v", err)
 	}
@@ -370,7 +370,7 @@ func TestABatchWithMoreKeysThanFitIsCleanedInSeveralPasses(t *testing.T) {
 			t.Fatalf("after %d passes there is something to clean still", passes)
 		}
 		b.clean(testNow.Time(), 1)
-		left, err := b.log.Cleanable(testNow, b.log.EndOffset())
+		left, err := b.log.Compactor().Cleanable(testNow, b.log.EndOffset())
 		b.must(err)
 		dirty = left.DirtyBytes
 	}
@@ -397,7 +397,7 @@ func TestOverdueRecordsAreKnownAfterARestart(t *testing.T) {
 			}
 			b = restart(b)
 			now := model.TimestampOf(time.Now().Add(time.Hour + time.Minute))
-			found, err := b.log.Cleanable(now, b.log.EndOffset())
+			found, err := b.log.Compactor().Cleanable(now, b.log.EndOffset())
 			b.must(err)
 			b.clean(now.Time(), 0)
 			if left := len(b.all()); !found.MustClean || left != 1 {
@@ -413,7 +413,7 @@ func TestAPassEndsWhenTheLogIsNoLongerCompacted(t *testing.T) {
 	for i := range 30 {
 		b.mustAppend(keyed(nil, false, "k", fmt.Sprint(i)), Append{Now: testNow})
 	}
-	pass, err := b.log.beginPass(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset(), MapBytes: 1 << 16})
+	pass, err := b.log.compactor.beginPass(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset(), MapBytes: 1 << 16})
 	require.NoError(t, err)
 	before, err := b.log.BytesBetween(0, b.log.EndOffset())
 	require.NoError(t, err)

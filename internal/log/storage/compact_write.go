@@ -11,7 +11,7 @@ import (
 // cleanGroup copies the surviving records of adjacent segments into a new segment, and swaps it in. A single segment
 // that loses nothing is left as it is.
 func (p *cleanPass) cleanGroup(group []*logSegment) error {
-	w, err := p.log.newSegmentWriter(group[0], cleanedSuffix)
+	w, err := p.log.compactor.newSegmentWriter(group[0], cleanedSuffix)
 	if err != nil {
 		return p.log.disk.copyFailed("create cleaned segment", err)
 	}
@@ -21,7 +21,7 @@ func (p *cleanPass) cleanGroup(group []*logSegment) error {
 		p.done.SegmentsRead++
 		p.done.BytesRead += s.size.Load()
 		err := p.batches(s, func(b record.Batch) (bool, error) {
-			if p.log.stopping.Load() {
+			if p.log.compactor.stopping.Load() {
 				return false, ErrCleanStopped
 			}
 			different, err := p.copy(w, b)
@@ -115,7 +115,8 @@ func EmptyBatch(from, to model.Offset, epoch model.LeaderEpoch) record.Batch {
 	return empty.Build()
 }
 
-func (l *Log) newSegmentWriter(first *logSegment, suffix string) (*cleanWriter, error) {
+func (cp *Compactor) newSegmentWriter(first *logSegment, suffix string) (*cleanWriter, error) {
+	l := cp.log
 	s := newSegment(l.dir, first.base)
 	s.created = first.created
 	s.offsets.path += suffix

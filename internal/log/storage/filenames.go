@@ -30,6 +30,8 @@ import (
 //	    tombstone-removal-checkpoint     how far compaction may have removed tombstones; not Kafka's
 //	    manifest.tmp                     which files there have to be; not Kafka's (manifest.go)
 //	    first-snapshot.tmp               a copy of the first segment's snapshot; not Kafka's (first_snapshot.go)
+//	    compaction-mark.tmp              how far passes of the cleaner may have come; not Kafka's (compact_mark.go)
+//	    holes-checkpoint                 where records are lost; not Kafka's (holes.go)
 //	    00000000000000000042.torn        batches that recovery has cut off (recover_torn.go)
 //	    lost-offsets                     where fillers begin; not Kafka's (lost_offsets.go)
 //	    *.repair.tmp                     the replacement of a damaged segment (repair.go)
@@ -66,8 +68,9 @@ const (
 	// ManifestFile is permanent, despite its suffix. Release 0.4 changes a log without updating the manifest, but removes
 	// *.tmp files when it opens the log. So a downgrade leaves no stale manifest.
 	ManifestFile = "manifest" + tempSuffix
-	// firstSnapshotFile has that suffix for the same reason.
-	firstSnapshotFile = "first-snapshot" + tempSuffix
+	// firstSnapshotFile has that suffix for the same reason, and so has compactionMarkFile, which release 0.5 does not keep either.
+	compactionMarkFile = "compaction-mark" + tempSuffix
+	firstSnapshotFile  = "first-snapshot" + tempSuffix
 
 	// The checkpoint files of a data directory.
 	LedgerCheckpoint        = "durable-offset-checkpoint"

@@ -175,7 +175,7 @@ func TestCleaningOnAFullDiskIsAbandoned(t *testing.T) {
 	}
 	want := b.all()
 	full = true
-	if _, err := b.log.Clean(CleanOptions{EndOffset: b.log.EndOffset(), MapBytes: 1 << 20}); !errors.Is(err, ErrNoSpace) ||
+	if _, err := b.log.Compactor().Clean(CleanOptions{EndOffset: b.log.EndOffset(), MapBytes: 1 << 20}); !errors.Is(err, ErrNoSpace) ||
 		b.disk.Err() != nil {
 		t.Errorf("%v, %v", err, b.disk.Err())
 	}

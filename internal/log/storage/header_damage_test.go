@@ -51,7 +51,7 @@ func TestTheCleanerStopsAtAFlippedBaseOffset(t *testing.T) {
 	eachFlippedBaseOffset(t, func(b *fixture, toggle func(), name string) {
 		want := table(t, b)
 		toggle()
-		if _, err := b.log.Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !isCorrupt(err) {
+		if _, err := b.log.Compactor().Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !isCorrupt(err) {
 			t.Fatalf("%s: the pass ended with the error %v", name, err)
 		}
 		toggle()
@@ -125,7 +125,7 @@ func TestABatchThatMovedWithinAGapIsDamage(t *testing.T) {
 		if err := new(Scrubber).Check(b.log, 0, unpaced); !isCorrupt(err) {
 			t.Errorf("%s: the background check: %v", name, err)
 		}
-		if _, err := b.log.Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !isCorrupt(err) {
+		if _, err := b.log.Compactor().Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !isCorrupt(err) {
 			t.Errorf("%s: the cleaner: %v", name, err)
 		}
 		b.must(b.log.Close())
@@ -207,7 +207,7 @@ func TestTheCleanerDoesNotTakeATruncationForDamage(t *testing.T) {
 	b.appendTransactions(20)
 	b.must(b.disk.Checkpoint())
 	onRead = func() { b.must(b.log.TruncateTo(3)) }
-	if _, err := b.log.Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !errors.Is(err, ErrCleanStopped) {
+	if _, err := b.log.Compactor().Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !errors.Is(err, ErrCleanStopped) {
 		t.Errorf("the pass ended with the error %v", err)
 	}
 }

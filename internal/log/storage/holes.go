@@ -2,6 +2,7 @@ package storage
 
 import (
 	"bufio"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -41,7 +42,9 @@ func ReadHoles(fsys vfs.FS, dir string) (*Holes, error) {
 		return nil, err
 	}
 	var h Holes
-	if n, _ := fmt.Sscanf(string(data), holesFormat, &h.From, &h.Aside); n != 2 || h.Aside != "" && !isDivergedName(h.Aside) {
+	n, _ := fmt.Sscanf(string(data), holesFormat, &h.From, &h.Aside)
+	intact := bytes.Equal(data, appendChecksum(h.text())) || bytes.Equal(data, h.text()) // release 0.5 writes no checksum
+	if n != 2 || !intact || h.Aside != "" && !isDivergedName(h.Aside) {
 		h = Holes{}
 	}
 	return &h, nil
@@ -53,8 +56,10 @@ func isDivergedName(name string) bool {
 
 // Write durably replaces the note in a log's directory.
 func (h *Holes) Write(fsys vfs.FS, dir string) error {
-	return vfs.WriteFileAtomically(fsys, filepath.Join(dir, holesFile), fmt.Appendf(nil, holesFormat, int64(h.From), h.Aside))
+	return vfs.WriteFileAtomically(fsys, filepath.Join(dir, holesFile), appendChecksum(h.text()))
 }
+
+func (h *Holes) text() []byte { return fmt.Appendf(nil, holesFormat, int64(h.From), h.Aside) }
 
 // RemoveHoles durably removes the note from a log's directory.
 func RemoveHoles(fsys vfs.FS, dir string) error {

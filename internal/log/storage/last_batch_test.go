@@ -101,7 +101,7 @@ func TestAnOldSegmentIsNotCompacted(t *testing.T) {
 	b.must(vfs.WriteFileAtomically(b.fs, b.log.segments[0].logPath, old))
 	b.updateOneKey()
 	b.sync()
-	if _, err := b.log.Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset()}); !isCorrupt(err) {
+	if _, err := b.log.Compactor().Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset()}); !isCorrupt(err) {
 		t.Errorf("got %v", err)
 	}
 }

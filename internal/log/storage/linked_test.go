@@ -114,7 +114,7 @@ func TestKafkasLogsOpenAsTheyWere(t *testing.T) {
 			if got := describeLog(b); got != want {
 				t.Errorf("got  %s\nwant %s", got, want)
 			}
-			if removed, _ := b.log.RemovedTombstones(); removed != 9 {
+			if removed, _ := b.log.Compactor().RemovedTombstones(); removed != 9 {
 				t.Errorf("tombstones may be missing below %d, and Kafka has compacted up to 9", removed)
 			}
 			if !maps.Equal(kafkasFiles(t, mem), before) {

@@ -124,7 +124,7 @@ func (s *dirListing) clear(fs vfs.FS, dir string) error {
 func (s *dirListing) leftover(name string) bool {
 	base, suffix, ok := parseName(name)
 	switch {
-	case name == ManifestFile, name == firstSnapshotFile:
+	case name == ManifestFile, name == firstSnapshotFile, name == compactionMarkFile:
 		return false
 	case strings.HasSuffix(name, deletedSuffix), strings.HasSuffix(name, tempSuffix):
 		return true

@@ -48,16 +48,11 @@ type Log struct {
 	maintenance sync.Mutex
 	stableCache stableAtCache // guarded by maintenance
 
-	// cleaning is held during a pass of the cleaner, so that there is one at a time. Order:
-	// cleaning, maintenance, write, syncing, mu.
-	cleaning sync.Mutex
-	stopping atomic.Bool // the log is being closed: the cleaner has to stop
-
 	isFollower atomic.Bool  // the last records came from a leader, and this node was not elected since
 	lastRead   atomic.Int64 // time of the last read by a client; Unix nanoseconds
 
 	saved      savedState
-	removal    tombstoneRemoval
+	compactor  Compactor
 	entries    journalEntries
 	activeFile activeFileState
 	// smallSegments counts the sealed ones, each as 1 + extraSegmentWeight.
@@ -80,13 +75,10 @@ type published struct {
 	// generation grows when bytes below end are about to change: when segments are truncated,
 	// removed or replaced. A read during which it changes starts again, since it may have got a
 	// mixture of old and new bytes.
-	generation       uint64
-	cleanedTo        model.Offset // how far the cleaner has come (compact.go)
-	compactedAtCrash model.Offset // see CompactedAtCrash
-	swappedTo        model.Offset // the cleaner has replaced segments below it, also in a pass that has not ended
-	truncations      uint64       // counts truncations, which abort a pass of the cleaner
-	unstable         unstableTxns // what holds back the last stable offset
-	closed           bool
+	generation  uint64
+	truncations uint64       // counts truncations, which abort a pass of the cleaner
+	unstable    unstableTxns // what holds back the last stable offset
+	closed      bool
 }
 
 // config returns the settings in force.

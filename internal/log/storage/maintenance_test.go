@@ -26,7 +26,7 @@ func maintenanceOperations(b *fixture) map[string]func() error {
 		},
 		"deletion of records": func() error { return b.log.AdvanceStart(b.log.SyncedEnd() - 5) },
 		"compaction": func() error {
-			done, err := b.log.Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.SyncedEnd()})
+			done, err := b.log.Compactor().Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.SyncedEnd()})
 			if err == nil && done.SegmentsWritten == 0 {
 				err = fmt.Errorf("nothing was compacted: %+v", done)
 			}

@@ -80,7 +80,7 @@ func (st *savedState) recordCheckpoint(c *checkpointState) error {
 	l := st.log
 	m := manifest{manifestHead: st.manifest.manifestHead, epochs: c.epochs, segments: make([]segmentRecord, len(c.segments))}
 	m.Recovery, m.Snapshot = c.end, sumOf(c.producers)
-	m.Start, m.Cleaned, m.TombstonesRemoved = c.start, c.cleaned, model.Offset(l.removal.saved.Load())
+	m.Start, m.Cleaned, m.TombstonesRemoved = c.start, c.cleaned, model.Offset(l.compactor.removal.saved.Load())
 	for i, s := range c.segments {
 		var err error
 		if i+1 < len(c.segments) {
@@ -152,7 +152,7 @@ func (st *savedState) recordTruncation(base model.Offset, cut logCut) error {
 		st.incomplete = true
 	}
 	m.epochs, _ = m.epochs.truncateEnd(cut.end)
-	m.Start, m.Cleaned, m.TombstonesRemoved = min(st.log.start, cut.end), min(st.log.cleanedTo, cut.end), min(m.TombstonesRemoved, cut.end)
+	m.Start, m.Cleaned, m.TombstonesRemoved = min(st.log.start, cut.end), min(st.log.compactor.cleanedTo, cut.end), min(m.TombstonesRemoved, cut.end)
 	return st.beginCut(m)
 }
 

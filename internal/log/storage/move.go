@@ -343,8 +343,8 @@ func (m *Move) Checkpoint() error { return m.log.saved.checkpoint() }
 // HoldCleaner keeps the cleaner away from the log until release is called. It waits for a pass in progress, which
 // Finish must not do while appends are blocked.
 func (m *Move) HoldCleaner() (release func()) {
-	m.log.cleaning.Lock()
-	return m.log.cleaning.Unlock
+	m.log.compactor.running.Lock()
+	return m.log.compactor.running.Unlock
 }
 
 // Finish makes the copy take the log's place: steps 2 to 4. The caller has called HoldCleaner,
@@ -377,7 +377,7 @@ func (m *Move) Finish(durable func(model.Offset), replaced func(*Log)) error {
 	if err := m.to.CheckNameFree(l.tp); err != nil {
 		return fmt.Errorf("move %s: %w", l.tp, err)
 	}
-	saved := savedPoints{Recovery: l.end, Cleaned: l.cleanedTo}
+	saved := savedPoints{Recovery: l.end, Cleaned: l.compactor.cleanedTo}
 	if l.start > l.segments[0].base {
 		saved.Start = l.start
 	}
@@ -405,8 +405,8 @@ func (m *Move) Finish(durable func(model.Offset), replaced func(*Log)) error {
 	next.isFollower.Store(l.isFollower.Load())
 	next.takeProducers(l)
 	next.takeLost(l)
-	next.removal.raise(model.Offset(l.removal.end.Load()))
-	next.removal.count.Store(l.removal.count.Load())
+	next.compactor.removal.raise(model.Offset(l.compactor.removal.end.Load()))
+	next.compactor.removal.count.Store(l.compactor.removal.count.Load())
 	replaced(next)
 	l.markClosed(true)
 	return nil
@@ -447,11 +447,10 @@ func (m *Move) complete() error {
 	if err := vfs.WriteFileAtomically(m.to.fs, m.path(epochsFile), l.epochs.format()); err != nil {
 		return m.failed("write "+m.path(epochsFile), err)
 	}
-	if err := m.copyFile(removalFile, false); err != nil {
-		return err
-	}
-	if err := m.copyFile(ManifestFile, false); err != nil {
-		return err
+	for _, name := range []string{removalFile, compactionMarkFile, ManifestFile} {
+		if err := m.copyFile(name, false); err != nil {
+			return err
+		}
 	}
 	if err := vfs.WriteFileAtomically(m.to.fs, m.path(movedFile), nil); err != nil { // syncs the directory
 		return m.failed("write "+m.path(movedFile), err)

@@ -68,7 +68,7 @@ func (m *mover) content() string {
 	last, ok := m.log.LatestEpoch()
 	producers := m.log.Producers()
 	slices.SortFunc(producers, func(a, b ProducerState) int { return int(a.ProducerID - b.ProducerID) })
-	return fmt.Sprint(m.log.StartOffset(), m.log.EndOffset(), m.log.Size(), m.all(), epochs, last, ok, producers, m.log.cleanedTo)
+	return fmt.Sprint(m.log.StartOffset(), m.log.EndOffset(), m.log.Size(), m.all(), epochs, last, ok, producers, m.log.compactor.cleanedTo)
 }
 
 // fill writes segments, epochs and producers, and moves the start into a segment.
@@ -151,7 +151,7 @@ func TestLogChangesWhileItMoves(t *testing.T) {
 				_, err := m.log.Retain(testNow, m.log.EndOffset())
 				m.must(err)
 			case 3:
-				_, err := m.log.Clean(CleanOptions{Now: time.UnixMilli(int64(testNow)).Add(time.Hour), EndOffset: m.log.EndOffset()})
+				_, err := m.log.Compactor().Clean(CleanOptions{Now: time.UnixMilli(int64(testNow)).Add(time.Hour), EndOffset: m.log.EndOffset()})
 				m.must(err)
 			case 4:
 				m.must(m.disk.Checkpoint())

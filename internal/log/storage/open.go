@@ -24,7 +24,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		fs: o.FS, disk: o.Disk, dir: o.Dir, name: filepath.Base(o.Dir), tp: o.TopicPartition, logger: o.Logger,
 		durable: o.Durable, reported: o.Reported,
 	}
-	l.saved.log = l
+	l.saved.log, l.compactor.log, l.compactor.changed.saved = l, l, model.NoOffset
 	if l.reported == nil {
 		l.reported = func() {}
 	}
@@ -132,13 +132,13 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 	if err := r.load(); err != nil {
 		return err
 	}
-	l.cleanedTo = e.Cleaned
-	if !r.cleanShutdown {
-		l.compactedAtCrash = l.CompactedTo()
+	l.compactor.cleanedTo = e.Cleaned
+	if err := l.compactor.loadMark(found, r.cleanShutdown); err != nil {
+		return err
 	}
 	// A release before 0.4 may have compacted the log, and does not record what it removes.
-	l.removal.raise(l.cleanedTo)
-	if err := l.forgetCompactionFrom(l.end); err != nil {
+	l.compactor.removal.raise(l.compactor.cleanedTo)
+	if err := l.compactor.forgetFrom(l.end); err != nil {
 		return err
 	}
 	if err := r.takeManifest(); err != nil {

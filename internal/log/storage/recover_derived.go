@@ -170,12 +170,12 @@ func (r *recovery) loadTombstoneRemoval(found *dirListing) error {
 	case isCorrupt(err): // too much only makes followers that are far behind start over
 		end = max(r.point, 1)
 	}
-	l.removal.saved.Store(int64(end))
-	l.removal.end.Store(int64(end))
+	l.compactor.removal.saved.Store(int64(end))
+	l.compactor.removal.end.Store(int64(end))
 	if end == inFile {
 		return nil
 	}
-	return l.writeTombstoneRemoval(end)
+	return l.compactor.writeTombstoneRemoval(end)
 }
 
 // checkNoneWasDurable is called for a directory without segments and without a manifest. It fails if the leader epochs show that

@@ -271,7 +271,7 @@ func (r *recovery) takeManifest() error {
 		return nil
 	}
 	m := emptyManifest(l.start, l.saved.recoveryPoint)
-	m.Cleaned, m.TombstonesRemoved = l.cleanedTo, model.Offset(l.removal.saved.Load())
+	m.Cleaned, m.TombstonesRemoved = l.compactor.cleanedTo, model.Offset(l.compactor.removal.saved.Load())
 	m.epochs, _ = l.epochs.truncateEnd(m.Recovery)
 	for i, s := range l.segments[:segmentFor(l.segments, m.Recovery-1)+1] {
 		record, err := r.describeFound(i)

@@ -158,7 +158,7 @@ func (r *recovery) gapRules(i int, position int64) segment.GapRules {
 	g := segment.GapRules{
 		Check: true, Adjacent: position == 0, Synced: r.checkedPoint(), End: segments[i].base + segment.RelativeOffsetMax + 1,
 	}
-	g.AllowAtEnd = r.accepting || r.log.config().Compact || r.log.removal.saved.Load() > 0
+	g.AllowAtEnd = r.accepting || r.log.config().Compact || r.log.compactor.removal.saved.Load() > 0
 	if i+1 < len(segments) {
 		g.End, g.AllowAtEnd = segments[i+1].base, true
 	}
@@ -185,7 +185,7 @@ func (r *recovery) scan(s *logSegment, scan *segment.Scanner, trusted bool) (sto
 		if !adjacent {
 			next = b.BaseOffset()
 		}
-		r.log.removal.raise(compactedEnd(next, b))
+		r.log.compactor.removal.raise(compactedEnd(next, b))
 		if err := r.replayBatch(s, b, at, trusted); err != nil {
 			return nil, err
 		}

@@ -51,8 +51,8 @@ func (l *Log) BeginRepair(at model.Offset) (*Repair, error) {
 	if !l.isInPlace() {
 		return nil, ErrNotSealable
 	}
-	l.cleaning.Lock()
-	defer l.cleaning.Unlock()
+	l.compactor.running.Lock()
+	defer l.compactor.running.Unlock()
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	if err := l.checkUsable(); err != nil {
@@ -66,7 +66,7 @@ func (l *Log) BeginRepair(at model.Offset) (*Repair, error) {
 	}
 	s := v.segments[i]
 	r := &Repair{
-		log: l, old: s, start: v.start, end: v.segments[i+1].base, epochs: v.epochs, truncations: l.truncations, compaction: l.compaction(),
+		log: l, old: s, start: v.start, end: v.segments[i+1].base, epochs: v.epochs, truncations: l.truncations, compaction: l.compactor.compaction(),
 		next: s.base,
 	}
 	r.describeOld()
@@ -77,7 +77,7 @@ func (l *Log) BeginRepair(at model.Offset) (*Repair, error) {
 	if usage, err := l.fs.Usage(l.dir); err == nil && usage.FreeBytes <= uint64(s.size.Load()) || l.Full() != nil {
 		return nil, fmt.Errorf("%w in %s: the repair needs %d bytes", ErrNoSpace, l.disk.dir, s.size.Load())
 	}
-	if r.w, err = l.newSegmentWriter(s, repairSuffix); err != nil {
+	if r.w, err = l.compactor.newSegmentWriter(s, repairSuffix); err != nil {
 		return nil, l.disk.copyFailed("create a segment for a repair", err)
 	}
 	return r, nil
@@ -124,8 +124,8 @@ func (r *Repair) SameSize() bool { return r.w.s.size.Load()+int64(len(r.w.buf)) 
 // change runs a step that writes files. It keeps the log from being closed meanwhile, since its directory may be renamed then.
 func (r *Repair) change(step func() error) error {
 	l := r.log
-	l.cleaning.Lock()
-	defer l.cleaning.Unlock()
+	l.compactor.running.Lock()
+	defer l.compactor.running.Unlock()
 	l.maintenance.Lock()
 	err := l.checkUsable()
 	l.maintenance.Unlock()
@@ -170,8 +170,8 @@ func (r *Repair) SkipDeleted() bool {
 
 // Discard removes the replacement.
 func (r *Repair) Discard() error {
-	r.log.cleaning.Lock()
-	defer r.log.cleaning.Unlock()
+	r.log.compactor.running.Lock()
+	defer r.log.compactor.running.Unlock()
 	return r.w.discard()
 }
 
@@ -195,35 +195,21 @@ func (r *Repair) Commit() (aside string, err error) {
 		if err := l.checkUsable(); err != nil {
 			return err
 		}
-		if !l.hasGroup([]*logSegment{r.old}) || l.truncations != r.truncations || l.compaction().Cleaned != r.compaction.Cleaned {
+		if !l.compactor.hasGroup([]*logSegment{r.old}) || l.truncations != r.truncations || l.compactor.compaction().Cleaned != r.compaction.Cleaned {
 			return ErrRepairStopped
 		}
 		if !sameSize {
-			if err := l.cleanAgainFrom(r.old.base); err != nil {
+			if err := l.compactor.cleanAgainFrom(r.old.base); err != nil {
 				return err
 			}
 		}
 		defer l.saveLost()
-		return l.swapIn(r.w, []*logSegment{r.old}, r.removedTo, func() (err error) {
+		return l.compactor.swapIn(r.w, []*logSegment{r.old}, r.removedTo, func() (err error) {
 			aside, err = l.setFileAside(r.old.logPath)
 			return err
 		})
 	})
 	return aside, err
-}
-
-// cleanAgainFrom durably has the next pass of the cleaner begin at an offset, since records may be back there that later ones replace.
-// The caller holds maintenance, and writes the manifest.
-func (l *Log) cleanAgainFrom(from model.Offset) error {
-	l.mu.Lock()
-	before := l.cleanedTo
-	l.cleanedTo, l.swappedTo = min(before, max(from, 1)), max(l.swappedTo, before) // 0 would say that the log was never compacted
-	l.mu.Unlock()
-	if before <= from {
-		return nil
-	}
-	l.saved.manifest.Cleaned = min(l.saved.manifest.Cleaned, l.cleanedTo)
-	return l.disk.lowerCleaned(l.tp, l.cleanedTo)
 }
 
 // setFileAside moves a file into a new directory beside the log's, and returns that. It does nothing if the file is missing.

@@ -23,26 +23,6 @@ type Piece struct {
 	ReadFailed bool
 }
 
-// Compaction says how far a log is compacted. It is zero for a log that is not.
-type Compaction struct {
-	Cleaned model.Offset // no record is left that one below this offset has replaced
-	Removed model.Offset // tombstones and markers may be missing below it
-	Changed model.Offset // the cleaner has changed nothing from here on
-}
-
-// Compacted reports whether the log is compacted, or once was.
-func (l *Log) Compacted() bool { return l.CompactedTo() > 0 || l.config().Compact }
-
-func (l *Log) compaction() Compaction {
-	if !l.Compacted() {
-		return Compaction{}
-	}
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	removed := model.Offset(l.removal.end.Load())
-	return Compaction{Cleaned: l.cleanedTo, Removed: removed, Changed: max(l.cleanedTo, removed, l.compactedAtCrash, l.swappedTo)}
-}
-
 // Whole reports whether a piece that was read from an offset on has a record or marker at each of its offsets.
 func (p *Piece) Whole(from model.Offset) bool {
 	for b := range batchesIn(p.Batches) {
@@ -112,7 +92,7 @@ func (l *Log) readPiece(want Range, bytesMax int) (Piece, error) {
 	}
 	i := segmentFor(v.segments, want.From)
 	want.To = min(want.To, segmentEnd(v.segments, i, v.end))
-	piece := Piece{Next: want.To, Compaction: l.compaction()}
+	piece := Piece{Next: want.To, Compaction: l.compactor.compaction()}
 	s := v.segments[i]
 	// A file that lacks its recorded last batch may be an old copy, with records that compaction has removed since. Otherwise only its
 	// end may be lost, and a gap in it proves nothing.

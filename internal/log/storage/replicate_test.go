@@ -53,7 +53,7 @@ func (b *fixture) fillAndClean(epoch model.LeaderEpoch, o CleanOptions, after ti
 	}
 	b.sync()
 	o.Now, o.EndOffset = testNow.Time().Add(after), b.log.LastStableOffset(b.log.EndOffset())
-	_, err := b.log.Clean(o)
+	_, err := b.log.Compactor().Clean(o)
 	b.must(err)
 }
 
@@ -96,7 +96,7 @@ func TestAFollowerKnowsWhatItsLeaderKnows(t *testing.T) {
 		follower := newFixture(t, vfs.NewMem(), config)
 		follower.startOverFrom(leader)
 		follower.copyFrom(leader)
-		leaderRemoved, _ := leader.log.RemovedTombstones()
+		leaderRemoved, _ := leader.log.Compactor().RemovedTombstones()
 		for _, follower := range []*fixture{follower, follower.crashed()} {
 			follower.must(follower.log.FollowStart(start))
 			l := follower.log
@@ -122,7 +122,7 @@ func TestAFollowerKnowsWhatItsLeaderKnows(t *testing.T) {
 			if got, want := table(t, follower), table(t, leader); !maps.Equal(got, want) {
 				t.Fatalf("the follower has %v, want %v", got, want)
 			}
-			if removed, _ := l.RemovedTombstones(); leaderRemoved > start && removed < leaderRemoved {
+			if removed, _ := l.Compactor().RemovedTombstones(); leaderRemoved > start && removed < leaderRemoved {
 				t.Fatalf("the follower may lack tombstones below %d, and its leader does below %d", removed, leaderRemoved)
 			}
 		}
@@ -162,7 +162,7 @@ func TestTheRemovalOfATombstoneIsRecorded(t *testing.T) {
 	b.mustAppend(keyed(nil, false, "k", "v", "k", ""), Append{Now: testNow})
 	removed := func(b *fixture, wantEnd model.Offset, wantCount int64) {
 		t.Helper()
-		if end, count := b.log.RemovedTombstones(); end != wantEnd || count != wantCount {
+		if end, count := b.log.Compactor().RemovedTombstones(); end != wantEnd || count != wantCount {
 			t.Fatalf("%d removals below %d, want %d below %d", count, end, wantCount, wantEnd)
 		}
 	}
@@ -170,12 +170,12 @@ func TestTheRemovalOfATombstoneIsRecorded(t *testing.T) {
 	removed(b, 0, 0)
 	b.fillAndClean(0, CleanOptions{Copying: true, Copied: 1}, 2*time.Hour)
 	removed(b, 0, 0)
-	b.log.KeepTombstones(1, testNow.Time().Add(3*time.Hour))
+	b.log.Compactor().KeepTombstones(1, testNow.Time().Add(3*time.Hour))
 	b.fillAndClean(0, CleanOptions{}, 2*time.Hour)
 	removed(b, 0, 0)
 	b.fillAndClean(0, CleanOptions{Copying: true, Copied: 1000}, 4*time.Hour)
 	removed(b, 2, 1)
-	if end, _ := b.crashed().log.RemovedTombstones(); end < 2 {
+	if end, _ := b.crashed().log.Compactor().RemovedTombstones(); end < 2 {
 		t.Errorf("after a power loss tombstones are missing below %d", end)
 	}
 }
@@ -190,7 +190,7 @@ func TestStartingOverForgetsTheCompaction(t *testing.T) {
 		b.append(1)
 	}
 	b.sync()
-	if cleaned := b.crashed().log.cleanedTo; cleaned != 0 {
+	if cleaned := b.crashed().log.compactor.cleanedTo; cleaned != 0 {
 		t.Errorf("the new records count as compacted up to %d", cleaned)
 	}
 }

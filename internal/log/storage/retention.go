@@ -147,7 +147,7 @@ func (l *Log) listSegments() segmentList {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
 	return segmentList{
-		segments: l.segments, start: l.start, end: l.end, cleanedTo: l.cleanedTo, newest: active.newest, activeSince: active.oldestWrite(),
+		segments: l.segments, start: l.start, end: l.end, cleanedTo: l.compactor.cleanedTo, newest: active.newest, activeSince: active.oldestWrite(),
 	}
 }
 

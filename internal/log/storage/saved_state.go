@@ -57,7 +57,7 @@ func (st *savedState) update(r *logRecord) {
 	l := st.log
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	points := savedPoints{Start: l.start, Recovery: st.recoveryPoint, Cleaned: l.cleanedTo}
+	points := savedPoints{Start: l.start, Recovery: st.recoveryPoint, Cleaned: l.compactor.cleanedTo}
 	if !st.cutting {
 		r.ledger = ledgerEntry{Revision: st.revision, savedPoints: points, Synced: l.synced}
 	}

@@ -65,7 +65,7 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	if err := l.forgetFrom(0); err != nil {
 		return err
 	}
-	if err := l.forgetCompactionFrom(0); err != nil {
+	if err := l.compactor.forgetFrom(0); err != nil {
 		return err
 	}
 	if err := l.dropAllSnapshots(); err != nil {

@@ -35,8 +35,8 @@ type keptTombstones struct {
 
 // KeepTombstones is like CleanOptions.Copied, for the passes of the cleaner that begin before a time. It replaces the
 // previous call.
-func (l *Log) KeepTombstones(copied model.Offset, until time.Time) {
-	l.removal.keep.Store(&keptTombstones{copied, until})
+func (cp *Compactor) KeepTombstones(copied model.Offset, until time.Time) {
+	cp.removal.keep.Store(&keptTombstones{copied, until})
 }
 
 func (r *tombstoneRemoval) raise(to model.Offset) {
@@ -47,28 +47,9 @@ func (r *tombstoneRemoval) raise(to model.Offset) {
 
 // RemovedTombstones returns the offset below which tombstones and transaction markers may be missing, and a counter
 // that changes before a further removal becomes visible to reads.
-func (l *Log) RemovedTombstones() (end model.Offset, count int64) {
-	count = l.removal.count.Load()
-	return model.Offset(l.removal.end.Load()), count
-}
-
-// CompactedTo returns an upper bound of the records that may have replaced earlier ones. Unlike CleanedTo it does not wait for the
-// cleaner, and covers the passes that a crash has kept from being recorded.
-func (l *Log) CompactedTo() model.Offset {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	if l.config().Compact {
-		return l.active().base
-	}
-	return l.cleanedTo
-}
-
-// CompactedAtCrash returns CompactedTo as of a start after a crash, or 0. CleanedTo is recorded only some time after a pass, so it
-// may be too low then.
-func (l *Log) CompactedAtCrash() model.Offset {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return l.compactedAtCrash
+func (cp *Compactor) RemovedTombstones() (end model.Offset, count int64) {
+	count = cp.removal.count.Load()
+	return model.Offset(cp.removal.end.Load()), count
 }
 
 // compactedEnd returns the offset below which compaction has removed something from a batch, or from
@@ -85,59 +66,37 @@ func compactedEnd(previous model.Offset, b record.Batch) model.Offset {
 
 // noteCompactedCopy is called before batches are appended from which compaction has removed something below an
 // offset. The first call writes the file, which tells recovery that gaps are not corruption.
-func (l *Log) noteCompactedCopy(to model.Offset, follower bool) error {
+func (cp *Compactor) noteCompactedCopy(to model.Offset, follower bool) error {
 	if !follower {
 		to = 1 // a mirror's leader has removed nothing that its followers need, so none has to start over
 	}
-	l.removal.raise(to)
-	if l.removal.saved.Load() > 0 {
+	cp.removal.raise(to)
+	if cp.removal.saved.Load() > 0 {
 		return nil
 	}
-	return l.saveTombstoneRemoval(to)
+	return cp.saveTombstoneRemoval(to)
 }
 
 // saveTombstoneRemoval raises the offset in the file, durably.
-func (l *Log) saveTombstoneRemoval(to model.Offset) error {
-	l.removal.file.Lock()
-	defer l.removal.file.Unlock()
-	if int64(to) <= l.removal.saved.Load() {
+func (cp *Compactor) saveTombstoneRemoval(to model.Offset) error {
+	cp.removal.file.Lock()
+	defer cp.removal.file.Unlock()
+	if int64(to) <= cp.removal.saved.Load() {
 		return nil
 	}
-	return l.writeTombstoneRemoval(to)
+	return cp.writeTombstoneRemoval(to)
 }
 
 const removalFormat = "0\n%d\n"
 
 // writeTombstoneRemoval replaces the file. The caller holds removal.file.
-func (l *Log) writeTombstoneRemoval(end model.Offset) error {
+func (cp *Compactor) writeTombstoneRemoval(end model.Offset) error {
+	l := cp.log
 	if err := vfs.WriteFileAtomically(l.fs, l.path(removalFile), fmt.Appendf(nil, removalFormat, int64(end))); err != nil {
 		return l.disk.fail("write "+removalFile, err)
 	}
-	l.removal.saved.Store(int64(end))
+	cp.removal.saved.Store(int64(end))
 	return nil
-}
-
-// forgetCompactionFrom durably forgets that the log was compacted from an offset on, before the records
-// there are replaced. Otherwise the cleaner would take their successors for clean, and remove a
-// tombstone without the records that it deletes. The caller holds maintenance and write.
-func (l *Log) forgetCompactionFrom(end model.Offset) error {
-	l.mu.Lock()
-	lower := end < l.cleanedTo
-	l.cleanedTo, l.compactedAtCrash, l.swappedTo = min(l.cleanedTo, end), min(l.compactedAtCrash, end), min(l.swappedTo, end)
-	l.truncations++
-	l.mu.Unlock()
-	if lower {
-		if err := l.disk.lowerCleaned(l.tp, end); err != nil {
-			return err
-		}
-	}
-	l.removal.file.Lock()
-	defer l.removal.file.Unlock()
-	l.removal.end.Store(min(l.removal.end.Load(), int64(end)))
-	if int64(end) >= l.removal.saved.Load() {
-		return nil
-	}
-	return l.writeTombstoneRemoval(end)
 }
 
 func readTombstoneRemoval(fs vfs.FS, path string) (end model.Offset, err error) {

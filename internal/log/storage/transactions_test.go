@@ -418,7 +418,7 @@ func TestReadersOfALogThatIsCompactedSeeNoAbortedRecord(t *testing.T) {
 			}
 			if err == nil && epoch%20 == 19 {
 				b.sync()
-				_, err = b.log.Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset()})
+				_, err = b.log.Compactor().Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset()})
 			}
 			if err != nil {
 				t.Error(err)

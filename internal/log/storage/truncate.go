@@ -72,7 +72,7 @@ func (l *Log) TruncateTo(to model.Offset) error {
 	if err := l.forgetFrom(cut.end); err != nil {
 		return err
 	}
-	if err := l.forgetCompactionFrom(cut.end); err != nil {
+	if err := l.compactor.forgetFrom(cut.end); err != nil {
 		return err
 	}
 	start := l.start

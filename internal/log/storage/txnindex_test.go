@@ -24,7 +24,7 @@ func TestTheCleanerDoesNotGoByADamagedTransactionIndex(t *testing.T) {
 		entries, err := s.aborted.all(&b.disk.handles)
 		b.must(err)
 		b.flipBits(s.aborted.path, firstOffsetByte, byte(entries[0].First)) // it now aborts from offset 0 on
-		if _, err := b.log.Clean(CleanOptions{EndOffset: b.log.EndOffset()}); isCorrupt(err) != active {
+		if _, err := b.log.Compactor().Clean(CleanOptions{EndOffset: b.log.EndOffset()}); isCorrupt(err) != active {
 			t.Errorf("active %t: %v; only the index of a sealed segment can be rebuilt in use", active, err)
 		}
 		wantTable(t, b.reopen(true), want, "after cleaning")

@@ -69,7 +69,7 @@ func TestAbortedRecordsOfAnOldSegmentDoNotReturn(t *testing.T) {
 			appendUpTo(t, l, l.EndOffset()+20, record.BuildOptions{})
 			now := time.Now().Add(time.Duration(pass+1) * 48 * time.Hour)
 			l.ExpireProducers(model.TimestampOf(now))
-			_, err = l.Clean(storage.CleanOptions{Now: now, EndOffset: l.EndOffset()})
+			_, err = l.Compactor().Clean(storage.CleanOptions{Now: now, EndOffset: l.EndOffset()})
 			require.NoError(t, err)
 		}
 	})
