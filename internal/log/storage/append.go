@@ -136,20 +136,20 @@ func assignOffsets(batches []byte, base model.Offset, epoch model.LeaderEpoch, l
 // addRun writes batches that have their offsets to the active segment, or to a new one if they do not fit, and makes
 // them readable. They are already validated, so only the disk can fail.
 func (l *Log) addRun(r batchRun, now model.Timestamp) error {
-	if err := l.needActiveFile(); err != nil {
+	if err := l.activeEnd.needFile(); err != nil {
 		return err
 	}
-	if err := l.checkPlaceIfDue(now); err != nil {
+	if err := l.activeEnd.checkPlaceIfDue(now); err != nil {
 		return err
 	}
-	s, err := l.segmentForAppend(r, now)
+	s, err := l.activeEnd.segmentForAppend(r, now)
 	if err != nil {
 		return err
 	}
 	at := s.size.Load()
-	forJournal := l.suitsJournal(len(r.batches), now)
-	if err := l.writeRun(s, r.batches, at, forJournal); err != nil {
-		return l.handleFailedAppend(s, at, err)
+	forJournal := l.activeEnd.suitsJournal(len(r.batches), now)
+	if err := l.activeEnd.write(s, r.batches, at, forJournal); err != nil {
+		return l.activeEnd.takeBack(s, at, err)
 	}
 	for rest := r.batches; len(rest) > 0; {
 		b, after, err := record.Split(rest)
@@ -182,17 +182,4 @@ func (l *Log) addBatch(s *logSegment, b record.Batch, position int64, now model.
 		return l.disk.fail("write transaction index", err)
 	}
 	return nil
-}
-
-// writeRun writes to the end of the segment's file. Batches that go to the journal need no zeros ahead, since no sync of this file
-// follows them.
-func (l *Log) writeRun(s *logSegment, batches []byte, position int64, forJournal bool) error {
-	if _, err := s.file.WriteAt(batches, position); err != nil {
-		return err
-	}
-	n := int64(len(batches))
-	if err := l.preallocate(s, position+n); err != nil || forJournal {
-		return err
-	}
-	return l.writeZerosAhead(s, n, position+n)
 }

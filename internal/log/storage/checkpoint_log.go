@@ -35,7 +35,7 @@ type checkpointState struct {
 // point.
 func (st *savedState) checkpoint() error {
 	l := st.log
-	if !l.isInPlace() {
+	if !l.activeEnd.isInPlace() {
 		return nil // its appends fail, and the other logs go on
 	}
 	if err := st.syncSealed(); err != nil {

@@ -46,19 +46,19 @@ func (l *Log) lockForClosing() (unlock func()) {
 
 // closeFiles seals and syncs the active segment, and makes a final checkpoint.
 func (l *Log) closeFiles() error {
-	if err := l.checkPlace(); err != nil {
+	if err := l.activeEnd.checkPlace(); err != nil {
 		return errors.Join(err, l.syncAll(), l.leaveJournal())
 	}
 	s := l.active()
 	if s.file == nil {
-		if err := l.reopenActiveFile(); err != nil {
+		if err := l.activeEnd.reopenFile(); err != nil {
 			return err
 		}
 	}
 	if err := s.seal(l.fs); err != nil {
 		return l.disk.fail("write index of "+s.logPath, err)
 	}
-	if err := l.trim(s); err != nil {
+	if err := l.activeEnd.trim(s); err != nil {
 		return l.disk.fail("trim "+s.logPath, err)
 	}
 	if err := s.file.Sync(); err != nil {

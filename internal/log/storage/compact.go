@@ -155,7 +155,7 @@ func (cp *Compactor) sealOverdue(o CleanOptions) error {
 		return nil
 	}
 	old := l.active()
-	if err := l.roll(l.end); err != nil {
+	if err := l.activeEnd.roll(l.end); err != nil {
 		return err
 	}
 	next := l.active()

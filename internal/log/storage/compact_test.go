@@ -362,7 +362,7 @@ func TestABatchWithMoreKeysThanFitIsCleanedInSeveralPasses(t *testing.T) {
 		}
 		b.mustAppend(keyed(nil, false, pairs...), Append{Now: testNow})
 	}
-	b.must(b.log.roll(b.log.end))
+	b.must(b.log.activeEnd.roll(b.log.end))
 	want := table(t, b)
 	passes := 0
 	for dirty := int64(1); dirty > 0; passes++ {
@@ -428,7 +428,7 @@ func TestACopyOfWhatTheCleanerMayChangeIsNotValid(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), compacted())
 	b.mustAppend(keyed(nil, false, "k", "v"), Append{Now: testNow})
 	_, active := b.log.ValidateCopy(Read{To: 1})
-	b.must(b.log.roll(1))
+	b.must(b.log.activeEnd.roll(1))
 	if _, sealed := b.log.ValidateCopy(Read{To: 1}); !active || sealed {
 		t.Errorf("valid in the active segment: %t, in a sealed one: %t", active, sealed)
 	}

@@ -291,7 +291,7 @@ func (w *world) trickle(t *rapid.T) {
 		w.append(t)
 		w.b.sync()
 		w.done()
-		if w.b.log.write.ahead.filledTo > w.b.log.active().size.Load() {
+		if w.b.log.activeEnd.ahead.filledTo > w.b.log.active().size.Load() {
 			w.zerosAhead++
 		}
 	}

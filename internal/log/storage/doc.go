@@ -36,7 +36,7 @@
 //
 // In the order in which they are taken:
 //
-//	Log.cleaning                during a pass of the cleaner, Close and Delete
+//	Compactor.running           during a pass of the cleaner, Close and Delete
 //	  Log.maintenance           to sync, truncate, replace or remove what is no longer
 //	                            written: sealed segments, snapshots, epochs
 //	    Log.write               to change the log; keeps appends in order

@@ -285,17 +285,3 @@ func MayFailOnFullDisk(op vfs.Op) bool {
 		return false
 	}
 }
-
-// handleFailedAppend handles a failed append at a position. If the disk is full, it rolls the write back and refuses the
-// records; any other failure fences the disk.
-func (l *Log) handleFailedAppend(s *logSegment, at int64, err error) error {
-	if vfs.ShortageOf(err) != vfs.SpaceShortage {
-		return l.disk.fail("append to "+s.logPath, err)
-	}
-	if err := s.file.Truncate(at); err != nil { // otherwise recovery might find a refused batch
-		return l.disk.fail("take back an append to "+s.logPath, err)
-	}
-	l.write.ahead.filledTo, l.write.reservedTo, l.activeFile.cut = 0, 0, true
-	l.disk.MarkFull(s.logPath)
-	return fmt.Errorf("append to %s: %w: %w; %s", l.tp, ErrNoSpace, err, fullAdvice)
-}

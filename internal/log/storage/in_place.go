@@ -42,8 +42,9 @@ type placeState struct {
 }
 
 // checkPlaceIfDue is checkPlace for an append. The caller holds write, and not syncing.
-func (l *Log) checkPlaceIfDue(now model.Timestamp) error {
-	p := &l.write.place
+func (ae *activeEnd) checkPlaceIfDue(now model.Timestamp) error {
+	l := ae.log
+	p := &ae.place
 	if since := now - p.checked; !l.disk.placeChecks.take(now) && !p.lost && max(since, -since) < placeCheckMillisecondsMax {
 		return nil
 	}
@@ -52,7 +53,7 @@ func (l *Log) checkPlaceIfDue(now model.Timestamp) error {
 			return l.disk.fail("look for the data directory", err)
 		}
 	}
-	err := l.checkPlace()
+	err := ae.checkPlace()
 	news := err != nil && !p.lost
 	p.checked, p.lost = now, err != nil
 	if !news {
@@ -64,9 +65,9 @@ func (l *Log) checkPlaceIfDue(now model.Timestamp) error {
 
 // checkPlace returns a *CorruptError if the next start would not find all of the active segment. Other errors of the disk are left to
 // the next write. The caller holds write.
-func (l *Log) checkPlace() error {
-	s := l.active()
-	size, err := l.activeSizeByName()
+func (ae *activeEnd) checkPlace() error {
+	s := ae.log.active()
+	size, err := ae.sizeByName()
 	switch {
 	case isNotExist(err):
 		return &CorruptError{Path: s.logPath, Offset: s.base, Reason: "the file or its directory was removed, renamed or replaced"}
@@ -76,18 +77,19 @@ func (l *Log) checkPlace() error {
 	return nil
 }
 
-func (l *Log) activeSizeByName() (int64, error) {
-	s := l.active()
+func (ae *activeEnd) sizeByName() (int64, error) {
+	s := ae.log.active()
 	if s.file != nil {
 		return s.file.SizeAt(s.logPath)
 	}
-	info, err := l.fs.Stat(s.logPath)
+	info, err := ae.log.fs.Stat(s.logPath)
 	return info.Size, err
 }
 
 // isInPlace reports whether the log's directory may be written to. Otherwise it is missing, or is not this log's any more.
-func (l *Log) isInPlace() bool {
+func (ae *activeEnd) isInPlace() bool {
+	l := ae.log
 	l.write.Lock()
 	defer l.write.Unlock()
-	return l.closed || l.checkPlace() == nil
+	return l.closed || ae.checkPlace() == nil
 }

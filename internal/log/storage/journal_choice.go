@@ -47,12 +47,13 @@ func (r *recentCount) add(n int, now model.Timestamp) (count int, first bool) {
 //
 // The metadata log never uses it: that has secrets, in a directory of their own, and is needed to learn whether the journal may be
 // used.
-func (l *Log) suitsJournal(bytes int, now model.Timestamp) bool {
+func (ae *activeEnd) suitsJournal(bytes int, now model.Timestamp) bool {
+	l := ae.log
 	j := &l.disk.journal
 	if !j.enabled.Load() || l.config().Relaxed() || l.name == MetadataLogDir {
 		return false
 	}
-	recent, first := l.write.recentBytes.add(bytes, now)
+	recent, first := ae.recentBytes.add(bytes, now)
 	if first {
 		j.mu.Lock()
 		logs, _ := j.recentLogs.add(1, now)

@@ -71,9 +71,9 @@ func TestWhatBypassesTheJournal(t *testing.T) {
 	// written has the log take so many bytes some time ago, as one of so many logs.
 	written := func(bytes int, ago model.Timestamp, logs int) func(*fixture) {
 		return func(b *fixture) {
-			b.log.write.recentBytes, b.disk.journal.recentLogs = recentCount{}, recentCount{}
+			b.log.activeEnd.recentBytes, b.disk.journal.recentLogs = recentCount{}, recentCount{}
 			b.disk.journal.recentLogs.add(logs-1, testNow-ago)
-			b.log.suitsJournal(bytes, testNow-ago)
+			b.log.activeEnd.suitsJournal(bytes, testNow-ago)
 		}
 	}
 	for name, c := range map[string]struct {
@@ -90,7 +90,7 @@ func TestWhatBypassesTheJournal(t *testing.T) {
 		"a large sync":   {func(b *fixture) { b.append(journalAppendBytesMax / 10); b.sync(); written(0, 0, 1)(b) }, small, false, 0},
 		"a small sync":   {func(b *fixture) { b.log.syncBytes = worthwhileSyncBytes; small(b); b.sync() }, small, true, 0},
 		"a full disk":    {func(b *fixture) { b.disk.MarkFull(testDir) }, small, false, 0},
-		"a new segment":  {func(b *fixture) { b.must(b.log.roll(b.log.end)) }, small, false, 0},
+		"a new segment":  {func(b *fixture) { b.must(b.log.activeEnd.roll(b.log.end)) }, small, false, 0},
 		"no room":        {func(b *fixture) { b.disk.journal.bytes = 2 * journalFileBytesMax }, small, false, 1},
 		"the metadata":   {func(b *fixture) { b.log.name = MetadataLogDir }, small, false, 0},
 		"flush.ms":       {func(b *fixture) { c := bigSegments(); c.FlushInterval = time.Hour; b.log.SetConfig(c) }, small, false, 0},

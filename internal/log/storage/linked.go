@@ -40,7 +40,7 @@ func (l *Log) unshare(s *logSegment) error {
 		return nil
 	}
 	old := s.file
-	if err := l.openSegment(s); err != nil {
+	if err := l.activeEnd.openSegment(s); err != nil {
 		return err
 	}
 	old.release()

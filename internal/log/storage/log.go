@@ -3,6 +3,7 @@ package storage
 import (
 	"fmt"
 	"log/slog"
+	"path/filepath"
 	"sort"
 	"sync"
 	"sync/atomic"
@@ -36,10 +37,6 @@ type Log struct {
 		producers   *producerTable
 		snapshots   []model.Offset // offsets of the producer snapshots on disk, ascending
 		epochsDirty bool           // epochs have changed since their file was written
-		ahead       aheadState
-		place       placeState
-		reservedTo  int64       // with preallocate, the active segment has disk space up to here
-		recentBytes recentCount // of appends
 	}
 
 	// maintenance is held to sync, truncate, replace or remove files that are no longer appended to: sealed segments and
@@ -51,10 +48,12 @@ type Log struct {
 	isFollower atomic.Bool  // the last records came from a leader, and this node was not elected since
 	lastRead   atomic.Int64 // time of the last read by a client; Unix nanoseconds
 
-	saved      savedState
-	compactor  Compactor
-	entries    journalEntries
-	activeFile activeFileState
+	// Each of these owns a part of the log's state, and says which locks guard it.
+	activeEnd activeEnd
+	saved     savedState
+	compactor Compactor
+
+	entries journalEntries
 	// smallSegments counts the sealed ones, each as 1 + extraSegmentWeight.
 	smallSegments, extraSegmentWeight atomic.Int64
 
@@ -224,3 +223,5 @@ func nowOr(t model.Timestamp) model.Timestamp {
 	}
 	return t
 }
+
+func (l *Log) path(name string) string { return filepath.Join(l.dir, name) }

@@ -24,7 +24,8 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		fs: o.FS, disk: o.Disk, dir: o.Dir, name: filepath.Base(o.Dir), tp: o.TopicPartition, logger: o.Logger,
 		durable: o.Durable, reported: o.Reported,
 	}
-	l.saved.log, l.compactor.log, l.compactor.changed.saved = l, l, model.NoOffset
+	l.activeEnd.log, l.saved.log, l.compactor.log = l, l, l
+	l.compactor.changed.saved = model.NoOffset
 	if l.reported == nil {
 		l.reported = func() {}
 	}
@@ -51,7 +52,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 	}
 	l.active().file.NoReadAhead()                 // recovery has used read-ahead; see coldReads
 	if l.config().Preallocate && !r.found.Clean { // releases what the last process has reserved
-		if err := l.trim(l.active()); err != nil {
+		if err := l.activeEnd.trim(l.active()); err != nil {
 			l.abandon()
 			return nil, r.found, r.failed("trim "+l.active().logPath, err)
 		}
@@ -75,7 +76,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 	l.saved.addUnchecked(r.found.BytesChecked) // otherwise the next crash would have all of it checked again
 	r.found.Took = time.Since(r.started)
 	r.report()
-	l.keepOrCloseActiveFile()
+	l.activeEnd.keepOrCloseFile()
 	l.listIfDamaged()
 	return l, r.found, nil
 }
@@ -207,7 +208,7 @@ func (r *recovery) create(start model.Offset) error {
 	if err := r.removeSuperseded(); err != nil {
 		return err
 	}
-	s, err := l.createSegment(start)
+	s, err := l.activeEnd.createSegment(start)
 	if err != nil {
 		return r.failed("create segment", err)
 	}

@@ -193,7 +193,7 @@ func (r *recovery) drop(i int) error {
 		return err
 	}
 	s.newest = s.times.last
-	if err := l.openSegment(s); err != nil {
+	if err := l.activeEnd.openSegment(s); err != nil {
 		return r.failed("open segment", err)
 	}
 	return s.readFirst(s.file, s.size.Load())

@@ -74,7 +74,7 @@ func TestANewSegmentLeavesTheSnapshotOfACheckpoint(t *testing.T) {
 		} else {
 			b.must(b.disk.Checkpoint())
 		}
-		b.must(b.log.roll(b.log.end))
+		b.must(b.log.activeEnd.roll(b.log.end))
 		if created > 0 || !slices.Contains(b.log.write.snapshots, 1) {
 			t.Errorf("during the checkpoint: %t; the file was emptied %d times, snapshots %v", during, created, b.log.write.snapshots)
 		}

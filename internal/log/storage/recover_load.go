@@ -104,7 +104,7 @@ func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 	if damage := s.damage.Load(); damage != nil { // no later producer snapshot is left
 		return false, damage.cause
 	}
-	if err := l.openSegment(s); err != nil {
+	if err := l.activeEnd.openSegment(s); err != nil {
 		return false, r.failed("open segment", err)
 	}
 	size, err := s.file.Size()

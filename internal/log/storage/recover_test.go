@@ -15,7 +15,7 @@ func TestASegmentSealedAtTheRecoveryPointIsNotTrusted(t *testing.T) {
 	b.must(b.disk.Checkpoint())
 	old := b.log.active()
 	b.log.write.Lock()
-	b.must(b.log.roll(b.log.end))
+	b.must(b.log.activeEnd.roll(b.log.end))
 	b.log.write.Unlock()
 	b.append(1)
 	b.sync()

@@ -48,7 +48,7 @@ func (l *Log) BeginRepair(at model.Offset) (*Repair, error) {
 	if err := l.SealDamage(at); err != nil {
 		return nil, err
 	}
-	if !l.isInPlace() {
+	if !l.activeEnd.isInPlace() {
 		return nil, ErrNotSealable
 	}
 	l.compactor.running.Lock()

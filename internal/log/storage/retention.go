@@ -170,7 +170,7 @@ func (l *Log) rollUnchanged(s *segmentList) (int, error) {
 	if l.end != s.end {
 		return len(s.segments) - 1, nil
 	}
-	return len(s.segments), l.roll(l.end)
+	return len(s.segments), l.activeEnd.roll(l.end)
 }
 
 // expired returns how many of the oldest segments can be removed.

@@ -2,35 +2,33 @@ package storage
 
 import (
 	"hash/fnv"
-	"path/filepath"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
-func (l *Log) path(name string) string { return filepath.Join(l.dir, name) }
-
 // segmentForAppend returns the segment for a run of batches: the last one, or a new one if
 // segment.bytes, segment.ms, the index or the 31 bits of a relative offset are used up.
-func (l *Log) segmentForAppend(r batchRun, now model.Timestamp) (*logSegment, error) {
+func (ae *activeEnd) segmentForAppend(r batchRun, now model.Timestamp) (*logSegment, error) {
+	l := ae.log
 	s, c := l.active(), l.config()
 	used := s.size.Load()
 	if used == 0 && r.last-s.base <= segment.RelativeOffsetMax {
-		if !s.inheritsAge || l.pastSegmentAge(s, r.newest, now, c) {
+		if !s.inheritsAge || ae.pastSegmentAge(s, r.newest, now, c) {
 			s.age, s.inheritsAge = newAge(now.Time()), false
 		}
 		return s, nil
 	}
 	if used+int64(len(r.batches)) > c.SegmentBytes || r.last-s.base > segment.RelativeOffsetMax ||
-		(s.indexFull(c.IndexBytes) || l.pastSegmentAge(s, r.newest, now, c)) && l.mayRollEarly(s, now.Time(), c) {
+		(s.indexFull(c.IndexBytes) || ae.pastSegmentAge(s, r.newest, now, c)) && ae.mayRollEarly(s, now.Time(), c) {
 		// The new segment begins where the last one ends, also if compaction has left a gap before the batches:
 		// recovery takes a gap between segments for a lost end.
 		base := l.end
 		if r.last-base > segment.RelativeOffsetMax {
 			base = r.base
 		}
-		if err := l.roll(base); err != nil {
+		if err := ae.roll(base); err != nil {
 			return nil, err
 		}
 	}
@@ -43,11 +41,11 @@ func (l *Log) segmentForAppend(r batchRun, now model.Timestamp) (*logSegment, er
 
 // pastSegmentAge reports whether segment.ms has passed since the first batch, by the batches' timestamps if
 // they have any.
-func (l *Log) pastSegmentAge(s *logSegment, newest, now model.Timestamp, c *Config) bool {
+func (ae *activeEnd) pastSegmentAge(s *logSegment, newest, now model.Timestamp, c *Config) bool {
 	if c.SegmentAge <= 0 || c.SegmentAge == never {
 		return false
 	}
-	age := c.SegmentAge - l.jitter(s.base, c)
+	age := c.SegmentAge - ae.jitter(s.base, c)
 	if c.Compact && c.MaxCompactionLag > 0 {
 		age = min(age, c.MaxCompactionLag) // otherwise the cleaner could not meet max.compaction.lag.ms
 	}
@@ -63,12 +61,12 @@ func (l *Log) pastSegmentAge(s *logSegment, newest, now model.Timestamp, c *Conf
 
 // jitter returns a segment's part of segment.jitter.ms, so that partitions created together do
 // not all roll together. It is always the same for a segment.
-func (l *Log) jitter(base model.Offset, c *Config) time.Duration {
+func (ae *activeEnd) jitter(base model.Offset, c *Config) time.Duration {
 	if c.SegmentJitter <= 0 {
 		return 0
 	}
 	h := fnv.New64a()
-	h.Write([]byte(segmentPath(l.dir, base)))
+	h.Write([]byte(segmentPath(ae.log.dir, base)))
 	return time.Duration(h.Sum64()>>1) % min(c.SegmentJitter, c.SegmentAge)
 }
 
@@ -79,31 +77,32 @@ func (l *Log) jitter(base model.Offset, c *Config) time.Duration {
 // still the last one. (2) After the new file exists: it is empty, or has records that were not
 // acknowledged. (3) Torn indexes or snapshot: they are above the recovery point, and are rebuilt,
 // or dropped because of their CRC.
-func (l *Log) roll(base model.Offset) error {
+func (ae *activeEnd) roll(base model.Offset) error {
+	l := ae.log
 	old := l.active()
 	if old.base == base { // the segment is empty, so it can be the new one
 		return nil
 	}
-	if err := l.needActiveFile(); err != nil {
+	if err := ae.needFile(); err != nil {
 		return err
 	}
-	if err := l.makeRoomToRoll(); err != nil {
+	if err := ae.makeRoomToRoll(); err != nil {
 		return err
 	}
-	if err := l.syncFirstSegmentName(); err != nil {
+	if err := ae.syncFirstSegmentName(); err != nil {
 		return l.disk.fail("sync directory", err)
 	}
 	old.gaps.coverGapBefore(base)
 	if err := old.seal(l.fs); err != nil {
 		return l.disk.fail("write index of "+old.logPath, err)
 	}
-	if err := l.trim(old); err != nil {
+	if err := ae.trim(old); err != nil {
 		return l.disk.fail("trim "+old.logPath, err)
 	}
 	if err := l.writeSnapshot(base); err != nil {
 		return l.disk.fail("write producer snapshot", err)
 	}
-	next, err := l.createSegment(base)
+	next, err := ae.createSegment(base)
 	if err != nil {
 		return l.disk.fail("create segment", err)
 	}
@@ -115,7 +114,7 @@ func (l *Log) roll(base model.Offset) error {
 	l.countSmallSegmentsLocked()
 	behind := len(l.sealedDirty) > 1
 	l.mu.Unlock()
-	l.write.ahead.filledTo, l.write.reservedTo, l.activeFile.cut = 0, 0, false
+	ae.noteTrimmed(false)
 	if !l.saved.rollQueued.Swap(true) {
 		l.disk.rolled.add(l)
 	}
@@ -127,7 +126,8 @@ func (l *Log) roll(base model.Offset) error {
 
 // syncFirstSegmentName is for a new log that rolls before its first commit. If a power loss kept only the second segment's name,
 // recovery would take that for the log's start, and the replica would never get the records before.
-func (l *Log) syncFirstSegmentName() error {
+func (ae *activeEnd) syncFirstSegmentName() error {
+	l := ae.log
 	l.mu.RLock()
 	unsynced := len(l.segments) == 1 && (l.dirDirty || l.dirSyncing)
 	l.mu.RUnlock()
@@ -138,7 +138,8 @@ func (l *Log) syncFirstSegmentName() error {
 }
 
 // createSegment makes the files of an empty segment.
-func (l *Log) createSegment(base model.Offset) (*logSegment, error) {
+func (ae *activeEnd) createSegment(base model.Offset) (*logSegment, error) {
+	l := ae.log
 	s := newSegment(l.dir, base)
 	for _, name := range s.fileNames()[1:] { // an earlier segment with this base may have left some
 		if err := removeIfExists(l.fs, name); err != nil {
@@ -152,35 +153,6 @@ func (l *Log) createSegment(base model.Offset) (*logSegment, error) {
 	}
 	l.disk.handles.forget(s.logPath)
 	f.NoReadAhead()
-	s.file = l.writeHandle(f)
+	s.file = ae.writeHandle(f)
 	return s, nil
-}
-
-// With preallocate, space is reserved in steps from preallocateBytesMin to preallocateBytesMax.
-const (
-	preallocateBytesMin = 64 << 10
-	preallocateBytesMax = 64 << 20
-)
-
-// preallocate reserves disk space after the end of the active segment, if the setting asks for it: at most as much as the segment
-// has, so that a topic cannot take the disk without writing to it.
-func (l *Log) preallocate(s *logSegment, end int64) error {
-	c := l.config()
-	if !c.Preallocate || end < max(l.write.reservedTo, preallocateBytesMin) || end >= c.SegmentBytes {
-		return nil
-	}
-	l.write.reservedTo = min(end+min(end, preallocateBytesMax), c.SegmentBytes)
-	return s.file.Preallocate(end, l.write.reservedTo-end)
-}
-
-// trim truncates the zeros and preallocated space after a segment's batches.
-func (l *Log) trim(s *logSegment) error {
-	size, err := s.file.Size()
-	if err != nil {
-		return err
-	}
-	if size == s.size.Load() && !l.config().Preallocate && l.write.reservedTo == 0 {
-		return nil
-	}
-	return s.file.Truncate(s.size.Load())
 }

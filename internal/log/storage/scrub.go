@@ -59,7 +59,7 @@ func (c *Scrubber) Recheck(l *Log, base model.Offset, pace func(ScrubStep) error
 	l.write.Lock()
 	defer l.write.Unlock()
 	if s == l.active() && !l.closed {
-		if err := l.checkPlace(); err != nil {
+		if err := l.activeEnd.checkPlace(); err != nil {
 			return err
 		}
 	}

@@ -25,7 +25,7 @@ func (l *Log) sealSegmentOf(at model.Offset) (done bool, err error) {
 		return true, err
 	}
 	s := l.segments[segmentFor(l.segments, at)]
-	if l.saved.manifest.hasSealed(s.base) || l.checkPlace() != nil {
+	if l.saved.manifest.hasSealed(s.base) || l.activeEnd.checkPlace() != nil {
 		return true, nil
 	}
 	l.saved.incomplete = true
@@ -35,7 +35,7 @@ func (l *Log) sealSegmentOf(at model.Offset) (done bool, err error) {
 	if s != l.active() {
 		return false, nil
 	}
-	return false, l.roll(l.end)
+	return false, l.activeEnd.roll(l.end)
 }
 
 // hasSealed reports whether a checkpoint has recorded a segment in its final state. m may be nil.

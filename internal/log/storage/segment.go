@@ -107,12 +107,12 @@ func (s *logSegment) noteFromDisk(to int64) {
 }
 
 // openSegment opens a segment's .log for writing, and creates it if there is none.
-func (l *Log) openSegment(s *logSegment) error {
-	f, err := l.fs.OpenReadWrite(s.logPath)
+func (ae *activeEnd) openSegment(s *logSegment) error {
+	f, err := ae.log.fs.OpenReadWrite(s.logPath)
 	if err != nil {
 		return fmt.Errorf("open segment: %w", err)
 	}
-	s.file = l.writeHandle(f)
+	s.file = ae.writeHandle(f)
 	return nil
 }
 

@@ -20,7 +20,8 @@ const (
 )
 
 // mayRollEarly reports whether the active segment may be rolled before it is full. The caller holds write.
-func (l *Log) mayRollEarly(s *logSegment, now time.Time, c *Config) bool {
+func (ae *activeEnd) mayRollEarly(s *logSegment, now time.Time, c *Config) bool {
+	l := ae.log
 	size, old := s.size.Load(), smallSegmentAgeMax
 	if c.Delete && c.RetentionAge >= 0 {
 		old = min(old, max(c.RetentionAge/retentionShare, time.Second))

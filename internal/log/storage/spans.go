@@ -93,7 +93,7 @@ func (l *Log) Seal() error {
 	if err := l.checkUsable(); err != nil {
 		return err
 	}
-	return l.roll(l.end)
+	return l.activeEnd.roll(l.end)
 }
 
 // Epochs returns where the leader epochs of the log begin.

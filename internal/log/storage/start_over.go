@@ -44,7 +44,7 @@ func (l *Log) StartOver(start model.Offset, producers []byte) (changed bool, err
 // first, and then the new one is created. Without any segment, recovery begins at the log-start checkpoint. The
 // producers' snapshot is durable before the new segment is.
 func (l *Log) startOver(start model.Offset, producers *producerTable) error {
-	if err := l.needActiveFile(); err != nil {
+	if err := l.activeEnd.needFile(); err != nil {
 		return err
 	}
 	level := slog.LevelInfo
@@ -110,7 +110,7 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	}
 	oldFile.release()
 	l.replaceProducers(producers)
-	l.write.ahead.filledTo, l.write.reservedTo = 0, 0
+	l.activeEnd.noteTrimmed(false)
 	l.committedTo.Store(0)
 	l.noteTransactions()
 	l.logger.Log(context.Background(), level, "log started over", "tp", l.tp.String(), "start", start)
@@ -128,7 +128,7 @@ func (l *Log) replaceAll(start model.Offset) error {
 			return err
 		}
 	}
-	s, err := l.createSegment(start)
+	s, err := l.activeEnd.createSegment(start)
 	if err != nil {
 		return err
 	}

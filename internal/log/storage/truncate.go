@@ -39,7 +39,7 @@ func (l *Log) TruncateTo(to model.Offset) error {
 	if to < l.segments[0].base {
 		return l.startOver(to, newProducerTable())
 	}
-	if err := l.needActiveFile(); err != nil {
+	if err := l.activeEnd.needFile(); err != nil {
 		return err
 	}
 	l.syncing.Lock()
@@ -150,7 +150,7 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 			return err
 		}
 		f.NoReadAhead()
-		file, old = l.writeHandle(f), active.file
+		file, old = l.activeEnd.writeHandle(f), active.file
 	}
 	l.mu.Lock()
 	l.generation++
@@ -175,7 +175,7 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 	if err := s.file.Truncate(cut.position); err != nil {
 		return err
 	}
-	l.write.ahead.filledTo, l.write.reservedTo = 0, 0
+	l.activeEnd.noteTrimmed(false)
 	if err := s.file.Sync(); err != nil {
 		return err
 	}

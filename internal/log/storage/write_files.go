@@ -35,13 +35,6 @@ type WriteFiles struct {
 	logs list.List // of *Log: those with an open file, the next to be closed first
 }
 
-// activeFileState is what WriteFiles knows about a log.
-type activeFileState struct {
-	place   *list.Element // in WriteFiles.logs, whose mu guards it; nil if the file is closed
-	written atomic.Bool   // since WriteFiles has last looked
-	cut     bool          // the file was truncated without a sync; Log.write guards it
-}
-
 // NewWriteFiles returns a WriteFiles for DiskOptions. limit is called before a file is opened, with locks of a log held; nil means
 // no limit.
 func NewWriteFiles(limit func() int) *WriteFiles {
@@ -68,8 +61,8 @@ func (w *WriteFiles) CloseIdle(n int) (closed int) {
 		}
 		if l.syncing.TryLock() {
 			if l.mu.TryLock() {
-				if !l.closed && l.active().file != nil && !l.needsSyncLocked() && !l.activeFile.cut {
-					l.dropActiveFileLocked().release()
+				if !l.closed && l.active().file != nil && !l.needsSyncLocked() && !l.activeEnd.cut {
+					l.activeEnd.dropFileLocked().release()
 					closed++
 				}
 				l.mu.Unlock()
@@ -94,15 +87,15 @@ func (w *WriteFiles) next(n int) (logs []*Log) {
 func (w *WriteFiles) add(l *Log) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	l.activeFile.place = w.logs.PushBack(l)
+	l.activeEnd.listed = w.logs.PushBack(l)
 }
 
 func (w *WriteFiles) remove(l *Log) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if e := l.activeFile.place; e != nil {
+	if e := l.activeEnd.listed; e != nil {
 		w.logs.Remove(e)
-		l.activeFile.place = nil
+		l.activeEnd.listed = nil
 	}
 }
 
@@ -114,7 +107,7 @@ func (w *WriteFiles) takeIdle() *Log {
 	for range 2 * w.logs.Len() {
 		e := w.logs.Front()
 		w.logs.MoveToBack(e)
-		if l := e.Value.(*Log); !l.activeFile.written.Swap(false) && l.write.TryLock() {
+		if l := e.Value.(*Log); !l.activeEnd.written.Swap(false) && l.write.TryLock() {
 			return l
 		}
 	}
@@ -132,7 +125,7 @@ func (w *WriteFiles) makeRoom() {
 		if l.needsSync() {
 			w.syncAhead()
 		}
-		l.closeActiveFile()
+		l.activeEnd.closeFile()
 		l.write.Unlock()
 	}
 }
@@ -147,39 +140,41 @@ func (w *WriteFiles) syncAhead() {
 }
 
 // writeHandle wraps a segment file that was opened for writing, and counts it until it is closed.
-func (l *Log) writeHandle(f vfs.File) *handle {
+func (ae *activeEnd) writeHandle(f vfs.File) *handle {
 	h := newHandle(f)
-	if l.name != MetadataLogDir {
-		h.count = &l.disk.writeFiles.open
+	if ae.log.name != MetadataLogDir {
+		h.count = &ae.log.disk.writeFiles.open
 		h.count.Add(1)
 	}
 	return h
 }
 
-// keepOrCloseActiveFile is the last step of Open, which has synced what it has to. A start must not close one log for another.
-func (l *Log) keepOrCloseActiveFile() {
+// keepOrCloseFile is the last step of Open, which has synced what it has to. A start must not close one log for another.
+func (ae *activeEnd) keepOrCloseFile() {
+	l := ae.log
 	l.write.Lock()
 	defer l.write.Unlock()
 	switch w := l.disk.writeFiles; {
 	case l.name == MetadataLogDir:
 	case w.Open() > w.limit():
-		l.closeActiveFile()
+		ae.closeFile()
 	default:
 		w.add(l)
 	}
 }
 
-// needActiveFile opens the active segment's file if it is closed. The caller holds write, and not syncing.
-func (l *Log) needActiveFile() error {
-	if !l.activeFile.written.Load() {
-		l.activeFile.written.Store(true)
+// needFile opens the active segment's file if it is closed. The caller holds write, and not syncing.
+func (ae *activeEnd) needFile() error {
+	l := ae.log
+	if !ae.written.Load() {
+		ae.written.Store(true)
 	}
 	if l.active().file != nil {
 		return nil
 	}
 	w := l.disk.writeFiles
 	w.makeRoom()
-	if err := l.reopenActiveFile(); err != nil {
+	if err := ae.reopenFile(); err != nil {
 		return err
 	}
 	w.reopened.Add(1)
@@ -187,11 +182,12 @@ func (l *Log) needActiveFile() error {
 	return nil
 }
 
-// reopenActiveFile opens the file that closeActiveFile has closed. A failure changes nothing, so a shortage does not fence the disk.
-func (l *Log) reopenActiveFile() error {
+// reopenFile opens the file that closeActiveFile has closed. A failure changes nothing, so a shortage does not fence the disk.
+func (ae *activeEnd) reopenFile() error {
+	l := ae.log
 	s := l.active()
 	// Opening would create a file that somebody has removed, and the next write would leave a hole in it.
-	if err := l.checkPlace(); err != nil {
+	if err := ae.checkPlace(); err != nil {
 		return err
 	}
 	f, err := l.fs.OpenReadWrite(s.logPath)
@@ -203,7 +199,7 @@ func (l *Log) reopenActiveFile() error {
 	}
 	f.NoReadAhead()
 	l.mu.Lock()
-	s.file = l.writeHandle(f)
+	s.file = ae.writeHandle(f)
 	l.mu.Unlock()
 	l.disk.handles.forget(s.logPath) // reads use the new one
 	return nil
@@ -211,7 +207,8 @@ func (l *Log) reopenActiveFile() error {
 
 // makeRoomToRoll makes room for the file of a new segment. A log that rolls faster than it is synced waits for its own sync, and
 // takes no more files from others. The caller holds write, and not syncing.
-func (l *Log) makeRoomToRoll() error {
+func (ae *activeEnd) makeRoomToRoll() error {
+	l := ae.log
 	w := l.disk.writeFiles
 	if l.name == MetadataLogDir || !w.full() {
 		return nil
@@ -226,15 +223,16 @@ func (l *Log) makeRoomToRoll() error {
 	return nil
 }
 
-// closeActiveFile syncs the log if need be, and closes its files. A failed sync fences the disk. The caller holds write.
-func (l *Log) closeActiveFile() {
+// closeFile syncs the log if need be, and closes its files. A failed sync fences the disk. The caller holds write.
+func (ae *activeEnd) closeFile() {
+	l := ae.log
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
 	s := l.active()
 	if l.disk.Err() == nil && l.needsSync() {
 		_ = l.syncAll() // waiters get the error of the fence
 	}
-	if l.disk.Err() == nil && l.activeFile.cut {
+	if l.disk.Err() == nil && ae.cut {
 		if err := s.file.Sync(); err != nil {
 			_ = l.disk.fail("sync "+s.logPath, err) // likewise
 		}
@@ -242,15 +240,16 @@ func (l *Log) closeActiveFile() {
 	if l.disk.Err() != nil {
 		return
 	}
-	l.activeFile.cut = false
+	ae.cut = false
 	l.mu.Lock()
-	h := l.dropActiveFileLocked()
+	h := ae.dropFileLocked()
 	l.mu.Unlock()
 	h.release()
 }
 
-// dropActiveFileLocked takes the file from a synced log, for the caller to release. The caller also holds write and syncing.
-func (l *Log) dropActiveFileLocked() *handle {
+// dropFileLocked takes the file from a synced log, for the caller to release. The caller also holds write and syncing.
+func (ae *activeEnd) dropFileLocked() *handle {
+	l := ae.log
 	s := l.active()
 	h := s.file
 	s.file = nil

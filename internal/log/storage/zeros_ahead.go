@@ -54,8 +54,9 @@ func (n aheadInput) decide() (to int64, reset bool) {
 //
 // Crash points: any part of the zeros may be there, and the file may have any length up to their end. Recovery finds
 // no batch in them and truncates them; a tail of only zeros does not count as lost data.
-func (l *Log) writeZerosAhead(s *logSegment, run, end int64) error {
-	a := &l.write.ahead
+func (ae *activeEnd) writeZerosAhead(s *logSegment, run, end int64) error {
+	l := ae.log
+	a := &ae.ahead
 	a.bytesWritten += run
 	syncs := l.syncs.Load()
 	need := aheadInput{end: end, filledTo: a.filledTo, limit: l.config().SegmentBytes, logBytes: end,

@@ -95,7 +95,11 @@ func TestATornBatchOnZerosIsCutOffAndReported(t *testing.T) {
 
 func TestAFileEndsWhereItsBatchesDoOnceItIsLeft(t *testing.T) {
 	leave := map[string]func(b *fixture){
-		"roll":     func(b *fixture) { b.log.write.Lock(); defer b.log.write.Unlock(); b.must(b.log.roll(b.log.end)) },
+		"roll": func(b *fixture) {
+			b.log.write.Lock()
+			defer b.log.write.Unlock()
+			b.must(b.log.activeEnd.roll(b.log.end))
+		},
 		"close":    func(b *fixture) { b.must(b.log.Close()) },
 		"truncate": func(b *fixture) { b.must(b.log.TruncateTo(5)) },
 		"retain": func(b *fixture) {
@@ -122,7 +126,7 @@ func TestAFileEndsWhereItsBatchesDoOnceItIsLeft(t *testing.T) {
 			if name == "close" {
 				return
 			}
-			if left := b.log.write.ahead.filledTo; left > b.log.active().size.Load() {
+			if left := b.log.activeEnd.ahead.filledTo; left > b.log.active().size.Load() {
 				t.Errorf("zeros up to %d are still counted on", left)
 			}
 			want := append(b.all(), "")
