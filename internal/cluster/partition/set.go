@@ -7,8 +7,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
@@ -234,21 +232,15 @@ func (s *Set) Fail(err error) {
 // Close syncs and closes every log. After an error the disk's content is unknown, and the next
 // start has to check it.
 func (s *Set) Close() error {
-	var group errgroup.Group
-	group.SetLimit(openParallelism)
 	start := time.Now()
+	var logs []*storage.Log
 	for _, p := range s.table.opened() {
-		group.Go(func() error {
-			p.fail(ErrClosed)
-			p.moving.Lock()
-			defer p.moving.Unlock()
-			if err := p.log().Close(); err != nil {
-				return fmt.Errorf("close %s: %w", p.name, err)
-			}
-			return nil
-		})
+		p.fail(ErrClosed)
+		p.moving.Lock()
+		defer p.moving.Unlock()
+		logs = append(logs, p.log())
 	}
-	err := group.Wait()
+	err := storage.CloseLogs(logs)
 	if err == nil && s.options.Disk.Err() == nil {
 		err = s.normalEpochs.writeCheckpoint()
 	}

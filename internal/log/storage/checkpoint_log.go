@@ -193,12 +193,9 @@ func (st *savedState) syncCheckpoint(s *checkpointState) error {
 	if err := errors.Join(active.syncIndexes(l.fs), l.syncSnapshot(active.base)); err != nil {
 		return l.disk.fail("sync indexes of "+active.logPath, err)
 	}
-	if err := vfs.WriteFileAtomically(l.fs, l.snapshotPath(s.end), s.producers); err != nil {
-		return l.disk.fail("write producer snapshot", err)
-	}
-	if s.epochsDirty {
-		if err := vfs.WriteFileAtomically(l.fs, l.path(epochsFile), s.epochs.format()); err != nil {
-			return l.disk.fail("write leader epochs", err)
+	for _, f := range st.smallFiles(s) {
+		if err := vfs.WriteFileAtomically(l.fs, f.path, f.data); err != nil {
+			return l.disk.fail("write "+f.path, err)
 		}
 	}
 	if err := l.compactor.save(); err != nil {
@@ -207,7 +204,26 @@ func (st *savedState) syncCheckpoint(s *checkpointState) error {
 	if err := l.fs.SyncDir(l.dir); err != nil { // the names of indexes and snapshots
 		return l.disk.fail("sync directory", err)
 	}
-	return st.recordCheckpoint(s)
+	m, changed, err := st.nextManifest(s)
+	if !changed {
+		return err
+	}
+	return st.writeManifest(m)
+}
+
+// smallFile is a file that is replaced as a whole.
+type smallFile struct {
+	path string
+	data []byte
+}
+
+// smallFiles returns the producer snapshot of a checkpoint, and its leader epochs if they have changed.
+func (st *savedState) smallFiles(s *checkpointState) []smallFile {
+	files := []smallFile{{st.log.snapshotPath(s.end), s.producers}}
+	if s.epochsDirty {
+		files = append(files, smallFile{st.log.path(epochsFile), s.epochs.format()})
+	}
+	return files
 }
 
 // endCheckpoint moves the recovery point. The caller holds maintenance and write.

@@ -49,6 +49,20 @@ func (l *Log) closeFiles() error {
 	if err := l.activeEnd.checkPlace(); err != nil {
 		return errors.Join(err, l.syncAll(), l.leaveJournal())
 	}
+	if err := l.sealActive(); err != nil {
+		return err
+	}
+	if err := l.active().file.Sync(); err != nil {
+		return l.disk.fail("sync "+l.active().logPath, err)
+	}
+	if err := l.saved.checkpointLocked(); err != nil {
+		return err
+	}
+	return l.leaveJournal()
+}
+
+// sealActive completes the files of the active segment, and syncs nothing.
+func (l *Log) sealActive() error {
 	s := l.active()
 	if s.file == nil {
 		if err := l.activeEnd.reopenFile(); err != nil {
@@ -61,13 +75,7 @@ func (l *Log) closeFiles() error {
 	if err := l.activeEnd.trim(s); err != nil {
 		return l.disk.fail("trim "+s.logPath, err)
 	}
-	if err := s.file.Sync(); err != nil {
-		return l.disk.fail("sync "+s.logPath, err)
-	}
-	if err := l.saved.checkpointLocked(); err != nil {
-		return err
-	}
-	return l.leaveJournal()
+	return nil
 }
 
 // markClosed marks the log as closed and releases its files. Reads in progress keep theirs open.

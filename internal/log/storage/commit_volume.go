@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"runtime"
 	"time"
-
-	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 // volumeSyncLogsMin is how many logs have to be waiting before the whole file system is synced (syncfs) instead of each log
@@ -24,8 +22,7 @@ const (
 // openVolumes opens the data directory's file system, if it can be synced as a whole: once for each goroutine that may do so. The
 // kernel reports a failed write once for each open file, so of two concurrent syncs through one of them one would seem to succeed.
 func (d *Disk) openVolumes() {
-	volumes := make(chan vfs.Volume, syncsAtOnce+1) // and one for the journal's checkpoints
-	for range cap(volumes) {
+	for range cap(d.volumes) {
 		v, err := d.fs.Volume(d.dir)
 		if err != nil {
 			if !errors.Is(err, errors.ErrUnsupported) {
@@ -33,12 +30,13 @@ func (d *Disk) openVolumes() {
 			}
 			return
 		}
-		volumes <- v
-		d.volumes = volumes
+		d.volumes <- v
+		d.syncsVolume.Store(true)
 	}
 }
 
 func (d *Disk) closeVolumes() (err error) {
+	d.syncsVolume.Store(false)
 	for len(d.volumes) > 0 {
 		err = errors.Join(err, (<-d.volumes).Close())
 	}
@@ -48,7 +46,7 @@ func (d *Disk) closeVolumes() (err error) {
 // commitNext commits a log, together with all that wait if there are many.
 func (d *Disk) commitNext(first *Log) {
 	runtime.Gosched() // others that are ready add to this sync (docs/adr/0025)
-	if d.volumes == nil || d.commit.len() < volumeSyncLogsMin || time.Now().UnixNano() < d.separateSyncsUntil.Load() {
+	if !d.syncsVolume.Load() || d.commit.len() < volumeSyncLogsMin || time.Now().UnixNano() < d.separateSyncsUntil.Load() {
 		first.commit()
 		return
 	}

@@ -89,7 +89,8 @@ type Disk struct {
 
 	fence              atomic.Pointer[error]
 	fenced             chan struct{}   // closed with the fence
-	volumes            chan vfs.Volume // those not in use; nil if the file system cannot be synced as a whole; set by Run
+	volumes            chan vfs.Volume // those not in use
+	syncsVolume        atomic.Bool     // the file system can be synced as a whole; set while Run runs
 	separateSyncsUntil atomic.Int64    // until then logs are synced one by one, not by volume; Unix nanoseconds
 	cleanShutdown      bool            // DiskOptions.CleanShutdown
 	powerLost          bool            // DiskOptions.PowerLost
@@ -137,7 +138,8 @@ func NewDisk(o DiskOptions) *Disk {
 	d := &Disk{
 		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown, powerLost: o.PowerLost,
 		fenced: make(chan struct{}), commits: newCommits(),
-		commit: newQueue(), report: newQueue(), checkpointing: newQueue(), rolled: newQueue(),
+		volumes: make(chan vfs.Volume, syncsAtOnce+1), // and one for the journal's checkpoints
+		commit:  newQueue(), report: newQueue(), checkpointing: newQueue(), rolled: newQueue(),
 		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
 		diskUncheckedBytesMax: diskUncheckedBytesMax, muchUnchecked: make(chan struct{}, 1),
 		zeros: make([]byte, aheadBytesMax+aheadBlock), writeFiles: cmp.Or(o.WriteFiles, NewWriteFiles(nil)),

@@ -115,7 +115,7 @@
 //
 // Close: the last file is truncated to its batches and synced, then a checkpoint is made. With
 // Disk.Checkpoint after it, and the mark that the whole directory was closed (package datadir), the
-// next start checks nothing.
+// next start checks nothing. CloseLogs takes each of these steps for many logs at once (close_together.go).
 //
 // Move (move.go): a copy is whole, synced and marked before it has the log's name. The mark is
 // removed when the original has been renamed away. Crash: the old log or the copy, and the mark

@@ -165,3 +165,15 @@ func removeIfExists(fs vfs.FS, path string) error {
 	}
 	return nil
 }
+
+// createIfEmpty gives an index without entries a file, since recovery would take it for lost.
+func (x *indexFile) createIfEmpty(fs vfs.FS) error {
+	if x.count() > 0 {
+		return nil
+	}
+	f, err := fs.OpenReadWrite(x.path)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}

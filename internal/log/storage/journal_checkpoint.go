@@ -125,7 +125,7 @@ func (d *Disk) syncJournaled(logs []*Log, hurry <-chan struct{}) error {
 		switch {
 		case hurry == nil:
 		case done < filled && filled > 0.25:
-			if d.volumes != nil && len(rest) >= volumeSyncLogsMin {
+			if d.syncsVolume.Load() && len(rest) >= volumeSyncLogsMin {
 				return d.syncVolume(len(rest))
 			}
 			atOnce = sealedSyncsAtOnce

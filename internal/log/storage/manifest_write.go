@@ -75,8 +75,8 @@ func (st *savedState) describeSealed(s *logSegment) (segmentRecord, error) {
 	return record, nil
 }
 
-// recordCheckpoint writes the manifest of a checkpoint, all of which is durable.
-func (st *savedState) recordCheckpoint(c *checkpointState) error {
+// nextManifest returns the manifest of a checkpoint, and whether the caller has to write it once all that it lists is durable.
+func (st *savedState) nextManifest(c *checkpointState) (_ manifest, changed bool, _ error) {
 	l := st.log
 	m := manifest{manifestHead: st.manifest.manifestHead, epochs: c.epochs, segments: make([]segmentRecord, len(c.segments))}
 	m.Recovery, m.Snapshot = c.end, sumOf(c.producers)
@@ -92,14 +92,12 @@ func (st *savedState) recordCheckpoint(c *checkpointState) error {
 			m.segments[i], err = st.describe(s, c.activeSizes, c.activeLast, c.activeGaps)
 		}
 		if err != nil {
-			return l.disk.fail("read the indexes of "+s.logPath, err)
+			return m, false, l.disk.fail("read the indexes of "+s.logPath, err)
 		}
 	}
-	if !st.incomplete && bytes.Equal(m.encode(), st.manifest.encode()) {
-		return nil
-	}
+	changed = st.incomplete || !bytes.Equal(m.encode(), st.manifest.encode())
 	st.incomplete = false
-	return st.writeManifest(m)
+	return m, changed, nil
 }
 
 // recordRemovalBelow takes the segments before first out of the manifest. The one at first is durable.
@@ -180,10 +178,16 @@ func (st *savedState) nextRevision() int64 { return revisionAfter(st.manifest.Re
 
 func revisionAfter(revision int64) int64 { return max(revision+1, time.Now().UnixNano()) }
 
+// revised returns a manifest with the next revision.
+func (st *savedState) revised(m manifest) manifest {
+	m.Revision = max(st.nextRevision(), m.Cut)
+	return m
+}
+
 // writeManifest durably replaces the manifest.
 func (st *savedState) writeManifest(m manifest) error {
 	l := st.log
-	m.Revision = max(st.nextRevision(), m.Cut)
+	m = st.revised(m)
 	if err := vfs.WriteFileAtomically(l.fs, l.path(ManifestFile), m.encode()); err != nil {
 		return l.disk.fail("write "+l.path(ManifestFile), err)
 	}
