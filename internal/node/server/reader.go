@@ -8,6 +8,7 @@ import (
 	"io"
 	"math"
 	"os"
+	"runtime"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/wire"
@@ -218,10 +219,13 @@ func (c *conn) start(f *inflight, size int) *endError {
 		c.queue, c.written = make(chan *inflight, c.server.limits.PipelineMax), make(chan struct{})
 		go c.writeReplies(c.queue, previous, c.written)
 	}
-	c.unanswered.Add(1)
+	pipelined := c.unanswered.Add(1) > 1
 	// This send cannot block for ever: the writer drains the queue until it is closed, even after the connection has
 	// failed.
 	c.queue <- f
+	if pipelined && (c.buffered == nil || c.buffered.Buffered() == 0) {
+		runtime.Gosched() // the disk begins with what was read, while the client sends more (docs/adr/0025)
+	}
 	return nil
 }
 
