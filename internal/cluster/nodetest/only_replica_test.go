@@ -139,7 +139,7 @@ func TestASingleNodeReportsTheLossesThatItCanKnowOf(t *testing.T) {
 		removeMatching(t, r.powerLost, temporary...)
 		return r.powerLost
 	})
-	f("killed, and the journal is missing", "", 3, func(t *testing.T, r lastRun) *vfs.Mem {
+	f("killed, and the journal is missing", "The journal of", 3+skipped, func(t *testing.T, r lastRun) *vfs.Mem {
 		removeMatching(t, r.killed, journalDir)
 		return r.killed
 	})

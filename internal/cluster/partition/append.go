@@ -101,12 +101,12 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		}
 		return Pending{}, nil, fmt.Errorf("append %s: %w", p.name, err)
 	}
-	return p.replicate(state, batches, appended, a.Acks)
+	return p.replicate(state, appended, a.Acks)
 }
 
 // replicate tells the replica of an append, and returns the nodes to push to. The caller holds role.
 func (p *Partition) replicate(
-	state *State, batches []byte, appended storage.Appended, acks Acks,
+	state *State, appended storage.Appended, acks Acks,
 ) (pending Pending, followers []model.NodeID, err error) {
 	pending = Pending{Appended: appended, partition: p, acks: acks}
 	p.mu.Lock()
@@ -114,9 +114,6 @@ func (p *Partition) replicate(
 	if p.mu.failed == nil {
 		now := time.Now()
 		if !appended.Duplicate {
-			if hasReaders := len(state.Replicas) > 1 || p.mu.watches != nil; hasReaders && !appended.Rewritten {
-				p.mu.recent.add(&p.set.recent, batches, appended.BaseOffset, appended.EndOffset)
-			}
 			p.mu.replica.Appended(now)
 		}
 		if acks != AcksAll {

@@ -17,7 +17,7 @@
 // the log that is in use.
 //
 // Lock order: Partition.moving → storage's cleaning lock → Streams.receiving → Partition.role →
-// storage's locks → Partition.mu → the table's lock, or recentBuffer.mu.
+// storage's locks → Partition.mu → the table's lock.
 // The role lock is held shared during an append, I/O included.
 // Otherwise the leadership could change in the middle of the append, and a record be written
 // under an epoch that has ended.

@@ -91,7 +91,7 @@ func (m Mirror) appendMirrored(batches []byte, epoch model.LeaderEpoch) (_ Pendi
 	if err != nil {
 		return Pending{}, nil, err
 	}
-	return p.replicate(state, batches, appended, AcksAll)
+	return p.replicate(state, appended, AcksAll)
 }
 
 // EndMirroredTransactions appends a marker for each open transaction of a held topic: a commit marker for the listed
@@ -131,9 +131,9 @@ func (m Mirror) endMirroredTransactions(
 		}
 	}
 	end := log.EndOffset()
-	pending, followers, err := p.replicate(state, nil, storage.Appended{
+	pending, followers, err := p.replicate(state, storage.Appended{
 		BaseOffset: base, EndOffset: end, LogAppendTime: model.NoTimestamp, StartOffset: log.StartOffset(),
-		Duplicate: end == base, Rewritten: true,
+		Duplicate: end == base,
 	}, AcksAll)
 	return pending, followers, errors.Join(failed, err)
 }

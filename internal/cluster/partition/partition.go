@@ -67,8 +67,6 @@ type Partition struct {
 		// tick is the replica's timer, and tickAt when it expires; zero if it is not set.
 		tick   *time.Timer
 		tickAt time.Time
-		// recent has the newest appends of this leader epoch, during which the log is not truncated.
-		recent recentAppends
 	}
 }
 
@@ -225,7 +223,6 @@ func (p *Partition) applyRole(to *placement) error {
 	ended := prev.Leading && (!leads || to.next.LeaderEpoch != prev.LeaderEpoch)
 	p.catchUps.trackCatchUpsLocked(ended, now)
 	if ended {
-		p.mu.recent = recentAppends{}
 		p.set.options.Peers.Resigned(p) // before messages of its new role
 	}
 	err = p.applyLocked(nil, StreamSends, now)

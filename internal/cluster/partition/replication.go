@@ -2,6 +2,7 @@ package partition
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -108,10 +109,6 @@ func (s *Streams) receiveAsLeader(from model.NodeID, m replica.Message) {
 	if p.mu.failed != nil {
 		return
 	}
-	if m.Kind == replica.Position {
-		// The follower may have refused a copy that was damaged in memory, or may ask for batches that are compacted by now.
-		p.mu.recent = recentAppends{}
-	}
 	now := time.Now()
 	p.mu.replica.Receive(from, m, now)
 	p.catchUps.observeCatchUpLocked(from)
@@ -193,11 +190,12 @@ func (s *Streams) Next(n NextFor) (o Outgoing, ok bool) {
 	return Outgoing{}, false
 }
 
-// fillLocked fills o with the batches from o.End on: from memory if they are recent, and otherwise from the log, with
+// fillLocked fills o with the batches from o.End on: from the log's tail if they are there, and otherwise from its file, with
 // mu released meanwhile.
 func (s *Streams) fillLocked(o *Outgoing, n NextFor, end model.Offset) error {
-	if batches, next := s.p.mu.recent.read(&s.p.set.recent, n.Buffer[:0], o.End, n.BytesMax); next > o.End {
-		o.Batches, o.End = batches, next
+	l, asked := s.p.log(), storage.Read{From: o.End, To: end, MaxBytes: n.BytesMax, MinOneBatch: true, Verify: true}
+	if read, found := l.ReadTail(asked, func(bytes int, _ model.Offset) []byte { return slices.Grow(n.Buffer[:0], bytes) }); found {
+		o.Batches, o.End = l.MarkEpochs(o.End, read.Batches), read.NextOffset
 		return nil
 	}
 	s.p.mu.Unlock()

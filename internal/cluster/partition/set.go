@@ -111,7 +111,6 @@ type Set struct {
 
 	// The rest is shared by the partitions.
 	waiters waiterPool
-	recent  recentBuffer
 	// startOvers has the partitions whose followers wait for producers.
 	startOvers *workQueue[*Partition]
 	// catchUpTraffic is when batches last went to a follower out of sync, or arrived there, in Unix nanoseconds.

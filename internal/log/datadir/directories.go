@@ -319,7 +319,6 @@ func (d *Directories) begin(clustered bool, clusterID string) error {
 func (d *Directories) readRebooted(clean bool) error {
 	last, err := d.Data.readLastRun(clean)
 	d.Data.Rebooted = last.rebooted(d.Data.boot)
-	d.Data.PowerLost = d.Data.Rebooted && !clean
 	if clean && d.Data.Rebooted {
 		for _, each := range d.All() {
 			each.Clean = false

@@ -34,8 +34,6 @@ type Directory struct {
 	// Rebooted is set for the data directory if the last shutdown was not clean and the machine has rebooted since,
 	// so that unsynced writes may be lost.
 	Rebooted bool
-	// PowerLost is Rebooted if all files agree that the last shutdown was not clean. After a rollback they may not.
-	PowerLost bool
 	// Losses is set for the data directory.
 	Losses *PossibleLosses
 

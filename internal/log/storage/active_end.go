@@ -2,6 +2,7 @@ package storage
 
 import (
 	"container/list"
+	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -16,6 +17,7 @@ import (
 //   - Only the active segment has a file for writing. Without one (write_files.go), all that the log has written is synced.
 //   - Behind the segment's batches the file has only zeros, up to ahead.filledTo, and has disk space up to reservedTo. A segment is
 //     trimmed of both before it is sealed.
+//   - An append is deferred in the file's tail only below reservedTo, and never while the settings relax syncing.
 //   - No append is taken while the segment's name is known not to lead to its file (in_place.go).
 type activeEnd struct {
 	log *Log
@@ -30,17 +32,28 @@ type activeEnd struct {
 	written atomic.Bool   // since WriteFiles has last looked
 }
 
-// write writes to the end of the segment's file. Batches that go to the journal need no zeros ahead, since no sync of this file
+// write adds a run of batches at the end of the segment. Those that go to the journal need no zeros ahead, since no sync of this file
 // follows them.
-func (ae *activeEnd) write(s *logSegment, batches []byte, position int64, forJournal bool) error {
-	if _, err := s.file.WriteAt(batches, position); err != nil {
+func (ae *activeEnd) write(s *logSegment, r batchRun, position int64, path writePath) error {
+	n := int64(len(r.batches))
+	reserved, err := ae.reserve(s, position, position+n, path)
+	if err != nil {
 		return err
 	}
-	n := int64(len(batches))
-	if err := ae.preallocate(s, position+n); err != nil || forJournal {
+	if path == deferred && reserved {
+		if taken, err := s.file.tail.deferWrite(r, position); taken || err != nil {
+			return err
+		}
+	}
+	if _, err := s.file.WriteAt(r.batches, position); err != nil {
 		return err
 	}
-	return ae.writeZerosAhead(s, n, position+n)
+	if path == bypassing {
+		if err := ae.writeZerosAhead(s, n, position+n); err != nil {
+			return err
+		}
+	}
+	return s.file.tail.keep(r, position)
 }
 
 // takeBack handles a failed append at a position. If the disk is full, it rolls the write back and refuses the
@@ -63,24 +76,49 @@ func (ae *activeEnd) noteTrimmed(unsynced bool) {
 	ae.ahead.filledTo, ae.reservedTo, ae.cut = 0, 0, unsynced
 }
 
-// With preallocate, space is reserved in steps from preallocateBytesMin to preallocateBytesMax.
+// Space is reserved in steps of at least reservedBytesMin. They grow with the segment, so that its file stays in few extents, and a topic
+// cannot take the disk without writing to it.
 const (
-	preallocateBytesMin = 64 << 10
-	preallocateBytesMax = 64 << 20
+	reservedBytesMin    = 64 << 10
+	reservedBytesMax    = 1 << 20
+	preallocateBytesMax = 64 << 20 // with the setting preallocate
 )
 
-// preallocate reserves disk space after the end of the active segment, if the setting asks for it: at most as much as the segment
-// has, so that a topic cannot take the disk without writing to it.
-func (ae *activeEnd) preallocate(s *logSegment, end int64) error {
-	c := ae.log.config()
-	if !c.Preallocate || end < max(ae.reservedTo, preallocateBytesMin) || end >= c.SegmentBytes {
-		return nil
+// reserveAhead returns how much space to reserve behind an append that ends at a position, or 0 if it needs none.
+func reserveAhead(end int64, path writePath, c *Config) int64 {
+	switch {
+	case c.Preallocate && end >= reservedBytesMin:
+		return min(end, preallocateBytesMax)
+	case path == deferred:
+		return min(max(end/4, reservedBytesMin), reservedBytesMax)
 	}
-	ae.reservedTo = min(end+min(end, preallocateBytesMax), c.SegmentBytes)
-	return s.file.Preallocate(end, ae.reservedTo-end)
+	return 0
 }
 
-// trim truncates the zeros and preallocated space after a segment's batches.
+// reserve reserves disk space for an append at [position, end) and some more, if it needs that, and reports whether the append has
+// space. If the disk has none, the append finds that out by being written.
+func (ae *activeEnd) reserve(s *logSegment, position, end int64, path writePath) (bool, error) {
+	c := ae.log.config()
+	ahead := reserveAhead(end, path, c)
+	if end <= ae.reservedTo || ahead == 0 || ae.log.disk.tails.unreservable.Load() {
+		return end <= ae.reservedTo, nil
+	}
+	to := max(end, min(end+ahead, c.SegmentBytes))
+	switch err := s.file.Preallocate(position, to-position); {
+	case errors.Is(err, errors.ErrUnsupported):
+		ae.log.disk.tails.unreservable.Store(true)
+		return false, nil
+	case vfs.ShortageOf(err) != vfs.NoShortage:
+		ae.noteTrimmed(true)
+		return false, s.file.Truncate(position) // releases the part that was allocated
+	case err != nil:
+		return false, err
+	}
+	ae.reservedTo = to
+	return true, nil
+}
+
+// trim leaves a segment's file with all its batches, and without zeros or reserved space after them.
 func (ae *activeEnd) trim(s *logSegment) error {
 	size, err := s.file.Size()
 	if err != nil {

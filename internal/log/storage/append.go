@@ -12,7 +12,7 @@ import (
 
 // Append adds batches as the partition's leader. It validates them. For a duplicate from an idempotent producer it
 // returns the original offsets. It writes offsets and the leader epoch into the headers in place (the CRC does not
-// cover them), writes the bytes to the file, and queues the log for a sync. Batches are encoded again only if
+// cover them), writes the bytes to the file or its tail, and queues the log for a sync. Batches are encoded again only if
 // compression.type or the timestamp type requires it.
 //
 // Several batches are appended all or none. They can be read when Append returns, and are durable
@@ -23,7 +23,6 @@ import (
 func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 	c := l.config()
 	a.Now = nowOr(a.Now)
-	given := batches
 	batches, err := l.validate(batches, c, a)
 	if err != nil {
 		l.logIfTooLarge(err, a.Now)
@@ -84,8 +83,7 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 	if a.Verified.Token.given || sent.Attributes().Control() {
 		l.write.producers.noteAppended(sent, &a)
 	}
-	return Appended{BaseOffset: base, EndOffset: l.end, LogAppendTime: logAppendTime, StartOffset: l.start,
-		Rewritten: &batches[0] != &given[0]}, nil
+	return Appended{BaseOffset: base, EndOffset: l.end, LogAppendTime: logAppendTime, StartOffset: l.start}, nil
 }
 
 // batchRun is a sequence of batches that go to one segment in one write.
@@ -147,8 +145,8 @@ func (l *Log) addRun(r batchRun, now model.Timestamp) error {
 		return err
 	}
 	at := s.size.Load()
-	forJournal := l.activeEnd.suitsJournal(len(r.batches), now)
-	if err := l.activeEnd.write(s, r.batches, at, forJournal); err != nil {
+	path := l.activeEnd.choosePath(len(r.batches), now)
+	if err := l.activeEnd.write(s, r, at, path); err != nil {
 		return l.activeEnd.takeBack(s, at, err)
 	}
 	for rest := r.batches; len(rest) > 0; {
@@ -162,7 +160,7 @@ func (l *Log) addRun(r batchRun, now model.Timestamp) error {
 		at, rest = at+int64(len(b)), after
 	}
 	l.noteTransactions()
-	l.publish(s, r, forJournal)
+	l.publish(s, r, path != bypassing)
 	return nil
 }
 

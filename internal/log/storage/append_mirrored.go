@@ -11,7 +11,6 @@ import (
 // gaps, producer ids and markers. Only their leader epoch is overwritten, in the caller's slice.
 //
 // As on a follower, framing, CRCs and order are checked, but the limits on size and timestamps are not.
-// Appended.Rewritten is set unless the batches begin exactly at the log end.
 //
 // Crash points: those of Append and AppendFollower.
 func (l *Log) AppendMirrored(batches []byte, epoch model.LeaderEpoch) (Appended, error) {
@@ -47,7 +46,7 @@ func (l *Log) AppendMirrored(batches []byte, epoch model.LeaderEpoch) (Appended,
 		return Appended{}, err
 	}
 	return Appended{
-		BaseOffset: base, EndOffset: end, LogAppendTime: model.NoTimestamp, StartOffset: l.StartOffset(), Rewritten: base != before,
+		BaseOffset: base, EndOffset: end, LogAppendTime: model.NoTimestamp, StartOffset: l.StartOffset(),
 	}, nil
 }
 

@@ -65,15 +65,15 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 	// The settings are read under the lock: after a change SetConfig takes it, to sync what was
 	// written under relaxed settings.
 	c := l.config()
-	journaled := forJournal && !c.Relaxed() && l.tryJournalLocked(s, r.batches, end)
-	if !journaled {
+	added := forJournal && !c.Relaxed() && l.tryJournalLocked(s, r.batches, end)
+	if !added {
 		l.noteBypassLocked(bytes, end, c)
 	}
 	l.noteAppended(bytes)
 	due := l.saved.addUncheckedLocked(bytes)
 	s.size.Add(bytes)
 	l.end = end
-	commit, tell := !journaled || l.journaledBytes >= writeBehindBytes, false
+	commit, tell := !added || l.journaledBytes >= writeBehindBytes, false
 	if c.Relaxed() {
 		tell = !l.inReportQueue
 		l.inReportQueue = true
@@ -85,7 +85,7 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 	if commit {
 		l.disk.commit.add(l)
 	}
-	if journaled {
+	if added {
 		signal(l.disk.journal.wake)
 	}
 	if tell {

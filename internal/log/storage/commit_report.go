@@ -1,6 +1,15 @@
 package storage
 
-import "github.com/chronik/chronik/internal/kafka/model"
+import (
+	"runtime"
+	"slices"
+	"sync"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// A report wakes a log's producers, consumers and streams. One goroutine for a commit of thousands of logs would hold up a large machine.
+const reportsPerGoroutineMin, coresPerReporter = 64, 2
 
 // logEnd is a log with an end offset (exclusive).
 type logEnd struct {
@@ -11,6 +20,22 @@ type logEnd struct {
 // report tells the owner of each log its new durable end (Options.Durable). Only then does it call Options.Reported for each,
 // so that one message can acknowledge all logs that have become durable together. No lock may be held.
 func report(grown []logEnd) {
+	parts := len(grown) / reportsPerGoroutineMin
+	if parts > 1 {
+		parts = min(parts, runtime.GOMAXPROCS(0)/coresPerReporter)
+	}
+	if parts < 2 {
+		reportEach(grown)
+		return
+	}
+	var group sync.WaitGroup
+	for part := range slices.Chunk(slices.Clone(grown), len(grown)/parts+1) { // the copy keeps the callers' lists off the heap
+		group.Go(func() { reportEach(part) })
+	}
+	group.Wait()
+}
+
+func reportEach(grown []logEnd) {
 	for _, g := range grown {
 		g.log.durable(g.end)
 	}

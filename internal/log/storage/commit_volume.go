@@ -99,6 +99,9 @@ func (d *Disk) syncVolume(logs int) error {
 	if err := d.Err(); err != nil { // an earlier sync may have had the error
 		return err
 	}
+	if err := d.tails.flush(); err != nil {
+		return err
+	}
 	if err := v.Sync(); err != nil {
 		return d.fail(fmt.Sprintf("sync %d logs together", logs), err)
 	}

@@ -423,13 +423,3 @@ func TestAPassEndsWhenTheLogIsNoLongerCompacted(t *testing.T) {
 		t.Fatalf("%d of %d bytes are left: %v", after, before, err)
 	}
 }
-
-func TestACopyOfWhatTheCleanerMayChangeIsNotValid(t *testing.T) {
-	b := newFixture(t, vfs.NewMem(), compacted())
-	b.mustAppend(keyed(nil, false, "k", "v"), Append{Now: testNow})
-	_, active := b.log.ValidateCopy(Read{To: 1})
-	b.must(b.log.activeEnd.roll(1))
-	if _, sealed := b.log.ValidateCopy(Read{To: 1}); !active || sealed {
-		t.Errorf("valid in the active segment: %t, in a sealed one: %t", active, sealed)
-	}
-}

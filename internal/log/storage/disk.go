@@ -28,6 +28,8 @@ type DiskOptions struct {
 	// FollowerCacheBytes is how much page cache the logs of follower replicas may use together; 0 leaves that to the
 	// kernel.
 	FollowerCacheBytes int64
+	// TailBytes is how much memory the newest bytes of the logs may take together (tail.go); 0 is 16 MiB.
+	TailBytes int64
 	// ReadFilesMax is how many files for reading are kept open; 0 is 256.
 	ReadFilesMax int
 	// SendFilesMax is how many FileRecords may be in use at a time; 0 is 1,024.
@@ -47,8 +49,6 @@ type DiskOptions struct {
 	OnLowSpace func()
 	// CleanShutdown is set if the directory had the mark of a clean shutdown.
 	CleanShutdown bool
-	// PowerLost is set if the machine has gone down under the last process, so that segments may lack what only the journal had.
-	PowerLost bool
 	// CheckDataDir is for a log directory beside the data directory, without which its logs cannot be used again. It is called before
 	// appends, at most once a millisecond, and an error fences the disk. It may be nil.
 	CheckDataDir func() error
@@ -93,7 +93,6 @@ type Disk struct {
 	syncsVolume        atomic.Bool     // the file system can be synced as a whole; set while Run runs
 	separateSyncsUntil atomic.Int64    // until then logs are synced one by one, not by volume; Unix nanoseconds
 	cleanShutdown      bool            // DiskOptions.CleanShutdown
-	powerLost          bool            // DiskOptions.PowerLost
 	syncedAtStart      bool            // ReplayJournal has synced the whole file system
 	indexBytesRead     atomic.Int64    // see startIndexBytes
 	handles            handleCache
@@ -110,6 +109,7 @@ type Disk struct {
 	reserving sync.Mutex // held by ReserveDir
 
 	journal     diskJournal
+	tails       tails
 	placeChecks placeChecks
 	commits     commitHistograms
 	progress    commitProgress
@@ -136,7 +136,7 @@ type Disk struct {
 // NewDisk makes a Disk; it starts nothing.
 func NewDisk(o DiskOptions) *Disk {
 	d := &Disk{
-		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown, powerLost: o.PowerLost,
+		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown,
 		fenced: make(chan struct{}), commits: newCommits(),
 		volumes: make(chan vfs.Volume, syncsAtOnce+1), // and one for the journal's checkpoints
 		commit:  newQueue(), report: newQueue(), checkpointing: newQueue(), rolled: newQueue(),
@@ -151,6 +151,7 @@ func NewDisk(o DiskOptions) *Disk {
 	d.producers, d.damaged = o.Producers, newDamagedLogs()
 	d.placeChecks.dataDir = o.CheckDataDir
 	d.journal.init(d)
+	d.tails.init(d, cmp.Or(o.TailBytes, tailsBytesDefault))
 	d.handles.fs, d.handles.max = o.FS, cmp.Or(o.ReadFilesMax, readFilesMax)
 	d.space.setting, d.space.filled = o.Reserve, make(chan struct{}, 1)
 	d.space.onLowSpace = o.OnLowSpace
@@ -176,6 +177,7 @@ func (d *Disk) Run(ctx context.Context) error {
 	})
 	g.Go(func() error { d.serveJournal(ctx.Done()); return nil })
 	g.Go(func() error { d.serveJournalCheckpoints(ctx); return nil })
+	g.Go(func() error { d.tails.serve(ctx); return nil })
 	g.Go(func() error { d.pollWhileFull(ctx); return nil })
 	g.Go(func() error { d.serveCheckpoints(ctx); return nil })
 	g.Go(func() error { d.remover.serve(ctx, d); return nil })

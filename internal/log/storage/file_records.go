@@ -93,6 +93,11 @@ func (l *Log) fileRecords(v *view, i int, r Read) (*FileRecords, error) {
 	if err != nil || size-position < sendfileBytesMin || position < s.fromDisk.Load() {
 		return nil, err
 	}
+	if h.tail != nil {
+		if err := h.tail.flush(); err != nil {
+			return nil, err
+		}
+	}
 	out := FileRecords{File: file, Position: position, NextOffset: r.From}
 	batches := int64(0)
 	for batches*sendfileBatchBytesMin <= out.Length+sendfileSmallBatchesMax*sendfileBatchBytesMin && out.add(h, size, r) {

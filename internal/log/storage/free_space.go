@@ -244,7 +244,10 @@ func (d *Disk) makePiece(path string, bytes int64) error {
 	if err != nil {
 		return err
 	}
-	return errors.Join(f.Preallocate(0, bytes), f.Close())
+	if err := errors.Join(f.Preallocate(0, bytes), f.Close()); err != nil {
+		return errors.Join(err, d.fs.Remove(path))
+	}
+	return nil
 }
 
 // DropBallast releases a piece of the ballast, and reports whether there was any.

@@ -17,6 +17,7 @@ const readFilesMax = 256
 // being read.
 type handle struct {
 	vfs.File
+	tail  *tail // is File, if that is a segment that was opened for writing; otherwise nil
 	refs  atomic.Int32
 	count *atomic.Int64 // if not nil, it counts the file while that is open
 }

@@ -43,15 +43,24 @@ func (r *recentCount) add(n int, now model.Timestamp) (count int, first bool) {
 	return max(r.current, r.earlier), first
 }
 
-// suitsJournal reports whether an append is better off in the journal. The caller holds write.
+// writePath says how an append reaches the disk.
+type writePath int
+
+const (
+	bypassing writePath = iota // it is written to its segment, which is synced
+	journaled                  // it is written to its segment, and copied to the journal
+	deferred                   // it is copied to the journal, and waits in the tail for more appends
+)
+
+// choosePath returns the path that suits an append. The caller holds write.
 //
-// The metadata log never uses it: that has secrets, in a directory of their own, and is needed to learn whether the journal may be
+// The metadata log never uses the journal: that has secrets, in a directory of their own, and is needed to learn whether the journal may be
 // used.
-func (ae *activeEnd) suitsJournal(bytes int, now model.Timestamp) bool {
+func (ae *activeEnd) choosePath(bytes int, now model.Timestamp) writePath {
 	l := ae.log
 	j := &l.disk.journal
 	if !j.enabled.Load() || l.config().Relaxed() || l.name == MetadataLogDir {
-		return false
+		return bypassing
 	}
 	recent, first := ae.recentBytes.add(bytes, now)
 	if first {
@@ -61,7 +70,13 @@ func (ae *activeEnd) suitsJournal(bytes int, now model.Timestamp) bool {
 		j.mu.Unlock()
 	}
 	busy := recent > busyBytes || recent > busyBytes/8 && !j.manyLogs.Load()
-	return !busy && bytes < journalAppendBytesMax && l.disk.space.full.Load() == nil
+	switch {
+	case busy || bytes >= journalAppendBytesMax || l.disk.space.full.Load() != nil:
+		return bypassing
+	case recent == bytes || bytes > tailAppendBytesMax: // few appends would share its write
+		return journaled
+	}
+	return deferred
 }
 
 // tryJournalLocked adds an append that suits the journal to it, and reports whether it has. It does not while the segment's name

@@ -117,6 +117,14 @@ func (w *journalWorld) checkAfterPowerLoss(when string) {
 	}
 }
 
+// checkAfterKill is checkAfterPowerLoss for the end of the process, which takes the tails with it.
+func (w *journalWorld) checkAfterKill() {
+	_, logs := w.recoverLogs(w.mem.Clone(), func(*journaledLog) func(model.Offset) { return nil })
+	for i, l := range w.logs {
+		w.check(l, logs[i], "killed")
+	}
+}
+
 // start starts from a file system, with power losses to the side from the replay on.
 func (w *journalWorld) start(mem *vfs.Mem) {
 	w.mem = mem
@@ -158,6 +166,14 @@ func (w *journalWorld) commitJournal(l *journaledLog) {
 	if l.durable > l.log.SyncedEnd() {
 		w.seen["durable in the journal alone"]++
 	}
+	if f := l.log.active().file; f != nil && f.tail.written < f.tail.end && l.durable == l.log.EndOffset() {
+		w.seen["durable, and not written to the segment"]++
+	}
+}
+
+func (w *journalWorld) fillSpare(l *journaledLog) {
+	_, err := l.log.disk.journal.writer.Spare().Fill(int64(w.rng.IntN(20_000)), func() bool { return true })
+	w.must(err)
 }
 
 func (w *journalWorld) commitLogs(l *journaledLog) {
@@ -266,6 +282,7 @@ func (w *journalWorld) run(steps int) {
 	}{
 		{"append", 40, w.append}, {"bypass", 5, w.appendBypassing}, {"journal", 20, w.commitJournal}, {"commit", 12, w.commitLogs},
 		{"recycle", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(true, nil)) }},
+		{"sweep", 2, func(l *journaledLog) { w.must(l.log.disk.tails.sweep()) }}, {"spare", 2, w.fillSpare},
 		{"remove", 1, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(false, nil)) }},
 		{"checkpoint", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointLogs(context.Background(), []*Log{l.log})) }},
 		{"truncate", 3, w.truncate}, {"start over", 1, w.startOver}, {"delete", 1, w.delete}, {"soft delete", 2, w.softDelete},
@@ -280,8 +297,11 @@ func (w *journalWorld) run(steps int) {
 		a := actions[weighted[w.rng.IntN(len(weighted))]]
 		w.step = a.name
 		a.do(w.logs[w.rng.IntN(len(w.logs))])
-		if w.rng.IntN(3) == 0 {
+		switch w.rng.IntN(9) {
+		case 0, 1, 2:
 			w.checkAfterPowerLoss("afterwards")
+		case 3:
+			w.checkAfterKill()
 		}
 		for _, d := range w.disks {
 			d.RemoveDeleted()
@@ -311,7 +331,7 @@ func TestTheJournalLosesNothingAndBringsNothingBack(t *testing.T) {
 			}
 		})
 	}
-	const situations = 7 // five operations that cancel writes, and two others
+	const situations = 8 // five operations that cancel writes, and three others
 	if len(seen) < situations {
 		t.Errorf("only these situations came up: %v", seen)
 	}

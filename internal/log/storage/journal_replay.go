@@ -76,9 +76,9 @@ func (d *Disk) readJournal() (*journal.Contents, error) {
 }
 
 // replayedByRelease04 reports whether that release has run since this one. It removes the manifests, but so does a copy without *.tmp
-// files. So where records are at stake, only a journal that it has written counts.
+// files. So after a crash, which leaves records in the journal alone, only a journal that it has written counts.
 func (d *Disk) replayedByRelease04(contents *journal.Contents) bool {
-	return d.lacksManifests() && (!d.powerLost || contents.IsOfRelease04())
+	return d.lacksManifests() && (d.cleanShutdown || contents.IsOfRelease04())
 }
 
 // lacksManifests reports whether most logs have no manifest.
@@ -124,7 +124,7 @@ func (d *Disk) discardJournal(suffix string) error {
 }
 
 func (d *Disk) setJournalAside(damage error, lost func() error) error {
-	d.logger.Error("The journal is damaged and is set aside. If the machine has lost power, the last records of partitions may be "+
+	d.logger.Error("The journal is damaged and is set aside. The last records of partitions may be "+
 		"missing on this node; its replicas count again when they have caught up with their leaders. Check the disk", "err", damage)
 	if err := lost(); err != nil {
 		return err

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"sync"
@@ -73,7 +74,7 @@ func TestWhatBypassesTheJournal(t *testing.T) {
 		return func(b *fixture) {
 			b.log.activeEnd.recentBytes, b.disk.journal.recentLogs = recentCount{}, recentCount{}
 			b.disk.journal.recentLogs.add(logs-1, testNow-ago)
-			b.log.activeEnd.suitsJournal(bytes, testNow-ago)
+			b.log.activeEnd.choosePath(bytes, testNow-ago)
 		}
 	}
 	for name, c := range map[string]struct {
@@ -332,4 +333,18 @@ func BenchmarkAppendToJournal(b *testing.B) {
 		}
 	}
 	require.NoError(b, errors.Join(m.disk.Delete(m.logs...), m.disk.Checkpoint()))
+}
+
+func TestALargeMachineReportsEachLogOfACommitOnce(t *testing.T) {
+	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(8))
+	grown := make([]logEnd, 5*reportsPerGoroutineMin+1)
+	steps := make([]string, len(grown))
+	for i := range grown {
+		durable := func(end model.Offset) { steps[i] += fmt.Sprint(end) }
+		grown[i] = logEnd{&Log{durable: durable, reported: func() { steps[i] += " reported" }}, 7}
+	}
+	report(grown)
+	if got := slices.Compact(steps); !slices.Equal(got, []string{"7 reported"}) {
+		t.Errorf("the logs were told %q", got)
+	}
 }

@@ -92,6 +92,11 @@ func (l *Log) SetConfig(c Config) {
 		l.maintenance.Lock() // waits for a swap
 		defer l.maintenance.Unlock()
 	}
+	if before := l.config(); before != nil && !before.Relaxed() && c.Relaxed() { // from now on what is written counts as durable
+		l.write.Lock()
+		defer l.write.Unlock()
+		_ = l.flushTail() // a failure fences the disk
+	}
 	if before := l.settings.Swap(&c); before != nil && before.Relaxed() && !c.Relaxed() {
 		l.requestSync()
 	}

@@ -211,17 +211,3 @@ func checkEpoch(epochs epochCache, start model.Offset, header record.Batch) erro
 	}
 	return nil
 }
-
-// ValidateCopy is for a caller that has kept a copy of the batches in [r.From, r.To) since it appended them, and has truncated
-// nothing since. It reports whether Read would return the same batches, and returns what Read would list as aborted.
-func (l *Log) ValidateCopy(r Read) (aborted []Aborted, valid bool) {
-	l.mu.RLock()
-	v := view{segments: l.segments, generation: l.generation}
-	valid = !l.closed && r.From >= max(l.start, l.active().base) && r.To <= l.end // the cleaner changes only sealed segments
-	l.mu.RUnlock()
-	if valid = valid && l.disk.Err() == nil; !valid || !r.Committed {
-		return nil, valid
-	}
-	aborted, err := l.aborted(&v, r.From, r.To)
-	return aborted, err == nil && l.sameSince(v.generation)
-}

@@ -175,6 +175,10 @@ func (s *segmentScrub) open(from model.Offset) (err error) {
 		Gaps: segment.GapRules{Check: true, End: s.end, AllowAtEnd: true, Synced: cleanShutdownPoint},
 	}
 	l.mu.RUnlock()
+	s.stopped = l.flushTail()
+	if s.stopped != nil {
+		return nil
+	}
 	if err := s.checkSizes(); err != nil || s.scan.Size == 0 {
 		return err
 	}

@@ -103,8 +103,9 @@ func (w *txnWorld) check(t *rapid.T) {
 func (w *txnWorld) checkAborted(from, to model.Offset) {
 	got, err := w.b.aborted(from, to)
 	w.b.must(err)
-	if ofCopy, valid := w.b.log.ValidateCopy(Read{From: from, To: to, Committed: true}); valid && from < to && !slices.Equal(ofCopy, got) {
-		w.t.Fatalf("[%d, %d): a copy has the aborted transactions %v, and the log %v", from, to, ofCopy, got)
+	tail, found := w.b.log.ReadTail(Read{From: from, To: to, MaxBytes: 1 << 20, Committed: true}, exactBuffer)
+	if found && tail.NextOffset == to && !slices.Equal(tail.Aborted, got) {
+		w.t.Fatalf("[%d, %d): the tail has the aborted transactions %v, and the log %v", from, to, tail.Aborted, got)
 	}
 	for _, d := range w.ended {
 		told := slices.Contains(got, Aborted{ProducerID: d.producer, FirstOffset: d.first})

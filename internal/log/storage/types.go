@@ -98,8 +98,6 @@ type Appended struct {
 	// Duplicate: the batch was in the log already, or it is a late marker, and nothing was written.
 	// The offsets are those of the first time, with NoOffset for an unknown BaseOffset.
 	Duplicate bool
-	// Rewritten is set if the log has other bytes than the caller's slice has now: recompressed, or with a marker before them.
-	Rewritten bool
 }
 
 // Read has the arguments for reading.

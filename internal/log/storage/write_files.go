@@ -139,9 +139,11 @@ func (w *WriteFiles) syncAhead() {
 	}
 }
 
-// writeHandle wraps a segment file that was opened for writing, and counts it until it is closed.
+// writeHandle gives a segment file that was opened for writing its tail, and counts it until it is closed.
 func (ae *activeEnd) writeHandle(f vfs.File) *handle {
-	h := newHandle(f)
+	t := &tail{File: f, set: &ae.log.disk.tails}
+	h := newHandle(t)
+	h.tail = t
 	if ae.log.name != MetadataLogDir {
 		h.count = &ae.log.disk.writeFiles.open
 		h.count.Add(1)

@@ -143,7 +143,7 @@ func TestAFileIsSyncedBeforeItIsClosed(t *testing.T) {
 	}
 	journaled()
 	all[1].append(1)
-	if got := fmt.Sprint(ops); got != "[syncdata close]" {
+	if got := fmt.Sprint(ops); got != "[write syncdata close]" {
 		t.Fatal(got)
 	}
 	journaled()
@@ -209,7 +209,7 @@ func TestPreallocationFollowsWhatIsWritten(t *testing.T) {
 	})
 	b := newFixture(t, fs, Config{Preallocate: true, SegmentBytes: 1 << 20})
 	for len(b.log.segments) == 1 {
-		if size := b.log.Size(); reservedTo > min(2*size, 1<<20) || size > preallocateBytesMin && reservedTo < size {
+		if size := b.log.Size(); reservedTo > min(2*size, 1<<20) || size > reservedBytesMin && reservedTo < size {
 			t.Fatalf("a segment of %d bytes has space up to %d", size, reservedTo)
 		}
 		b.append(500)

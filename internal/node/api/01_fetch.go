@@ -350,7 +350,7 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 		Grow: f.growBuffer,
 	}
 	if t.atTail {
-		if read, found := from.ReadRecent(asked, f.recentBuffer); found {
+		if read, found := from.ReadTail(asked, f.tailBuffer); found {
 			return read, nil, nil
 		}
 	}
@@ -378,8 +378,8 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 	return read, refused, nil
 }
 
-// recentBuffer returns memory for records from the leader's recent appends, or nil if the budget has none to spare.
-func (f *fetch) recentBuffer(bytes int) []byte {
+// tailBuffer returns memory for records from the tail of a log, or nil if the budget has none to spare.
+func (f *fetch) tailBuffer(bytes int) []byte {
 	if bytes > f.share {
 		return nil
 	}

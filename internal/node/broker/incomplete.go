@@ -26,10 +26,10 @@ func (b *Broker) markIncomplete(why error) error {
 	return b.dir.MarkIncomplete()
 }
 
-// markJournalLost durably records that a log directory's journal cannot be replayed. The segments have its records unless the
-// machine has gone down.
+// markJournalLost durably records that a log directory's journal cannot be replayed. The segments may lack its records even if
+// only the process was killed, since their newest bytes were in its memory.
 func (b *Broker) markJournalLost(dir *datadir.Directory) error {
-	if b.dir.Rebooted {
+	if b.dir.Rebooted || !dir.Clean {
 		if err := b.addJournalLoss(dir); err != nil {
 			return err
 		}
@@ -38,7 +38,7 @@ func (b *Broker) markJournalLost(dir *datadir.Directory) error {
 }
 
 func (b *Broker) addJournalLoss(dir *datadir.Directory) error {
-	reason := "The journal of " + dir.Absolute() + " was damaged or missing, and the machine may have lost power"
+	reason := "The journal of " + dir.Absolute() + " was damaged or missing after an unclean shutdown"
 	return b.dir.Losses.Add(reason, datadir.LossScope{LogDir: dir.Path})
 }
 

@@ -109,7 +109,9 @@ func checkContent(t *testing.T, fsys FS, root string) {
 	if got := content(t, f); got != "\x00\x00\x00he\x00\x00" {
 		t.Errorf("after truncations: %q", got)
 	}
-	require.NoError(t, f.Preallocate(0, 1<<16))
+	if err := f.Preallocate(0, 1<<16); !errors.Is(err, errors.ErrUnsupported) {
+		require.NoError(t, err)
+	}
 	if size, err := f.Size(); size != 7 || err != nil {
 		t.Errorf("after Preallocate the size is %d, %v", size, err)
 	}

@@ -17,15 +17,11 @@ func preallocate(f *os.File, offset, length int64) error {
 	if length <= 0 {
 		return nil
 	}
-	err := onDescriptor(f, func(fd int) error {
+	return onDescriptor(f, func(fd int) error {
 		return ignoringInterrupts(func() error {
 			return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, offset, length)
 		})
 	})
-	if errors.Is(err, unix.EOPNOTSUPP) || errors.Is(err, unix.ENOSYS) {
-		return nil
-	}
-	return err
 }
 
 // lockAgainstJava takes a record lock, as Java does, and lockFile's. On NFS they are the same, and would exclude each other.

@@ -22,7 +22,7 @@ func openVolume(string) (Volume, error) { return nil, errors.ErrUnsupported }
 
 // preallocate does nothing: elsewhere than on Linux it would change the length,
 // and it only saves time.
-func preallocate(*os.File, int64, int64) error { return nil }
+func preallocate(*os.File, int64, int64) error { return errors.ErrUnsupported }
 
 // readCached reads everything: only Linux tells what is in memory.
 func readCached(f *osFile, p []byte, off int64) int {

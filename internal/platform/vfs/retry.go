@@ -138,16 +138,3 @@ func (f *retryingFile) Size() (size int64, err error) {
 func (f *retryingFile) Truncate(size int64) error {
 	return f.fs.do(Op{Kind: OpTruncate, Name: f.name, Size: size}, func() error { return f.File.Truncate(size) })
 }
-
-// Preallocate ignores a lack of space: it only saves time, and writes will notice.
-func (f *retryingFile) Preallocate(offset, length int64) error {
-	err := f.File.Preallocate(offset, length)
-	if ShortageOf(err) == NoShortage {
-		return err
-	}
-	size, err := f.Size()
-	if err != nil {
-		return err
-	}
-	return f.Truncate(size) // releases what was allocated
-}

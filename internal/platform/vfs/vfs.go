@@ -81,7 +81,8 @@ type File interface {
 	// SyncData.
 	Sync() error
 	// Preallocate reserves disk space for [offset, offset+length) without
-	// changing the length of the file.
+	// changing the length of the file. It returns errors.ErrUnsupported if the file system cannot. After a lack of space a part may
+	// stay reserved, until the file is truncated.
 	Preallocate(offset, length int64) error
 }
 

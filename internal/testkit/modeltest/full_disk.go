@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"sync"
 	"syscall"
 	"time"
 
@@ -36,10 +37,28 @@ func (w *world) makeRoom(n *node) {
 	}
 }
 
+// reservedSpace has how far a process has reserved space in its files, by their names.
+type reservedSpace struct{ ends sync.Map }
+
+// note follows an operation, and reports whether it is a write into reserved space.
+func (r *reservedSpace) note(op vfs.Op, full bool) (covered bool) {
+	switch {
+	case op.Kind == vfs.OpPreallocate && !full:
+		r.ends.Store(op.Name, op.Offset+op.Size)
+	case op.Kind == vfs.OpTruncate, op.Kind == vfs.OpCreate:
+		r.ends.Delete(op.Name)
+	case op.Kind == vfs.OpWrite:
+		end, _ := r.ends.Load(op.Name)
+		return end != nil && op.Offset+op.Size <= end.(int64)
+	}
+	return false
+}
+
 // refuseIfFull returns the error of an operation that finds no space, after a part of it if it is a write. Those that a node
 // cannot give up succeed, as they do with its ballast: it would wait for space with its mutexes held, which stops virtual time.
-func (w *world) refuseIfFull(n *node, op vfs.Op) error {
-	if n.fullness.Load() != exhausted || !storage.MayFailOnFullDisk(op) {
+func (w *world) refuseIfFull(n *node, op vfs.Op, reserved *reservedSpace) error {
+	full := n.fullness.Load() == exhausted
+	if covered := reserved.note(op, full); covered || !full || !storage.MayFailOnFullDisk(op) && op.Kind != vfs.OpPreallocate {
 		return nil
 	}
 	switch op.Kind {

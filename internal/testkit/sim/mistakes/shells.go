@@ -52,10 +52,6 @@ func waits() []Mistake {
 			partitionDir, "TestWatchIsSignalledWhenTheHighWatermarkMoves",
 			Edit{partitionDir + "/effects.go", `p.notifyLocked() // first,`, `// first,`},
 		),
-		tested("truncated-batch-sent", "sends a follower the copy of a batch from an earlier leader epoch, although it was truncated",
-			partitionDir, "TestRecentBatchesEndWithTheLeaderEpoch",
-			Edit{partitionDir + "/partition.go", `p.mu.recent = recentAppends{}`, ``},
-		),
 		tested("full-window-stays-full", "does not resume partitions that were blocked by a full replication window",
 			replicationDir, "TestWindowOfOnePartitionAndOfAll",
 			Edit{replicationDir + "/window.go", `

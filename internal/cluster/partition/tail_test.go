@@ -2,7 +2,6 @@ package partition
 
 import (
 	"bytes"
-	"math/rand/v2"
 	"strings"
 	"testing"
 
@@ -15,24 +14,8 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// The ring returns exactly what was put while all of it is there, also across its end, and nothing afterwards.
-func TestRecentBufferKeepsTheNewestBytes(t *testing.T) {
-	var ring recentBuffer
-	all := make([]byte, 3*recentBufferBytes)
-	_, _ = rand.NewChaCha8([32]byte{}).Read(all)
-	const size = recentBufferBytes/7 + 1
-	for end := size; end <= len(all); end += size {
-		if position := ring.put(all[end-size : end]); position != int64(end-size) {
-			t.Fatalf("the bytes up to %d are put at %d", end, position)
-		}
-		for at := 0; at < end; at += size {
-			got, ok := ring.appendTo(nil, int64(at), size)
-			if ok != (end-at <= recentBufferBytes) || ok && !bytes.Equal(got, all[at:at+size]) {
-				t.Fatalf("after %d bytes, position %d gives %d bytes, %t", end, at, len(got), ok)
-			}
-		}
-	}
-}
+// Sizes that a log's tail does not serve: of an append, and in appends.
+const uncopiedBytes, manyAppends = 32 << 10, 32
 
 // drain returns all batches that Next has for node 2, asking for bytesMax at a time.
 func drain(t *testing.T, p *Partition, bytesMax int) (sent []byte) {
@@ -64,6 +47,7 @@ func TestFollowersGetTheBytesOfTheLog(t *testing.T) {
 		p := n.create(self, 2)
 		n.apply(topicSetting("compression.type", compression))
 		follow(p, 1)
+		p.log().ReadTail(storage.Read{}, nil)
 		for _, size := range sizes {
 			n.append(p, AcksNone, strings.Repeat("a", size), "b")
 		}
@@ -71,29 +55,27 @@ func TestFollowersGetTheBytesOfTheLog(t *testing.T) {
 	}
 	f("producer", 1<<20, 1, 2, 3)
 	f("producer", 1, 1, 2, 3)
-	f("producer", 1, 1, recentAppendBytesMax, 3)
-	f("producer", 200, make([]int, recentAppendsMax+3)...)
+	f("producer", 1, 1, uncopiedBytes, 3)
+	f("producer", 200, make([]int, manyAppends+3)...)
 	f("gzip", 1<<20, 1000, 2000)
 }
 
-// A recent batch is sent without reading the file, but not in a later session: the follower may have refused it.
+// A recent batch is sent without reading the file.
 func TestRecentBatchesAreSentFromMemory(t *testing.T) {
 	mem := vfs.NewMem()
 	n := newNode(t, mem)
 	n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 1}})
 	p := n.create(self, 2)
 	follow(p, 1)
+	n.append(p, AcksNone, "first")
+	sent := drain(t, p, 1000)
 	n.append(p, AcksNone, "a")
 	file, err := mem.OpenReadWrite("data/t-0/00000000000000000000.log")
 	require.NoError(t, err)
 	defer file.Close()
-	_, err = file.WriteAt([]byte{0xff}, 62) // in the first record
+	_, err = file.WriteAt([]byte{0xff}, int64(len(sent))+62) // in the second record
 	require.NoError(t, err)
 	require.NoError(t, record.Batch(drain(t, p, 1000)).CheckCRC())
-	follow(p, 2)
-	if _, sent := p.Streams.Next(NextFor{Follower: 2, BytesMax: 1000}); sent || len(p.log().Damage()) != 1 {
-		t.Error("a new session is not served from the file")
-	}
 }
 
 // A leader that has had to truncate in between does not send what it appended in its earlier epoch, even if the
@@ -114,35 +96,31 @@ func TestRecentBatchesEndWithTheLeaderEpoch(t *testing.T) {
 	wantSentAsLogged(t, p, 1000)
 }
 
-// ReadRecent returns exactly what Read does, or declines.
+// ReadTail returns exactly what Read does, or declines.
 func TestConsumersAtTheTailGetTheBytesOfTheLog(t *testing.T) {
 	f := func(want bool, from model.Offset, bytesMax int, sizes ...int) {
 		t.Helper()
 		n := newNode(t, vfs.NewMem())
 		n.startDisk()
 		p := n.create(self)
-		p.Watch(NewWatch())
+		p.log().ReadTail(storage.Read{}, nil) // a tail without readers keeps nothing
 		for _, size := range sizes {
 			n.produce(p, AcksAll, strings.Repeat("a", size), "b")
 		}
 		r := Read{From: from, MaxBytes: bytesMax, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}
 		logged, err := p.Read(r)
 		require.NoError(t, err)
-		got, found := p.ReadRecent(r, newBuffer)
+		got, found := p.ReadTail(r, newBuffer)
 		if found != want || found && (!bytes.Equal(got.Batches, logged.Batches) || got.Offsets != logged.Offsets) {
 			t.Errorf("found is %t, with %d bytes; the log has %d", found, len(got.Batches), len(logged.Batches))
 		}
-		p.set.recent.put(make([]byte, recentBufferBytes))
-		if _, found := p.ReadRecent(r, newBuffer); found {
-			t.Error("overwritten batches are found")
-		}
 	}
 	f(true, 0, 1<<20, 1, 2, 3)
-	f(true, 2, 1<<20, recentAppendBytesMax, 2, 3)
+	f(true, 2, 1<<20, uncopiedBytes, 2, 3)
 	f(false, 1, 1<<20, 1, 2, 3)
 	f(false, 0, 100, 1, 2, 3)
-	f(false, 0, 1<<20, 1, recentAppendBytesMax, 3)
-	f(false, 0, 1<<20, make([]int, recentAppendsMax+1)...)
+	f(false, 0, 1<<20, 1, uncopiedBytes, 3)
+	f(false, 0, 1<<20, make([]int, manyAppends+1)...)
 }
 
 func newBuffer(size int) []byte { return make([]byte, 0, size) }
@@ -151,11 +129,12 @@ func TestConsumersAtTheTailGetNothingUncommitted(t *testing.T) {
 	n, _ := withFakePeers(t)
 	p := n.create(self, 2)
 	other := follow(p, 1)
+	p.log().ReadTail(storage.Read{}, nil)
 	committed := n.append(p, AcksAll, "committed")
 	n.append(p, AcksNone, "not yet")
 	other.has(1)
 	require.NoError(t, n.wait(&committed))
-	got, found := p.ReadRecent(Read{MaxBytes: 1 << 20, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}, newBuffer)
+	got, found := p.ReadTail(Read{MaxBytes: 1 << 20, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}, newBuffer)
 	if !found || len(got.Batches) != len(batch("committed")) {
 		t.Errorf("found is %t, with %q", found, got.Batches)
 	}
