@@ -125,7 +125,7 @@ func (n *Network) checkPeer(h Hello) *Rejection {
 // sendAcceptance completes the handshake with this node's own Hello.
 func (n *Network) sendAcceptance(conn net.Conn, h *Hello) error {
 	answer := n.hello(h.Purpose, h.Node)
-	answer.Protocol = h.Protocol
+	answer.Protocol, answer.Shard = h.Protocol, h.Shard
 	if err := answer.check(); err != nil {
 		return err
 	}

@@ -79,6 +79,7 @@ func TestOffersSurviveTheirBytes(t *testing.T) {
 	}
 	checkOffer(t, full)
 	checkOffer(t, Hello{Purpose: PurposeCheck, State: StateStarting, Applied: 1 << 41, AppliedTerm: 7})
+	checkOffer(t, Hello{Purpose: PurposeStream, Shard: Shard{Index: 2, Count: 3}})
 	full.Voters = append(full.Voters, 1)
 	if full.check() == nil {
 		t.Error("too many voters can be sent")

@@ -53,6 +53,8 @@ type Hello struct {
 	// State is StateUnknown if the sender does not send the following. Applied is the index of the last entry that it has applied.
 	State                State
 	Applied, AppliedTerm uint64
+	// Shard is the part of the partitions that a stream is for. The acceptor repeats it, unless its release knows no shards.
+	Shard Shard
 	// Protocol is the version that the handshake has negotiated. It is not encoded in the Hello.
 	Protocol model.Protocol
 }
@@ -88,8 +90,9 @@ func (h *Hello) check() error {
 //	u16 n | n × (i32 node | 16 IP address)
 //	u64 logged | u16 n | n address | u32 era
 //	u8 state | u64 applied | u64 its term
+//	u8 shard | u8 shards
 //
-// The last three lines are left out, from the end, if they say nothing. Later versions may add fields behind them, which a
+// The last four lines are left out, from the end, if they say nothing. Later versions may add fields behind them, which a
 // reader skips.
 func (h *Hello) append(b []byte) []byte {
 	b = append(b, byte(h.Purpose))
@@ -103,7 +106,7 @@ func (h *Hello) append(b []byte) []byte {
 	for _, v := range h.Voters {
 		b = binary.BigEndian.AppendUint32(b, uint32(v))
 	}
-	hasState := h.State != StateUnknown || h.Applied > 0 || h.AppliedTerm > 0
+	hasState := h.State != StateUnknown || h.Applied > 0 || h.AppliedTerm > 0 || h.Shard.Count > 0
 	extended := h.Logged > 0 || h.Address != "" || h.Era > 0 || hasState
 	if len(h.Sightings) > 0 || extended {
 		b = binary.BigEndian.AppendUint16(b, uint16(len(h.Sightings)))
@@ -119,6 +122,9 @@ func (h *Hello) append(b []byte) []byte {
 	}
 	if hasState {
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(b, byte(h.State)), h.Applied), h.AppliedTerm)
+	}
+	if h.Shard.Count > 0 {
+		b = append(b, h.Shard.Index, h.Shard.Count)
 	}
 	return b
 }
@@ -158,7 +164,12 @@ func decodeHello(b []byte) (Hello, error) {
 	if len(r.Src) > 0 {
 		h.State, h.Applied, h.AppliedTerm = State(r.Int8()), uint64(r.Int64()), uint64(r.Int64())
 	}
+	if len(r.Src) > 0 {
+		h.Shard = Shard{Index: uint8(r.Int8()), Count: uint8(r.Int8())}
+	}
 	switch {
+	case !h.Shard.valid():
+		return Hello{}, fmt.Errorf("%w: shard %d of %d", errHello, h.Shard.Index, h.Shard.Count)
 	case len(h.Address) > addressMax:
 		return Hello{}, fmt.Errorf("%w: an address of %d bytes", errHello, len(h.Address))
 	case !r.Ok():

@@ -29,7 +29,7 @@ func (l *link) run(ctx context.Context) {
 			continue
 		}
 		began := time.Now()
-		conn, peer, err := l.n.connect(ctx, l.to, PurposeLink)
+		conn, peer, err := l.n.connect(ctx, l.to, PurposeLink, Shard{})
 		if err == nil {
 			log = linkLog{}
 			l.n.logger.Info("Connected to a node", "node", l.to, "incarnation", peer.Incarnation, "protocol", peer.Protocol)

@@ -199,7 +199,12 @@ func (n *Network) RequestSince(ctx context.Context, since model.Protocol, to mod
 // OpenStream opens a stream to a node; the caller closes it. If the node rejects this one, the error is a
 // *Rejection.
 func (n *Network) OpenStream(ctx context.Context, to model.NodeID) (*Stream, error) {
-	conn, peer, err := n.connect(ctx, to, PurposeStream)
+	return n.OpenShard(ctx, to, Shard{})
+}
+
+// OpenShard is OpenStream for one of several streams to a node. Stream.Peer says whether the node has understood that.
+func (n *Network) OpenShard(ctx context.Context, to model.NodeID, shard Shard) (*Stream, error) {
+	conn, peer, err := n.connect(ctx, to, PurposeStream, shard)
 	if err == nil {
 		var s *Stream
 		if s, err = n.newStream(conn, peer); err == nil {
@@ -223,18 +228,18 @@ func (n *Network) address(to model.NodeID) (address string, newest bool, err err
 
 // connect dials one of a node's addresses and does the handshake. The caller must drop the connection. The error
 // wraps ECONNREFUSED only for the newest address.
-func (n *Network) connect(ctx context.Context, to model.NodeID, purpose Purpose) (net.Conn, Hello, error) {
+func (n *Network) connect(ctx context.Context, to model.NodeID, purpose Purpose, shard Shard) (net.Conn, Hello, error) {
 	address, newest, err := n.address(to)
 	if err != nil {
 		return nil, Hello{}, err
 	}
 	if direct, ok := n.sightings.instead(to, address); ok {
-		if conn, hello, err := n.connectAt(ctx, to, address, direct, purpose); err == nil {
+		if conn, hello, err := n.connectAt(ctx, to, address, direct, purpose, shard); err == nil {
 			return conn, hello, nil
 		}
 		n.sightings.failed(to, direct)
 	}
-	conn, hello, err := n.connectAt(ctx, to, address, address, purpose)
+	conn, hello, err := n.connectAt(ctx, to, address, address, purpose, shard)
 	n.sightings.dialedByName(to, err == nil)
 	if r, ok := errors.AsType[*Rejection](err); ok {
 		r.Address = address
@@ -254,7 +259,9 @@ func (n *Network) connect(ctx context.Context, to model.NodeID, purpose Purpose)
 }
 
 // connectAt dials via, and does the handshake with the node that has the address.
-func (n *Network) connectAt(ctx context.Context, to model.NodeID, address, via string, purpose Purpose) (net.Conn, Hello, error) {
+func (n *Network) connectAt(
+	ctx context.Context, to model.NodeID, address, via string, purpose Purpose, shard Shard,
+) (net.Conn, Hello, error) {
 	deadline := time.Now().Add(handshakeTimeout)
 	ctx, cancel := context.WithDeadline(ctx, deadline)
 	defer cancel()
@@ -267,6 +274,7 @@ func (n *Network) connectAt(ctx context.Context, to model.NodeID, address, via s
 	}
 	stop := context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) }) // fails only if the connection is closed
 	h := n.hello(purpose, to)
+	h.Shard = shard
 	peer, err := sendHello(conn, &h, deadline)
 	if !stop() {
 		err = ctx.Err()

@@ -32,7 +32,7 @@ func (a *addresses) useName(node model.NodeID) {
 }
 
 func (h *host) reach(ctx context.Context, node model.NodeID) error {
-	conn, _, err := h.connect(ctx, node, PurposeStream)
+	conn, _, err := h.connect(ctx, node, PurposeStream, Shard{})
 	if err == nil {
 		h.drop(conn)
 	}

@@ -188,3 +188,11 @@ func (s *Stream) heartbeat() error {
 	}
 	return s.writing.flush()
 }
+
+// ShardsMax is how many streams a node may have to another.
+const ShardsMax = 8
+
+// Shard says which of several streams between two nodes a stream is. The zero value stands for the only one.
+type Shard struct{ Index, Count uint8 }
+
+func (s Shard) valid() bool { return s == Shard{} || s.Index < s.Count && s.Count <= ShardsMax }

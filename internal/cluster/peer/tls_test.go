@@ -122,7 +122,7 @@ func TestOptionalTLSLiesBetweenPlainAndRequired(t *testing.T) {
 		where := new(addresses)
 		a := startHost(t, hostOptions{node: 1, where: where, tls: dialer})
 		startHost(t, hostOptions{node: 2, where: where, tls: acceptor})
-		conn, _, err := a.connect(t.Context(), 2, PurposeLink)
+		conn, _, err := a.connect(t.Context(), 2, PurposeLink, Shard{})
 		got := "refused"
 		if _, secured := conn.(*tls.Conn); secured {
 			got = "TLS"

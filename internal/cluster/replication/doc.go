@@ -1,11 +1,12 @@
-// Package replication carries the messages of partitions' replicas between nodes. Each node has one stream to each
-// node that leads partitions it follows, shared by all those partitions (docs/internals/replication.md).
+// Package replication carries the messages of partitions' replicas between nodes. Each node has a stream to each
+// node that leads partitions it follows, shared by all those partitions (docs/internals/replication.md). On a machine with many
+// cores it has several, each for a Shard of them.
 //
 //	follower's node                                   leader's node
 //	  followerEnd ── Position, Ack ─────────────────▶ leaderEnd ──▶ Partition.Receive
 //	  followerEnd ◀─ Diverged, Agreed, Data ───────── leaderEnd ◀── Partition.Next, round robin
 //
-// The producer's bytes go from the leader's file, or its copy of recent small batches, into the frame, and from the frame
+// The producer's bytes go from the leader's file, or its tail in memory, into the frame, and from the frame
 // into the follower's file. Nothing is encoded again. Only the follower's acknowledgement waits for the disk.
 //
 // # Fairness

@@ -1,6 +1,7 @@
 package replication
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -26,6 +27,10 @@ import (
 type cluster struct {
 	t     *testing.T
 	nodes map[model.NodeID]*node
+
+	// shards is how many streams followers ask for, if not 0. With unsharded, leaders answer as a release without shards does.
+	shards    atomic.Int32
+	unsharded atomic.Bool
 
 	mu    sync.Mutex
 	image *meta.Image
@@ -89,7 +94,7 @@ func (c *cluster) start(id model.NodeID, fs *vfs.Mem) {
 	logger := slog.New(failOnError{c.t})
 	n.disk = storage.NewDisk(storage.DiskOptions{FS: fs, Dir: "data", Logger: logger, Failed: func(err error) { n.set.Fail(err) }})
 	n.streams = New(Options{
-		Node: id, Dial: n.dial, Partitions: n, Logger: logger,
+		Node: id, Dial: n.dial, Shards: func() int { return cmp.Or(int(c.shards.Load()), 1) }, Partitions: n, Logger: logger,
 		SentThrottled:     func(bytes int) { n.sentThrottled.Add(int64(bytes)) },
 		ReceivedThrottled: func(bytes int) { n.receivedThrottled.Add(int64(bytes)) },
 		Waiting:           func(partitions int) { n.waiting.Store(int64(partitions)) },

@@ -4,6 +4,7 @@ import (
 	"context"
 	"runtime"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -23,12 +24,13 @@ const (
 // needs no frame of its own. The delay affects only consumers that fetch from followers, and the next leader.
 const highWatermarkDelay = 5 * time.Millisecond
 
-// leaderEnd is the leader's end of the stream to one follower node: it sends batches, and receives positions and
+// leaderEnd is the leader's end of one stream to a follower node: it sends batches, and receives positions and
 // acknowledgements.
 type leaderEnd struct {
 	streams  *Streams
 	follower model.NodeID
 	stream   Stream
+	shard    Shard
 	files    bool // the stream can use sendfile
 	// takesProducers is set if the follower speaks Protocol4, and so accepts a producer snapshot when it starts over.
 	takesProducers     bool
@@ -36,6 +38,7 @@ type leaderEnd struct {
 	sender             sender
 	highWatermarkTimer *time.Timer
 	ended              chan struct{} // closed when run has returned
+	unpushed           atomic.Bool   // a partition was queued by a caller that will push
 
 	mu struct {
 		sync.Mutex
@@ -54,7 +57,7 @@ type leaderEnd struct {
 }
 
 func newLeaderEnd(s *Streams, follower model.NodeID, stream Stream) *leaderEnd {
-	f := &leaderEnd{streams: s, follower: follower, stream: stream, out: newOutbox(), ended: make(chan struct{})}
+	f := &leaderEnd{streams: s, follower: follower, stream: stream, shard: stream.Shard(), out: newOutbox(), ended: make(chan struct{})}
 	f.takesProducers = stream.Protocol() >= model.Protocol4
 	f.mu.window = newWindow()
 	f.mu.early = make(map[earlyKey]replica.Message)
@@ -127,6 +130,9 @@ func (f *leaderEnd) read() error {
 }
 
 func (f *leaderEnd) receive(e entry) {
+	if !f.shard.has(e.topic, e.partition) {
+		return // it was queued before the number of streams changed, and a new position follows
+	}
 	e.message.TakesProducers = f.takesProducers
 	p := f.streams.options.Partitions.Find(e.topic, e.partition)
 	if p == nil {
@@ -166,8 +172,12 @@ func (f *leaderEnd) wake(p *partition.Partition, due partition.Due, by partition
 		}
 	}
 	f.mu.Unlock()
-	if due.Batches && by == partition.StreamSends {
+	switch {
+	case !due.Batches:
+	case by == partition.StreamSends:
 		f.out.notify()
+	default:
+		f.unpushed.Store(true)
 	}
 }
 
@@ -178,6 +188,9 @@ func (f *leaderEnd) wake(p *partition.Partition, due partition.Due, by partition
 // last, it is left to the stream's goroutine. Until that runs more records gather, which go in
 // one frame and are synced together.
 func (f *leaderEnd) push() {
+	if !f.unpushed.Load() || !f.unpushed.Swap(false) {
+		return
+	}
 	f.mu.Lock()
 	alone := f.mu.bytes == 0 && !f.mu.busy
 	f.mu.busy = f.mu.bytes > 0

@@ -83,6 +83,9 @@ func (m *mirror) TryWrite(frame []byte) bool { return m.Write(frame) == nil }
 // Protocol implements Stream.
 func (m *mirror) Protocol() model.Protocol { return model.NewestProtocol }
 
+// Shard implements Stream.
+func (m *mirror) Shard() Shard { return Shard{Count: 1} }
+
 func (m *mirror) Close() { m.close() }
 
 // BenchmarkFeed measures sending a batch from the leader's log to a follower and handling the acknowledgement, without
@@ -164,7 +167,7 @@ func openOnDisk(tb testing.TB, c *cluster, id model.NodeID, count int) *node {
 	logger := slog.New(slog.DiscardHandler)
 	n := &node{c: c, id: id}
 	n.disk = storage.NewDisk(storage.DiskOptions{FS: vfs.OS(), Dir: dir, Logger: logger, Failed: func(err error) { n.set.Fail(err) }})
-	n.streams = New(Options{Node: id, Dial: n.dial, Partitions: n, Logger: logger})
+	n.streams = New(Options{Node: id, Dial: n.dial, Shards: func() int { return 1 }, Partitions: n, Logger: logger})
 	n.set = partition.NewSet(partition.Options{
 		Node: id, FS: vfs.OS(), Dir: dir, Disk: n.disk, Directories: []partition.Directory{{Path: dir, Disk: n.disk}},
 		Logger: logger, LagMax: time.Hour, Peers: n.streams,

@@ -3,6 +3,7 @@ package replication
 import (
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -12,6 +13,8 @@ import (
 // bounded by the number of partitions, however slow the stream is.
 type outbox struct {
 	signal chan struct{} // capacity 1: there is something to send
+
+	filled atomic.Bool // messages are queued; changed under mu
 
 	mu struct {
 		sync.Mutex
@@ -51,24 +54,24 @@ func (o *outbox) putStartOver(p *partition.Partition, m replica.Message, produce
 func (o *outbox) putLocked(p *partition.Partition, m *replica.Message) {
 	if _, queued := o.mu.newest[p]; !queued {
 		o.mu.order = append(o.mu.order, p)
+		o.filled.Store(true)
 	}
 	o.mu.newest[p] = *m
 	delete(o.mu.producers, p)
 }
 
-func (o *outbox) notify() {
+func (o *outbox) notify() { signal(o.signal) }
+
+// signal wakes the receiver of a channel of capacity 1, without blocking.
+func signal(wake chan<- struct{}) {
 	select {
-	case o.signal <- struct{}{}:
+	case wake <- struct{}{}:
 	default:
 	}
 }
 
 // empty reports whether no message is queued.
-func (o *outbox) empty() bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return len(o.mu.order) == 0
-}
+func (o *outbox) empty() bool { return !o.filled.Load() }
 
 // appendTo moves queued messages into a frame, as many as fit into bytesMax.
 func (o *outbox) appendTo(frame []byte, bytesMax int) []byte {
@@ -87,6 +90,7 @@ func (o *outbox) appendTo(frame []byte, bytesMax int) []byte {
 		taken++
 	}
 	o.mu.order = append(o.mu.order[:0], o.mu.order[taken:]...)
+	o.filled.Store(len(o.mu.order) > 0)
 	return frame
 }
 
@@ -98,6 +102,7 @@ func (o *outbox) forget(p *partition.Partition) {
 		delete(o.mu.newest, p)
 		delete(o.mu.producers, p)
 		o.mu.order = slices.DeleteFunc(o.mu.order, func(q *partition.Partition) bool { return q == p })
+		o.filled.Store(len(o.mu.order) > 0)
 	}
 }
 
@@ -108,4 +113,5 @@ func (o *outbox) clear() {
 	clear(o.mu.newest)
 	clear(o.mu.producers)
 	o.mu.order = nil
+	o.filled.Store(false)
 }

@@ -15,6 +15,7 @@ import (
 type pipe struct {
 	c                    *cluster
 	link                 link
+	shard                Shard
 	toLeader, toFollower chan []byte
 	closed               chan struct{}
 	close                func()
@@ -34,7 +35,7 @@ type end struct {
 var errCut = errors.New("there is no connection")
 
 // dial is Options.Dial.
-func (n *node) dial(ctx context.Context, to model.NodeID) (Stream, error) {
+func (n *node) dial(ctx context.Context, to model.NodeID, shard Shard) (Stream, error) {
 	c, l := n.c, link{n.id, to}
 	c.awaitReconnect(ctx, l)
 	c.mu.Lock()
@@ -44,6 +45,10 @@ func (n *node) dial(ctx context.Context, to model.NodeID) (Stream, error) {
 		return nil, errCut
 	}
 	p := newPipe(c, l)
+	p.shard = shard
+	if c.unsharded.Load() {
+		p.shard = Shard{Count: 1}
+	}
 	c.pipes[l] = p
 	go leader.streams.Serve(context.Background(), n.id, end{p, false})
 	return end{p, true}, nil
@@ -153,6 +158,9 @@ func (e end) TryWrite(frame []byte) bool {
 
 // Protocol implements Stream.
 func (e end) Protocol() model.Protocol { return model.NewestProtocol }
+
+// Shard implements Stream.
+func (e end) Shard() Shard { return e.shard }
 
 // Close implements Stream.
 func (e end) Close() { e.close() }

@@ -27,10 +27,11 @@ type slowStream struct {
 	closed  chan struct{}
 	close   func()
 	release chan struct{}
+	shard   Shard
 }
 
 func newSlowStream() *slowStream {
-	s := &slowStream{closed: make(chan struct{}), release: make(chan struct{})}
+	s := &slowStream{closed: make(chan struct{}), release: make(chan struct{}), shard: Shard{Count: 1}}
 	s.close = sync.OnceFunc(func() { close(s.closed) })
 	return s
 }
@@ -45,6 +46,7 @@ func (s *slowStream) Read([]byte) ([]byte, error) {
 func (s *slowStream) Write([]byte) error       { return nil }
 func (s *slowStream) TryWrite([]byte) bool     { return false }
 func (s *slowStream) Protocol() model.Protocol { return model.NewestProtocol }
+func (s *slowStream) Shard() Shard             { return s.shard }
 
 func (s *slowStream) Close() { s.close() }
 
@@ -76,9 +78,35 @@ func TestNewerStreamBeginsWhenTheOlderHasEnded(t *testing.T) {
 		}
 		streams[2].Close()
 		serving.Wait()
-		if f := s.leaderEndFor(2); f != nil {
+		if len(s.ends.Load().allLeading()) > 0 {
 			t.Error("the follower is still served")
 		}
+	})
+}
+
+func TestEveryNewShardWaitsForStreamsOfAnotherCount(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := New(Options{Node: 1, Partitions: noPartitions{}, Logger: slog.New(slog.DiscardHandler)})
+		older, first, second := newSlowStream(), newSlowStream(), newSlowStream()
+		first.shard, second.shard = Shard{0, 2}, Shard{1, 2}
+		var serving sync.WaitGroup
+		for _, stream := range []*slowStream{older, first, second} {
+			serving.Go(func() { s.Serve(context.Background(), 2, stream) })
+			synctest.Wait()
+		}
+		if first.read.Load() || second.read.Load() {
+			t.Error("a shard is served before the older stream has ended")
+		}
+		close(older.release)
+		synctest.Wait()
+		for _, stream := range []*slowStream{first, second} {
+			if !stream.read.Load() || isClosed(stream.closed) {
+				t.Errorf("shard %v is not served", stream.shard)
+			}
+			stream.Close()
+			close(stream.release)
+		}
+		serving.Wait()
 	})
 }
 

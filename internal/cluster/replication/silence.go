@@ -1,8 +1,6 @@
 package replication
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -18,11 +16,8 @@ const (
 // SilentFollower reports whether a follower has stopped acknowledging. The time is measured between calls, so that streams need not
 // read the clock.
 func (s *Streams) SilentFollower() (silent bool) {
-	s.mu.Lock()
-	ends := slices.Collect(maps.Values(s.mu.leaderEnds))
-	s.mu.Unlock()
 	now := time.Now()
-	for _, f := range ends {
+	for _, f := range s.ends.Load().allLeading() {
 		f.mu.Lock()
 		switch waited := now.Sub(f.mu.awaitedSince); {
 		case f.mu.bytes == 0:
@@ -39,10 +34,8 @@ func (s *Streams) SilentFollower() (silent bool) {
 
 // UnconnectedLeaders returns the nodes that this one has to follow, and has no stream to.
 func (s *Streams) UnconnectedLeaders() (leaders []model.NodeID) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for leader, in := range s.mu.followerEnds {
-		if in.unconnected.Load() {
+	for leader, u := range s.ends.Load().upstreams {
+		if u.unconnected.Load() {
 			leaders = append(leaders, leader)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"golang.org/x/sync/errgroup"
 
@@ -29,6 +30,8 @@ type Stream interface {
 	TryWrite(frame []byte) bool
 	// Protocol is the version that both ends speak.
 	Protocol() model.Protocol
+	// Shard is the part of the partitions that both ends have agreed on.
+	Shard() Shard
 	// Close ends reading and writing.
 	Close()
 }
@@ -46,7 +49,9 @@ type FileStream interface {
 type Options struct {
 	Node model.NodeID
 	// Dial opens a stream to a node.
-	Dial func(ctx context.Context, to model.NodeID) (Stream, error)
+	Dial func(ctx context.Context, to model.NodeID, shard Shard) (Stream, error)
+	// Shards returns how many streams to open to a leader: see ShardsFor.
+	Shards func() int
 	// Partitions finds the partitions on this node.
 	Partitions Partitions
 	// Received and Sent, if not nil, get the number of bytes of batches that came from leaders
@@ -72,14 +77,26 @@ type Partitions interface {
 type Streams struct {
 	options   Options
 	throttler *throttler
-	wake      chan struct{} // capacity 1: a followerEnd has to be started
+	wake      chan struct{} // capacity 1: an upstream has to be started
 
-	mu struct {
+	// ends is read for every batch, and so without a lock. It is replaced under mu.
+	ends atomic.Pointer[ends]
+	mu   struct {
 		sync.Mutex
-		followerEnds map[model.NodeID]*followerEnd // by leader
-		leaderEnds   map[model.NodeID]*leaderEnd   // by follower
-		idle         []*followerEnd                // not started yet
+		idle    []*upstream  // not started yet
+		serving []*leaderEnd // all that have not ended, replaced ones too
 	}
+}
+
+// ends has a node's ends of all its streams. It is never changed.
+type ends struct {
+	upstreams map[model.NodeID]*upstream    // by leader
+	leading   map[model.NodeID][]*leaderEnd // by follower, and by shard; nil where a shard has no stream
+}
+
+// allLeading returns the ends of the streams from all followers.
+func (e *ends) allLeading() []*leaderEnd {
+	return slices.DeleteFunc(slices.Concat(slices.Collect(maps.Values(e.leading))...), func(f *leaderEnd) bool { return f == nil })
 }
 
 // New returns Streams. They carry nothing before Run.
@@ -92,8 +109,7 @@ func New(o Options) *Streams {
 	}
 	s := &Streams{options: o, wake: make(chan struct{}, 1)}
 	s.throttler = newThrottler(&s.options)
-	s.mu.followerEnds = make(map[model.NodeID]*followerEnd)
-	s.mu.leaderEnds = make(map[model.NodeID]*leaderEnd)
+	s.ends.Store(&ends{upstreams: make(map[model.NodeID]*upstream), leading: make(map[model.NodeID][]*leaderEnd)})
 	return s
 }
 
@@ -124,34 +140,62 @@ func (s *Streams) Run(ctx context.Context) error {
 	return g.Wait()
 }
 
-// Serve serves a follower's stream until it ends, or ctx does. A newer stream of the same
-// follower replaces an older one, and is served when that has ended: otherwise batches that the
-// older one still takes would count as sent on the newer.
+// Serve serves a follower's stream until it ends, or ctx does. A newer stream replaces the older ones that may carry the same
+// partitions, and is served when they have ended: otherwise batches that they still take would count as sent on the newer.
 func (s *Streams) Serve(ctx context.Context, follower model.NodeID, stream Stream) {
 	f := newLeaderEnd(s, follower, stream)
-	s.mu.Lock()
-	before := s.mu.leaderEnds[follower]
-	s.mu.leaderEnds[follower] = f
-	s.mu.Unlock()
-	if before != nil {
+	for _, before := range s.addLeaderEnd(f) {
 		before.stream.Close()
 		<-before.ended
 	}
 	f.run(ctx)
 	s.mu.Lock()
-	if s.mu.leaderEnds[follower] == f {
-		delete(s.mu.leaderEnds, follower)
+	defer s.mu.Unlock()
+	s.mu.serving = slices.DeleteFunc(s.mu.serving, func(other *leaderEnd) bool { return other == f })
+	shards := slices.Clone(s.ends.Load().leading[follower])
+	if i := slices.Index(shards, f); i >= 0 {
+		shards[i] = nil
+		s.setLeadingLocked(follower, shards)
 	}
-	s.mu.Unlock()
+}
+
+// addLeaderEnd makes an end the one for its shard, and returns those that it replaces.
+func (s *Streams) addLeaderEnd(f *leaderEnd) (replaced []*leaderEnd) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, before := range s.mu.serving {
+		if before.follower == f.follower && (before.shard == f.shard || before.shard.Count != f.shard.Count) {
+			replaced = append(replaced, before)
+		}
+	}
+	s.mu.serving = append(s.mu.serving, f)
+	shards := make([]*leaderEnd, f.shard.Count)
+	if before := s.ends.Load().leading[f.follower]; len(before) == len(shards) {
+		copy(shards, before)
+	}
+	shards[f.shard.Index] = f
+	s.setLeadingLocked(f.follower, shards)
+	return replaced
+}
+
+func (s *Streams) setLeadingLocked(follower model.NodeID, shards []*leaderEnd) {
+	next := *s.ends.Load()
+	next.leading = maps.Clone(next.leading)
+	next.leading[follower] = shards
+	s.ends.Store(&next)
 }
 
 // Send implements partition.Peers.
 func (s *Streams) Send(to model.NodeID, p *partition.Partition, m replica.Message, by partition.Sender) {
 	switch m.Kind {
 	case replica.Position, replica.Ack:
-		s.followerEnd(to).out.put(p, m, by)
+		u := s.upstream(to)
+		u.endFor(p).out.put(p, m, by)
+		if m.Kind == replica.Position {
+			signal(u.wanted)
+		}
 	case replica.Diverged, replica.Agreed:
-		if f := s.leaderEndFor(to); f != nil {
+		if f := s.leaderEndFor(to, p); f != nil {
 			f.out.put(p, m, by)
 		}
 	case replica.Data: // sent by Next
@@ -160,78 +204,82 @@ func (s *Streams) Send(to model.NodeID, p *partition.Partition, m replica.Messag
 
 // SendStartOver implements partition.Peers. The follower may have come back with an earlier release since it asked.
 func (s *Streams) SendStartOver(to model.NodeID, p *partition.Partition, m replica.Message, producers []byte) {
-	if f := s.leaderEndFor(to); f != nil && f.takesProducers {
+	if f := s.leaderEndFor(to, p); f != nil && f.takesProducers {
 		f.out.putStartOver(p, m, producers)
 	}
 }
 
 // Wake implements partition.Peers.
 func (s *Streams) Wake(follower model.NodeID, p *partition.Partition, due partition.Due, by partition.Sender) {
-	if f := s.leaderEndFor(follower); f != nil {
+	if f := s.leaderEndFor(follower, p); f != nil {
 		f.wake(p, due, by)
 	}
 }
 
 // PushToFollower implements partition.Peers.
 func (s *Streams) PushToFollower(follower model.NodeID) {
-	if f := s.leaderEndFor(follower); f != nil {
-		f.push()
+	for _, f := range s.ends.Load().leading[follower] {
+		if f != nil {
+			f.push()
+		}
 	}
 }
 
 // PushToLeader implements partition.Peers.
-func (s *Streams) PushToLeader(leader model.NodeID) { s.followerEnd(leader).push() }
+func (s *Streams) PushToLeader(leader model.NodeID) { s.upstream(leader).push() }
 
 // Opened implements partition.Peers.
 func (s *Streams) Opened(p *partition.Partition) {
 	if leader := p.State().Leader; leader != model.NoNode && leader != s.options.Node {
-		s.followerEnd(leader).out.notify() // it may have checked too early whether it is needed
+		signal(s.upstream(leader).wanted) // it may have checked too early whether it is needed
 	}
-	s.mu.Lock()
-	all := slices.Collect(maps.Values(s.mu.leaderEnds))
-	s.mu.Unlock()
-	for _, f := range all {
+	for _, f := range s.ends.Load().allLeading() {
 		f.deliverEarly(p)
 	}
 }
 
 // Resigned implements partition.Peers.
 func (s *Streams) Resigned(p *partition.Partition) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, f := range s.mu.leaderEnds {
-		f.forget(p)
+	for follower := range s.ends.Load().leading {
+		if f := s.leaderEndFor(follower, p); f != nil {
+			f.forget(p)
+		}
 	}
 }
 
 // Forget implements partition.Peers.
 func (s *Streams) Forget(p *partition.Partition) {
 	s.Resigned(p)
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	for _, in := range s.mu.followerEnds {
-		in.out.forget(p)
-	}
-}
-
-func (s *Streams) leaderEndFor(follower model.NodeID) *leaderEnd {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.mu.leaderEnds[follower]
-}
-
-func (s *Streams) followerEnd(leader model.NodeID) *followerEnd {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	in := s.mu.followerEnds[leader]
-	if in == nil {
-		in = newFollowerEnd(s, leader)
-		s.mu.followerEnds[leader] = in
-		s.mu.idle = append(s.mu.idle, in)
-		select {
-		case s.wake <- struct{}{}:
-		default:
+	for _, u := range s.ends.Load().upstreams {
+		for _, in := range u.ends {
+			in.out.forget(p)
 		}
 	}
-	return in
+}
+
+// leaderEndFor returns the end of the stream that carries a partition to a follower, or nil.
+func (s *Streams) leaderEndFor(follower model.NodeID, p *partition.Partition) *leaderEnd {
+	shards := s.ends.Load().leading[follower]
+	if len(shards) == 0 {
+		return nil
+	}
+	return shards[shardOf(p.TopicID(), p.Name().Partition, len(shards))]
+}
+
+// upstream returns the streams to a leader, which Run starts after the first call.
+func (s *Streams) upstream(leader model.NodeID) *upstream {
+	if u := s.ends.Load().upstreams[leader]; u != nil {
+		return u
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	next := *s.ends.Load()
+	if next.upstreams[leader] == nil {
+		next.upstreams = maps.Clone(next.upstreams)
+		next.upstreams[leader] = newUpstream(s, leader)
+		s.ends.Store(&next)
+		s.mu.idle = append(s.mu.idle, next.upstreams[leader])
+		signal(s.wake)
+	}
+	return next.upstreams[leader]
 }

@@ -240,20 +240,19 @@ func TestDeletedTopicIsForgotten(t *testing.T) {
 		c.nodes[1].produce(2, numbered(0, 3)...)
 		c.apply(&meta.RemoveTopicRecord{ID: topicID})
 		sleep(time.Second) // what is in flight arrives
-		f := c.nodes[1].streams.leaderEndFor(2)
+		f := c.nodes[1].streams.ends.Load().leading[2][0]
 		f.mu.Lock()
 		if len(f.mu.partitions) > 0 || f.mu.bytes > 0 || len(f.mu.early) > 0 {
 			t.Errorf("%d partitions with %d bytes, and %d early positions are kept", len(f.mu.partitions), f.mu.bytes, len(f.mu.early))
 		}
 		f.mu.Unlock()
 		for _, n := range c.running() {
-			n.streams.mu.Lock()
-			for leader, in := range n.streams.mu.followerEnds {
+			for leader, u := range n.streams.ends.Load().upstreams {
+				in := u.ends[0]
 				if queued := len(in.out.mu.order) + len(in.out.mu.newest); queued > 0 {
 					t.Errorf("node %d has %d messages for node %d", n.id, queued, leader)
 				}
 			}
-			n.streams.mu.Unlock()
 		}
 		c.create(4, 2, 1) // of the same name
 		c.nodes[2].produce(2, "again")
@@ -279,7 +278,7 @@ func TestWindowIsGivenBackWhenLeadershipEnds(t *testing.T) {
 		})
 		_ = c.nodes[1].append(0, "unacknowledged")
 		window := func() int {
-			f := c.nodes[1].streams.leaderEndFor(2)
+			f := c.nodes[1].streams.ends.Load().leading[2][0]
 			f.mu.Lock()
 			defer f.mu.Unlock()
 			return f.mu.bytes

@@ -53,6 +53,7 @@ type Broker struct {
 	files  fileLimit
 	brake  headroom.Brake // of the listeners' reads
 
+	givenCores    int                                                         // Options.Cores
 	givenLogFiles int                                                         // Options.LogFilesMax
 	replicasMax   func() int32                                                // userReplicasMax, computed once
 	listen        listenFunc                                                  // nil means TCP
@@ -147,6 +148,8 @@ type Options struct {
 	Snapshots quorum.SnapshotLimits
 	// LogFilesMax is how many files the logs may keep open; 0 means their share of the process's limit.
 	LogFilesMax int
+	// Cores is how many cores the replication streams are divided for; 0 means those that the process uses.
+	Cores int
 	// Console builds the web console if Config enables it; nil means that no console is served.
 	Console ConsoleFactory
 }
@@ -163,7 +166,7 @@ func New(o Options) (*Broker, error) {
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
 		purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
 		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
-		consoleFactory: o.Console, openOther: o.OpenStore, givenLogFiles: o.LogFilesMax,
+		consoleFactory: o.Console, openOther: o.OpenStore, givenLogFiles: o.LogFilesMax, givenCores: o.Cores,
 	}
 	b.replicasMax = sync.OnceValue(b.userReplicasMax)
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)

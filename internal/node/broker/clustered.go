@@ -1,10 +1,12 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"net"
+	"runtime"
 	"sync"
 	"time"
 
@@ -72,13 +74,7 @@ func newClustered(ctx context.Context, b *Broker) (*clustered, error) {
 		Received: b.observability.replication.Received, Sent: b.observability.replication.Sent,
 		ReceivedThrottled: b.observability.replication.ReceivedThrottled, SentThrottled: b.observability.replication.SentThrottled,
 		Waiting: b.observability.replication.Waiting,
-		Dial: func(ctx context.Context, to model.NodeID) (replication.Stream, error) {
-			s, err := c.network.OpenStream(ctx, to)
-			if err != nil {
-				return nil, err
-			}
-			return stream{s}, nil
-		},
+		Dial:    c.dialLeader, Shards: c.shards,
 	})
 	return c, nil
 }
@@ -273,6 +269,26 @@ func (l partitionLookup) All() func(yield func(*partition.Partition) bool) {
 
 // stream adapts a peer.Stream to replication.Stream.
 type stream struct{ *peer.Stream }
+
+// shards returns how many streams this node opens to each leader. They take at most an eighth of the connections between nodes.
+func (b *clustered) shards() int {
+	cores := min(cmp.Or(b.givenCores, runtime.GOMAXPROCS(0)), b.files.nodes()/4)
+	return min(replication.ShardsFor(cores, b.Image().Brokers.Len()), peer.ShardsMax)
+}
+
+func (b *clustered) dialLeader(ctx context.Context, to model.NodeID, shard replication.Shard) (replication.Stream, error) {
+	s, err := b.network.OpenShard(ctx, to, peer.Shard{Index: uint8(shard.Index), Count: uint8(shard.Count)})
+	if err != nil {
+		return nil, err
+	}
+	return stream{s}, nil
+}
+
+// Shard implements replication.Stream.
+func (s stream) Shard() replication.Shard {
+	shard := s.Peer().Shard
+	return replication.Shard{Index: int(shard.Index), Count: max(int(shard.Count), 1)}
+}
 
 // Protocol implements replication.Stream.
 func (s stream) Protocol() model.Protocol { return s.Peer().Protocol }

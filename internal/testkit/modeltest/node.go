@@ -163,7 +163,8 @@ func (w *world) launch(n *node) {
 func (w *world) launchOn(n *node, disk *vfs.Mem) {
 	p := &process{disk: disk, store: w.store, outdated: n.outdated}
 	p.watch = &diskWatch{world: w, disk: disk, changes: map[logChange]bool{}}
-	faulty := vfs.NewFaulty(disk, func(op vfs.Op) error { return cmp.Or(p.beforeDiskOperation(op), w.refuseIfFull(n, op)) })
+	reserved := new(reservedSpace)
+	faulty := vfs.NewFaulty(disk, func(op vfs.Op) error { return cmp.Or(p.beforeDiskOperation(op), w.refuseIfFull(n, op, reserved)) })
 	fs := sizedFS{faulty, uint64(w.cluster["volume-kib"]) << 10, &n.fullness}
 	var err error
 	p.Process, err = inprocess.NewProcess(w.network, broker.Options{
@@ -172,6 +173,7 @@ func (w *world) launchOn(n *node, disk *vfs.Mem) {
 		Config:     n.config, Logger: slog.New(&nodeLog{world: w, node: n, process: p}),
 		FS: fs, Store: w.viewOf(p.store, n.id, p), Snapshots: snapshotLimits(w.cluster["snapshot-entries"]),
 		LogFilesMax: w.cluster["log-files"],
+		Cores:       4 * int(n.id), // so that nodes differ in the number of their streams
 	})
 	if err != nil {
 		w.fail(kindNode, "node %d cannot be made: %v", n.id, err)
