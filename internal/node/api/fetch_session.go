@@ -36,7 +36,7 @@ func sessionPartitionsMax(memoryBytes int64) int64 {
 }
 
 // fetchSession is what the broker remembers between the fetches of a consumer. One fetch at a time uses its
-// partitions; the other fields are guarded by fetchSessions.mu.
+// partitions; the other fields are guarded by fetchSessions.mu, which is not held for work on each partition of an ordinary fetch.
 type fetchSession struct {
 	id       int32
 	next     int32 // the epoch the next request must carry
@@ -47,6 +47,8 @@ type fetchSession struct {
 	user     model.Principal // who has opened it
 	counted  int64           // its partitions in fetchSessions.mu.partitions
 
+	// mu is held to change what clone reads of the partitions. It is taken after fetchSessions.mu.
+	mu         sync.Mutex
 	partitions fetchSet
 }
 
@@ -102,45 +104,80 @@ type fetchPlan struct {
 
 // begin works out which partitions a request fetches. Unless it fails, the caller has to call end.
 func (s *fetchSessions) begin(r *kmsg.FetchRequest, user model.Principal, now time.Time) (fetchPlan, error) {
+	if r.SessionEpoch == finalSessionEpoch || r.SessionEpoch == firstSessionEpoch {
+		return s.beginFull(r, user, now), nil
+	}
+	session, counted, err := s.take(r, now)
+	if err != nil {
+		return fetchPlan{}, err
+	}
+	session.partitions.update(r)
+	session.mu.Unlock()
+	if int64(session.partitions.len()) != counted {
+		s.recount(session)
+	}
+	return fetchPlan{sessionID: session.id, incremental: true, session: session}, nil
+}
+
+// beginFull is begin for a request that names all its partitions.
+func (s *fetchSessions) beginFull(r *kmsg.FetchRequest, user model.Principal, now time.Time) fetchPlan {
+	plan := fetchPlan{session: &fetchSession{
+		next: 1, byID: r.Version >= 13, inUse: true, opened: now, lastUsed: now, user: user, partitions: newFetchSet(r),
+	}}
+	if r.SessionID == noSession && r.SessionEpoch == finalSessionEpoch {
+		return plan
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if r.SessionEpoch == finalSessionEpoch || r.SessionEpoch == firstSessionEpoch {
-		s.removeLocked(r.SessionID)
-		session := &fetchSession{next: 1, byID: r.Version >= 13, inUse: true, opened: now, lastUsed: now, user: user, partitions: newFetchSet(r)}
-		plan := fetchPlan{session: session}
-		if r.SessionEpoch == firstSessionEpoch {
-			s.openLocked(r, &plan, now)
-		}
-		return plan, nil
+	s.removeLocked(r.SessionID)
+	if r.SessionEpoch == firstSessionEpoch {
+		s.openLocked(r, &plan, now)
 	}
+	return plan
+}
+
+// take returns the session of an incremental request with its mu held, and how many of its partitions are counted.
+func (s *fetchSessions) take(r *kmsg.FetchRequest, now time.Time) (_ *fetchSession, counted int64, _ error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	session := s.mu.byID[r.SessionID]
 	switch {
 	case session == nil:
-		return fetchPlan{}, wire.Errorf(kerr.FetchSessionIDNotFound, "there is no fetch session %d", r.SessionID)
+		return nil, 0, wire.Errorf(kerr.FetchSessionIDNotFound, "there is no fetch session %d", r.SessionID)
 	case session.next != r.SessionEpoch:
-		return fetchPlan{}, wire.Errorf(kerr.InvalidFetchSessionEpoch, "fetch session %d is at epoch %d", session.id, session.next)
+		return nil, 0, wire.Errorf(kerr.InvalidFetchSessionEpoch, "fetch session %d is at epoch %d", session.id, session.next)
 	case session.byID != (r.Version >= 13):
-		return fetchPlan{}, wire.Errorf(kerr.FetchSessionTopicIDError, "fetch session %d changed between topic names and ids", session.id)
+		return nil, 0, wire.Errorf(kerr.FetchSessionTopicIDError, "fetch session %d changed between topic names and ids", session.id)
 	}
-	if session.inUse {
+	if before := session; before.inUse {
 		// The previous fetch is still waiting, on another connection. It keeps the partitions, and the session goes on
 		// with a copy.
+		before.mu.Lock()
 		session = &fetchSession{
-			id: session.id, next: session.next, byID: session.byID, opened: session.opened, partitions: session.partitions.clone(),
-			user: session.user, counted: session.counted,
+			id: before.id, next: before.next, byID: before.byID, opened: before.opened, partitions: before.partitions.clone(),
+			user: before.user, counted: before.counted,
 		}
+		before.mu.Unlock()
 		session.partitions.startWatching()
 		s.mu.byID[session.id] = session
 	}
-	session.partitions.update(r)
 	session.next, session.lastUsed, session.inUse = nextSessionEpoch(session.next), now, true
-	if more := int64(session.partitions.len()) - session.counted; more > 0 && !s.mu.partitions.Admits(session.user, more, quota.All) {
+	session.mu.Lock()
+	return session, session.counted, nil
+}
+
+// recount counts the partitions of a session that has gained or lost some, and ends it if its user has no room for them.
+func (s *fetchSessions) recount(session *fetchSession) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch more := int64(session.partitions.len()) - session.counted; {
+	case s.mu.byID[session.id] != session:
+	case more > 0 && !s.mu.partitions.Admits(session.user, more, quota.All):
 		s.removeLocked(session.id) // the next fetch fails, and starts anew
-	} else if more != 0 {
+	default:
 		s.mu.partitions.Add(session.user, more)
 		session.counted += more
 	}
-	return fetchPlan{sessionID: session.id, incremental: true, session: session}, nil
 }
 
 // end gives back the session of a fetch that begin has let start.
@@ -189,9 +226,9 @@ func (s *fetchSessions) openLocked(r *kmsg.FetchRequest, plan *fetchPlan, now ti
 // longest, if that is long enough. Otherwise it evicts the same user's smallest session that is old enough and smaller
 // than the new one, because larger sessions save more (KIP-227).
 func (s *fetchSessions) makeRoomLocked(opened *fetchSession, now time.Time) bool {
-	partitions := opened.partitions.len()
+	partitions := int64(opened.partitions.len())
 	fits := func() bool {
-		return s.mu.slots.Admits(opened.user, 1, 0) && s.mu.partitions.Admits(opened.user, int64(partitions), 0)
+		return s.mu.slots.Admits(opened.user, 1, 0) && s.mu.partitions.Admits(opened.user, partitions, 0)
 	}
 	if fits() {
 		return true
@@ -203,7 +240,7 @@ func (s *fetchSessions) makeRoomLocked(opened *fetchSession, now time.Time) bool
 		}
 		// The age counts up to the last use: a session that is evicted after its first fetches has saved nothing.
 		if session.user == opened.user && session.lastUsed.Sub(session.opened) > sessionEvictAfter &&
-			(smallest == nil || session.partitions.len() < smallest.partitions.len()) {
+			(smallest == nil || session.counted < smallest.counted) {
 			smallest = session
 		}
 	}
@@ -212,7 +249,7 @@ func (s *fetchSessions) makeRoomLocked(opened *fetchSession, now time.Time) bool
 		return false
 	case now.Sub(oldest.lastUsed) > sessionEvictAfter:
 		s.removeLocked(oldest.id)
-	case smallest != nil && smallest.partitions.len() < partitions:
+	case smallest != nil && smallest.counted < partitions:
 		s.removeLocked(smallest.id)
 	}
 	return fits()
@@ -225,7 +262,7 @@ func (s *fetchSessions) finish(plan fetchPlan, results []fetchResult) {
 		return
 	}
 	set := &plan.session.partitions
-	s.mu.Lock()
+	plan.session.mu.Lock()
 	for i := range results {
 		r := &results[i]
 		r.omitted = plan.incremental && !r.mustRespond()
@@ -238,7 +275,7 @@ func (s *fetchSessions) finish(plan fetchPlan, results []fetchResult) {
 			set.moveToEnd(r.partition)
 		}
 	}
-	s.mu.Unlock()
+	plan.session.mu.Unlock()
 	set.deactivateCaughtUp()
 }
 

@@ -20,7 +20,7 @@ type fetchKey struct {
 // fetchPartition is one partition of a fetchSet.
 type fetchPartition struct {
 	key fetchKey
-	// The next three fields change only under fetchSessions.mu, so that clone can read them while a fetch uses the set.
+	// The next three fields change only under fetchSession.mu, so that clone can read them while a fetch uses the set.
 	params   kmsg.FetchRequestTopicPartition // the client's latest entry for the partition: fetch offset and limits
 	lastSent sentOffsets
 	rank     uint64 // partitions are read in ascending order of rank
@@ -34,7 +34,7 @@ type fetchPartition struct {
 	// caughtUp is set if the last read found no records for the client, and no change has been seen since. The fetch
 	// then answers from offsets, without reading the replica again. It implies watched.
 	caughtUp bool
-	// atTail is set once a read has found no records for the client. Later reads then try the leader's recent appends first.
+	// atTail is set once a read has found no records for the client. Later reads then try the log's tail in memory first.
 	atTail bool
 	// offsets are the replica's offsets as of the last read.
 	offsets partition.Offsets
