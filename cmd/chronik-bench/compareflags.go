@@ -53,7 +53,7 @@ func (f *compareFlags) add(c *cobra.Command) {
 	set.Var(&f.settle, "settle", "`time` to wait after the start before idle memory is measured")
 	set.StringSliceVar(&f.only, "only", nil, "comma-separated `names` of scenarios and loads to measure (default: all)")
 	set.StringSliceVar(&f.systems, "systems", nil, "comma-separated `systems` to measure, out of kafka, chronik and before (default: all)")
-	set.BoolVar(&f.flush, "flush", true, "also measure Kafka with flush.messages=1 on the main loads")
+	set.BoolVar(&f.flush, "flush", true, "repeat the main loads on Kafka with flush.messages=1, and on chronik with flush.ms")
 	set.IntVar(&f.losses, "losses", sizes.Losses, "`number` of leaders that are killed in each turn, one after the other")
 	set.BoolVar(&f.withLimits, "limits", true, "first measure the machine's memory, network and disk, for half a minute")
 	set.StringVar(&f.server, "server", "", "chronik-server's `file` (default: the one beside chronik-bench)")

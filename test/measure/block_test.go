@@ -58,27 +58,20 @@ func TestOnlyACompleteRunOfACommitReachesTheManual(t *testing.T) {
 	}
 }
 
-// chronik-bench writes all its blocks at once, the README's included, and names their commit in compare-setup.
-func TestTheManualsFiguresAreOfOneCommit(t *testing.T) {
+func TestEachTableOfTheManualNamesItsCommit(t *testing.T) {
 	page, err := os.ReadFile("../../" + performancePage)
 	require.NoError(t, err)
 	blocks := regexp.MustCompile(`(?s)<!-- figures (\S+) -->\s*(.*?)\s*<!-- end figures -->`).FindAllStringSubmatch(string(page), -1)
 	if len(blocks) == 0 {
 		t.Fatal("the page has no blocks")
 	}
-	byCommit := map[string][]string{}
 	for _, b := range blocks {
 		name, content := b[1], b[2]
-		if content == "Not measured." || strings.HasPrefix(name, "compare-") && name != "compare-setup" {
+		if name == "compare-warm-up" || name == "compare-plot" { // they belong to the tables of the same run
 			continue
 		}
-		commit := commitPattern.FindString(content)
-		if !isExact(commit) {
+		if !isExact(commitPattern.FindString(content)) {
 			t.Errorf("%s names no commit, or a modified one: run make performance", name)
 		}
-		byCommit[commit] = append(byCommit[commit], name)
-	}
-	if len(byCommit) > 1 {
-		t.Errorf("the figures are of several commits: run make performance for the older parts: %v", byCommit)
 	}
 }

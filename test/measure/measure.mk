@@ -67,7 +67,7 @@ compare-mirror: build ## the part of compare that measures a mirror beside Mirro
 measure-idle-mirror: build ## what an idle mirror exchanges with its source
 	go run ./test measure mirroring-idle $(ARGS)
 
-# The manual's figures are of one commit, by default the last that changed more than the manual. Its programs are built once, from
+# A run measures one commit, by default the last that changed more than the manual. Its programs are built once, from
 # a clone, so the figures that one part writes into this checkout do not change what the next part measures.
 COMMIT ?= $(shell git log -1 --format=%h -- . ':!docs' ':!*.md' 2>/dev/null)
 MEASURED := .cache/performance/$(shell git rev-parse --short=12 '$(COMMIT)' 2>/dev/null)

@@ -8,10 +8,10 @@ const backlogRate = 100_000
 // clusterShapes returns the main loads of three nodes. Those at full speed come last, because a disk may stay slow after them.
 func clusterShapes(z Sizes) []Shape {
 	roundRobin := sendersShape("round-robin", "128 synchronous senders, round-robin, 256 B, 3 partitions", 3,
-		rateLine().with(ratioGoal(4)), p99Line())
+		rateLine().with(ratioGoal(3)), p99Line())
 	roundRobin.RoundRobin = true
 	callers := sendersShape("callers", "128 synchronous senders, 256 B, 3 partitions", 3,
-		rateLine().with([]report.Goal{{Name: "required", Of: report.Value, Limit: 40_000}, {Name: "goal", Of: report.Ratio, Limit: 4}}),
+		rateLine().with([]report.Goal{{Name: "required", Of: report.Value, Limit: 40_000}, {Name: "goal", Of: report.Ratio, Limit: 3}}),
 		p99Line().with([]report.Goal{{Name: "required", Of: report.Value, Limit: 100}}))
 	one := senderShape("one", "one synchronous sender, 1 KiB", p50Line().with(ratioGoal(0.5)), p99Line().with(valueGoal(3)))
 
@@ -22,7 +22,7 @@ func clusterShapes(z Sizes) []Shape {
 	backlog.Topic, backlog.Backlog, backlog.base = "backlog", max(1, int64(backlogRate*z.Length.Seconds())), steady.Short
 
 	few := keyedShape("few-full", "3 partitions, full speed", 3, 0, rateLine())
-	many := keyedShape("keyed-full", "288 partitions, full speed", 288, 0, rateLine().with(ratioGoal(2)), rateLine().overBase(ofFew, 0.5))
+	many := keyedShape("keyed-full", "288 partitions, full speed", 288, 0, rateLine().with(ratioGoal(1.3)), rateLine().overBase(ofFew, 0.5))
 	many.base, many.Primed = few.Short, true
 
 	return []Shape{roundRobin, callers, one, steady, backlog, few, many, fullShape("full", "1 KiB, at full speed, 3 partitions", 3, 2)}

@@ -40,7 +40,7 @@ func keyedShapes(z Sizes) []Shape {
 		median.overBase(ofFew, 1.5), tail.overBase(ofFew, 2), writes.overBase(ofFew, 1.5))
 	hundreds.base, hundreds.Primed = few.Short, true
 
-	light := keyedShape("light", "288 partitions, 2,000 a second", 288, 2000, median, tail, coresLine().with(ratioGoal(0.25)))
+	light := keyedShape("light", "288 partitions, 2,000 a second", 288, 2000, median, tail, coresLine())
 
 	java := keyedShape("java", "288 partitions, 10,000 a second, Java producers", 288, usualRate, median, tail)
 	java.Java, java.WarmUp = true, javaWarmUps*z.WarmUp

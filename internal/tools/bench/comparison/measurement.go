@@ -11,8 +11,14 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/warmup"
 )
 
-// flushSetting makes Kafka fsync before it acknowledges.
-const flushSetting = "flush.messages=1"
+// otherDurability returns the topic setting that gives a system the durability of the other. Kafka then fsyncs before it acknowledges.
+// chronik then acknowledges from the page cache, and fsyncs about when Linux would write it back.
+func otherDurability(s report.System) string {
+	if s.Synced {
+		return "flush.ms=30000"
+	}
+	return "flush.messages=1"
+}
 
 // begin returns the measurement of a shape, with a figure for each line and no values yet.
 func (t *turn) begin(s Shape) *saved.Measurement {
@@ -20,9 +26,9 @@ func (t *turn) begin(s Shape) *saved.Measurement {
 		Scenario: s.scenario, Load: s.Short, Name: s.Name, Position: s.position, Rate: s.Rate,
 		System: t.column, Machine: t.Machine(), Date: time.Now(),
 	}
-	if s.flushed {
-		m.System.Name += " with " + flushSetting
-		m.System.About, m.System.Synced, m.System.Role = "the same nodes, with that topic setting", true, report.Variant
+	if s.variant != "" {
+		m.System.Name += " with " + s.variant
+		m.System.About, m.System.Synced, m.System.Role = "the same nodes, with that topic setting", !m.System.Synced, report.Variant
 	}
 	ceiling := t.Limits.Ceiling.Unsynced
 	if m.System.Synced {

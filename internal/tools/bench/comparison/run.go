@@ -25,7 +25,7 @@ type Options struct {
 	JITWarmUp time.Duration
 	// JITLimit is how much longer a load's warm-up may go on to settle.
 	JITLimit time.Duration
-	// Flush repeats the main loads with flush.messages=1 on each system that does not fsync by default.
+	// Flush repeats the main loads with the durability of the other system: see otherDurability.
 	Flush bool
 
 	Load    Load

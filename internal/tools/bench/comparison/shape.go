@@ -64,8 +64,8 @@ type Shape struct {
 
 	lines       []line
 	base        string // Short of an earlier shape that lines compare this one with, or whose records it reads
-	main        bool   // it is also measured with flushSetting
-	flushed     bool   // this is that form of it
+	main        bool   // it is also measured with otherDurability
+	variant     string // that setting, if this is that form of it
 	groupsRound string // is appended to Groups in the rounds of a warm-up
 	scenario    string
 	position    int // in the scenario
@@ -84,8 +84,8 @@ func (s Shape) with(lines ...line) Shape {
 
 // title returns the shape's name for messages.
 func (s *Shape) title() string {
-	if s.flushed {
-		return s.Name + ", " + flushSetting
+	if s.variant != "" {
+		return s.Name + ", " + s.variant
 	}
 	return s.Name
 }

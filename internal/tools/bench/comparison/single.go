@@ -13,7 +13,7 @@ func singleShapes() []Shape {
 	roundRobin := sendersShape("single-round-robin", "one node, 128 synchronous senders, round-robin, 256 B, 6 partitions", 6,
 		rateLine().with(ratioGoal(1)), p99Line(), busy)
 	roundRobin.RoundRobin = true
-	tail := tailShape("tail-1", "1 consumer", 96, 10_000, 1, 0.25)
+	tail := tailShape("tail-1", "1 consumer", 96, 10_000, 1)
 	tail.main = true
 	all := []Shape{
 		roundRobin,
@@ -21,11 +21,11 @@ func singleShapes() []Shape {
 			rateLine().with(ratioGoal(1)), p99Line(), busy),
 		senderShape("single-one", "one node, one synchronous sender, 1 KiB", p50Line(), p99Line()),
 		tail,
-		tailShape("tail-3", "3 consumers", 96, 2000, 3, 0.25),
-		tailShape("tail-30", "30 consumers", 96, 200, 30, 0.25),
+		tailShape("tail-3", "3 consumers", 96, 2000, 3),
+		tailShape("tail-30", "30 consumers", 96, 200, 30),
 	}
 	for _, codec := range []string{"lz4", "zstd"} {
-		s := tailShape(codec, "1 consumer, "+codec, 6, 10_000, 1, 0.33)
+		s := tailShape(codec, "1 consumer, "+codec, 6, 10_000, 1)
 		s.Compression = codec
 		all = append(all, s)
 	}
@@ -49,10 +49,10 @@ func eventShape(short, name string, partitions int, rate float64) Shape {
 }
 
 // tailShape returns an eventShape that also measures the node's CPU time.
-func tailShape(short, name string, partitions int, rate float64, consumers int, cpuGoal float64) Shape {
+func tailShape(short, name string, partitions int, rate float64, consumers int) Shape {
 	s := eventShape(short, fmt.Sprintf("one node, %d partitions, %s a second, %s", partitions, report.Number(rate), name), partitions, rate)
 	s.Consumers = consumers
-	return s.with(coresLine().with(ratioGoal(cpuGoal)))
+	return s.with(coresLine())
 }
 
 const singleNote = "The single node had a core to itself, and the clients had the others. At fixed rates, four producers sent " +

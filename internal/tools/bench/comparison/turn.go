@@ -50,12 +50,13 @@ func (t *turn) take(ctx context.Context) (err error) {
 	return nil
 }
 
-// shapes returns a scenario's shapes, each followed by its flushed form if the system gets one.
+// shapes returns a scenario's shapes, each followed by its variant if it has one.
 func (t *turn) shapes(of Scenario) (all []Shape) {
 	for _, s := range of.Shapes {
 		all = append(all, s)
-		if s.main && t.Flush && !t.column.Synced {
-			s.Topic, s.TopicConfig, s.flushed = s.Topic+"-flushed", []string{flushSetting}, true
+		if s.main && t.Flush && t.column.Role != report.Earlier {
+			s.variant = otherDurability(t.column)
+			s.Topic, s.TopicConfig = s.Topic+"-flushed", []string{s.variant}
 			all = append(all, s)
 		}
 	}
@@ -104,7 +105,7 @@ func (t *turn) measure(ctx context.Context, d *Driver, s Shape, m *saved.Measure
 		return err
 	}
 	l.Name, l.base = s.Name, t.bases[s.base]
-	if !s.flushed && s.Sustained(l.Result) {
+	if s.variant == "" && s.Sustained(l.Result) {
 		t.bases[s.Short] = &l
 	}
 	return addLoad(m, s, l)

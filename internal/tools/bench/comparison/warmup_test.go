@@ -58,14 +58,15 @@ func TestMainLoadsAreRepeatedWithFlush(t *testing.T) {
 		o.Flush, o.Systems[1].(*fakeSystem).synced = true, true
 		load := o.Load
 		o.Load = func(ctx context.Context, bootstrap []string, s Shape) (result.Result, error) {
-			if slices.Contains(s.TopicConfig, "flush.messages=1") {
-				flushed = append(flushed, bootstrap[0], s.Topic)
+			if len(s.TopicConfig) > 0 {
+				flushed = append(flushed, bootstrap[0], s.Topic, s.TopicConfig[0])
 			}
 			return load(ctx, bootstrap, s)
 		}
 	})
 	require.NoError(t, err)
-	if got := fmt.Sprint(flushed, values(t, c, "one synchronous", "p50")); got != "[A one-flushed-g1] [[1] [0.25] [1]]" {
+	const want = "[A one-flushed-g1 flush.messages=1 B one-flushed-g1 flush.ms=30000] [[1] [0.25] [1] [0.25]]"
+	if got := fmt.Sprint(flushed, values(t, c, "one synchronous", "p50")); got != want {
 		t.Error(got)
 	}
 	if missed := c.MissedGoals(); len(missed) > 0 { // the third column would miss them

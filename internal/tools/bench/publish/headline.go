@@ -95,8 +95,8 @@ func baselineLead(r report.Row) float64 {
 	case r.Note(1) == report.NotSustained && len(r.Values[0]) > 0:
 		return math.Inf(1)
 	case r.Better == report.More:
-		return 1 / ratio(r)
+		return 1 / ratio(r, 1)
 	default:
-		return ratio(r)
+		return ratio(r, 1)
 	}
 }

@@ -27,8 +27,8 @@ const (
 type block struct{ page, name, content string }
 
 // Write writes the results into the checkout at root. It writes nothing if they are of two versions of a system, or of two machines.
-// So that no figure of another version remains, an earlier build is left out, and a block without results says so.
-// note is told what became of each block.
+// An earlier build is left out. A block without results stays as it is, since each table names its own versions.
+// note is told what became of each block that has results.
 func Write(root string, results saved.Dir, note func(string)) error {
 	var all []saved.Measurement
 	var blocks []block
@@ -59,7 +59,6 @@ func Write(root string, results saved.Dir, note func(string)) error {
 		image = fmt.Sprintf("![%s](%s)", plotTitle, plotFile)
 	}
 	return writeBlocks(root, note, append(blocks,
-		block{performancePage, "setup", setup(whole)},
 		block{performancePage, "warm-up", warmUpTable(all)},
 		block{performancePage, "plot", image},
 		block{readmePage, "headline", headline(all, whole)},
@@ -78,17 +77,16 @@ func checkMachine(all []saved.Measurement) error {
 
 func writeBlocks(root string, note func(string), blocks []block) error {
 	for _, b := range blocks {
-		content, outcome := b.content, "written"
-		if content == "" {
-			content, outcome = "Not measured.", "not measured"
+		if b.content == "" {
+			continue
 		}
-		err := WriteBlock(filepath.Join(root, b.page), blockPrefix+b.name, strings.TrimSpace(content))
+		err := WriteBlock(filepath.Join(root, b.page), blockPrefix+b.name, strings.TrimSpace(b.content))
 		switch {
 		case err == nil:
-			note(fmt.Sprintf("%s, %s%s: %s", b.page, blockPrefix, b.name, outcome))
+			note(fmt.Sprintf("%s, %s%s: written", b.page, blockPrefix, b.name))
 		case !errors.Is(err, ErrNoBlock):
 			return err
-		case b.content != "":
+		default:
 			note("left out: " + err.Error())
 		}
 	}

@@ -47,13 +47,15 @@ func read(t *testing.T, root, page string) string {
 
 func TestResultsOfSeveralRunsAreWritten(t *testing.T) {
 	root, dir := checkout(t), saved.Dir(t.TempDir())
-	kafka, chronik := report.System{Name: "Kafka", Role: report.Baseline}, report.System{Name: "chronik"}
+	kafka, chronik := report.System{Name: "Kafka", Version: "4.4", Role: report.Baseline}, report.System{Name: "chronik", Version: "1"}
+	unplaced := step(chronik, 5, 1)
+	unplaced.Scenario, unplaced.Load = "keys", "few"
 	warmed := step(kafka, 10, 4)
 	warmed.WarmUps = []warmup.Curve{{Points: []warmup.Point{{Seconds: 10, Rate: 5, Compiled: 9}, {Seconds: 20, Rate: 10, Compiled: 11}}}}
 	for _, turns := range [][]saved.Measurement{
 		{step(chronik, 30, 7)}, {step(chronik, 20, 99)}, {step(chronik, 20, 6)}, {step(chronik, 10, 5)},
 		{step(report.System{Name: "chronik before", Role: report.Earlier}, 20, 8)},
-		{warmed}, {step(kafka, 20, 3)}, {step(kafka, 30, 1), step(kafka, 30), step(kafka, 30, 1)},
+		{unplaced}, {warmed}, {step(kafka, 20, 3)}, {step(kafka, 30, 1), step(kafka, 30), step(kafka, 30, 1)},
 	} {
 		require.NoError(t, dir.Save(turns))
 	}
@@ -62,8 +64,8 @@ func TestResultsOfSeveralRunsAreWritten(t *testing.T) {
 	const kafkaWins = "| at 20 | p99, ms | 3.00 | 6.00 | 2.00 |\n"
 	page := read(t, root, performancePage) + notes
 	for _, want := range []string{
-		kafkaWins + "| at 30 | p99, ms | not sustained | 7.00 | – |", "| 90 | 20 |", "not settled after 20 s", "Not measured.", plotFile,
-		"add the lines <!-- figures compare-setup -->",
+		kafkaWins + "| at 30 | p99, ms | not sustained | 7.00 | – |", "| 90 | 20 |", "not settled after 20 s", plotFile,
+		"compare-long -->\nold\n", "Kafka 4.4 and chronik 1, on ", "add the lines <!-- figures compare-keys -->",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("no %q in\n%s", want, page)

@@ -23,17 +23,21 @@ func hasRatios(systems []report.System) bool {
 	return len(systems) > 1 && systems[0].Role == report.Baseline && systems[1].Role == report.Subject
 }
 
-// ratio returns the subject's median over the baseline's, which is NaN unless both have one.
-func ratio(r report.Row) float64 { return stats.Median(r.Values[1]) / stats.Median(r.Values[0]) }
+// ratio returns the median of a system over the baseline's, which is NaN unless both have one.
+func ratio(r report.Row, system int) float64 {
+	return stats.Median(r.Values[system]) / stats.Median(r.Values[0])
+}
 
-// figures returns a table of rows, with the columns of the given systems. A load is named only in its first row.
+// figures returns a table of rows, with the columns of the given systems. The subject and its variants are each followed by their ratio.
+// A load is named only in its first row.
 func figures(systems []report.System, rows []report.Row) string {
+	hasRatio := func(s report.System) bool { return hasRatios(systems) && strings.HasPrefix(s.Name, systems[1].Name) }
 	head := []string{"Load", "Figure"}
 	for _, s := range systems {
 		head = append(head, s.Name)
-	}
-	if hasRatios(systems) {
-		head = slices.Insert(head, 4, systems[1].Name+" ÷ "+systems[0].Name)
+		if hasRatio(s) {
+			head = append(head, "÷ "+systems[0].Name)
+		}
 	}
 	table, previous := [][]string{head}, ""
 	for _, r := range rows {
@@ -42,11 +46,11 @@ func figures(systems []report.System, rows []report.Row) string {
 		if load == previous {
 			cells[0] = ""
 		}
-		for i := range systems {
+		for i, s := range systems {
 			cells = append(cells, r.Cell(i))
-		}
-		if hasRatios(systems) {
-			cells = slices.Insert(cells, 4, report.Number(ratio(r)))
+			if hasRatio(s) {
+				cells = append(cells, report.Number(ratio(r, i)))
+			}
 		}
 		table, previous = append(table, cells), load
 	}
@@ -59,7 +63,7 @@ func scenarioTable(found []saved.Measurement) (string, error) {
 	if err != nil || len(found) == 0 {
 		return "", err
 	}
-	text := []string{fmt.Sprintf("Load average: %s before, %s after.", c.Machine.LoadStart, c.Machine.LoadEnd)}
+	text := []string{origin(c), fmt.Sprintf("Load average: %s before, %s after.", c.Machine.LoadStart, c.Machine.LoadEnd)}
 	if len(c.Runs) > 0 {
 		var seconds []float64
 		for _, r := range c.Runs {
@@ -74,6 +78,18 @@ func scenarioTable(found []saved.Measurement) (string, error) {
 		}
 	}
 	return figures(c.Systems, c.Rows) + "\n" + strings.Join(append(text, c.Remarks...), "\n"), nil
+}
+
+// origin names the versions, the date and the machine of a table.
+func origin(c report.Comparison) string {
+	var versions []string
+	for _, s := range c.Systems {
+		if s.Role != report.Variant {
+			versions = append(versions, s.Name+" "+s.Version)
+		}
+	}
+	return fmt.Sprintf("%s, on %s: %s with %d cores, %s.",
+		strings.Join(versions, " and "), c.Date.UTC().Format(time.DateOnly), c.Machine.CPU, c.Machine.Cores, c.Machine.Kernel)
 }
 
 // warmUpSummary says how long a system was warmed up, and how much it still compiled.
@@ -93,16 +109,6 @@ func warmUpSummary(system string, found []saved.Measurement) string {
 		text += fmt.Sprintf(", and compiled in %.0f %% of a run (median; at most %.0f %%)", stats.Median(shares), slices.Max(shares))
 	}
 	return text + "."
-}
-
-// setup names the date, the machine and the versions.
-func setup(c report.Comparison) string {
-	text := fmt.Sprintf("Measured on %s: %s with %d cores, %s.\n",
-		c.Date.UTC().Format(time.DateOnly), c.Machine.CPU, c.Machine.Cores, c.Machine.Kernel)
-	for _, s := range c.Systems {
-		text += fmt.Sprintf("\n- **%s**, %s; %s.", s.Name, s.Version, s.About)
-	}
-	return text
 }
 
 // curveColumnsMax is how many rounds of a warm-up are shown.
