@@ -14,7 +14,7 @@ import (
 // commitState tracks how much of a log is durable, and what waits for a sync. "Commit" in this package means a group
 // commit to the disk, not a replicated record. Log.mu guards everything but the atomics.
 //
-// Invariant: recoveryPoint ≤ synced ≤ stable ≤ end, where stable is what a power loss leaves (stableEndLocked). Without
+// Invariant: savedState.recoveryPoint ≤ synced ≤ stable ≤ end, where stable is what a power loss leaves (stableEndLocked). Without
 // relaxation (Config.Relaxed) durableEnd follows stable; with it, end.
 type commitState struct {
 	// syncing is held while the log's files are synced, so that truncating and

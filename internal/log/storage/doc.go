@@ -10,6 +10,9 @@
 // and its indexes. The last segment, the active one, is appended to. The others are sealed, and change only by being
 // truncated, replaced or removed.
 //
+// Three parts of a Log own a state each, and list its invariants: activeEnd what is written to, savedState the recovery point and the
+// manifest, and Compactor how far the log is compacted. The active segment's file has a tail in memory.
+//
 // Package partition has a log's high watermark and passes it to the methods that need it
 // (RetentionStart, Clean, LastStableOffset). Options.Durable reports what is durable.
 // docs/internals/format.md has the files.
@@ -21,6 +24,7 @@
 //   - commit, syncsAtOnce of them: each takes the log that has waited for longest, and
 //     syncs it (Log.commit). Two of them never have the same log
 //   - serveJournal commits the journal, and serveJournalCheckpoints syncs the logs that have writes in a full or old file of it
+//   - tails.serve writes what is deferred once a second, while any tail has memory
 //   - report calls Options.Durable if no commit does: for logs that flush.messages or
 //     flush.ms relax, and after other syncs
 //   - checkpointing makes checkpoints of logs that have many bytes above their recovery point, one interval after the
@@ -45,8 +49,8 @@
 //	        checkpoints.write   while the checkpoint files are written
 //	          checkpoints.mu    for the points in memory
 //	            Log.mu          for what readers see, and what is durable
-//	              leaves: diskJournal.mu, queue, remover, handleCache, WriteFiles.mu, indexFile, cursors, removal.file,
-//	                      coldReads, appendRate
+//	              leaves: tail.writing and then tail.mu, tails.mu, diskJournal.mu, queue, remover, handleCache, WriteFiles.mu,
+//	                      indexFile, cursors, removal.file, coldReads, appendRate
 //
 // An append holds write while it writes to the file, but never during a sync. Its
 // acknowledgement needs syncing. So a slow sync of sealed segments holds up neither:
@@ -79,7 +83,8 @@
 //     Durable called.
 //
 // An append that goes to the journal (journal.go) is durable instead when its frame is synced, and all before it is durable.
-// Crash: ReplayJournal writes it to its segment again, before Open. Truncation, Clean, Move, Close and soft deletion begin by
+// It may then still be in the tail alone (tail.go). Crash, also of the process only: ReplayJournal writes it to its segment, before
+// Open. Truncation, Clean, Move, Close and soft deletion begin by
 // cancelling such writes, once their segments are synced; Delete ends with it.
 //
 // Roll (roll.go) syncs nothing: the sealed file and the new name are part of the next steps 2 and 3. Indexes and

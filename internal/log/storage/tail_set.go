@@ -68,17 +68,22 @@ func (s *tails) take(t *tail, n int64) bool {
 	if s.bytes.Load()+n > s.bytesMax {
 		return false
 	}
-	s.bytes.Add(n)
+	s.count(n)
 	s.all[t] = struct{}{}
 	s.updateShareLocked()
 	signal(s.used)
 	return true
 }
 
+func (s *tails) count(n int64) {
+	s.bytes.Add(n)
+	s.disk.commits.tailBytes.Add(n)
+}
+
 // freeRing takes back a ring, which may be nil.
 func (s *tails) freeRing(r *ring) {
 	if r != nil {
-		s.bytes.Add(-int64(r.size()))
+		s.count(-int64(r.size()))
 		s.pools[ringClass(r.size())].Put(r)
 	}
 }

@@ -182,12 +182,12 @@ func TestTailsStayWithinTheirMemoryAndGiveItBack(t *testing.T) {
 		defer m.stop()
 		for range 200 {
 			m.appendAll(t)
-			if used := m.disk.tails.bytes.Load(); used > limit || used == 0 {
+			if used := m.disk.CommitStats().TailBytes; used > limit || used == 0 {
 				t.Fatalf("the tails have %d bytes", used)
 			}
 		}
 		time.Sleep(2*tailSweepInterval + time.Millisecond)
-		if used := m.disk.tails.bytes.Load(); used > 0 || len(m.disk.tails.list()) > 0 {
+		if used := m.disk.CommitStats().TailBytes; used > 0 || len(m.disk.tails.list()) > 0 {
 			t.Errorf("idle tails have %d bytes", used)
 		}
 		for _, l := range m.logs {

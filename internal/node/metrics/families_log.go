@@ -18,6 +18,11 @@ func journalFamilies() []family {
 			help:    "Appends that found no room in the journal, because the disk lags. Their logs got an fsync of their own.",
 			collect: one(func(s *scrape) float64 { return float64(s.commits.JournalOverflows) }),
 		},
+		{
+			name: "chronik_log_tail_bytes", kind: gauge,
+			help:    "Memory that has the newest small appends of logs, to be read from there and written to the segments in large pieces.",
+			collect: one(func(s *scrape) float64 { return float64(s.commits.TailBytes) }),
+		},
 	}
 }
 
