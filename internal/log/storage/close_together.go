@@ -73,8 +73,13 @@ func (d *Disk) closeTogether(logs []*Log) error {
 	}()
 	step := func(do func(*closingLog) error) error {
 		group := d.syncGroup(closesAtOnce)
-		for _, c := range all {
-			group.Go(func() error { return do(c) })
+		for part := range slices.Chunk(all, len(all)/closesAtOnce+1) { // a goroutine for each log would grow its stack anew
+			group.Go(func() (err error) {
+				for i := 0; i < len(part) && err == nil; i++ {
+					err = do(part[i])
+				}
+				return err
+			})
 		}
 		if err := group.Wait(); err != nil {
 			return d.fail("close logs", err)
