@@ -38,9 +38,9 @@ const (
 type diskJournal struct {
 	enabled  atomic.Bool
 	manyLogs atomic.Bool // recentLogs is above fewLogs
-	// wake has capacity 1: the next commit has entries. used has capacity 1: a generation has got its first entry. begun has
-	// capacity 1: it has its journalBusyShare. filled has capacity 1: the generation or the disk is full.
-	wake, used, begun, filled chan struct{}
+	// wake has capacity 1: the next commit has entries. used has capacity 1: a generation has got its first entry. filled has
+	// capacity 1: the generation or the disk is full.
+	wake, used, filled chan struct{}
 
 	// checkpointing has capacity 1, and is a lock that is held during a checkpoint, pauses included. It is taken before Log.syncing.
 	checkpointing chan struct{}
@@ -80,7 +80,7 @@ type journalEntries struct {
 
 func (j *diskJournal) init(d *Disk) {
 	j.wake, j.used, j.filled = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
-	j.begun, j.checkpointing = make(chan struct{}, 1), make(chan struct{}, 1)
+	j.checkpointing = make(chan struct{}, 1)
 	j.writer = journal.NewWriter(d.fs, d.dir)
 	j.commits, j.generation, j.oldest, j.bytesMax = 1, 1, 1, journalFileBytesMax
 }
@@ -139,9 +139,6 @@ func (j *diskJournal) setEntriesLocked(entries []byte) {
 	j.next.entries = entries
 	if before == 0 {
 		signal(j.used)
-	}
-	if share := j.bytesMax / journalBusyShare; before < share && j.bytes >= share {
-		signal(j.begun)
 	}
 	if before < j.bytesMax && j.bytes >= j.bytesMax {
 		signal(j.filled)

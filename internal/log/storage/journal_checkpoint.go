@@ -21,6 +21,8 @@ const (
 // do not linger there; on a full disk at once. It sleeps while there is no file.
 func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
 	j := &d.journal
+	timer := time.NewTimer(d.checkpointInterval)
+	defer timer.Stop()
 	for files := 0; ; { // how many removals it takes until both files are gone
 		if files == 0 {
 			select {
@@ -30,12 +32,16 @@ func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
 				return
 			}
 		}
-		recycle, spare, err := d.awaitJournalCheckpoint(ctx)
-		if err != nil {
-			return
-		}
-		if spare {
-			files = 2
+		timer.Reset(d.checkpointInterval)
+		recycle := false
+		if d.Full() == nil {
+			select {
+			case <-j.filled:
+				recycle = d.Full() == nil
+			case <-timer.C:
+			case <-ctx.Done():
+				return
+			}
 		}
 		if d.checkpointJournal(recycle, ctx.Done()) != nil {
 			return // the disk is fenced: nothing more will be written
@@ -45,31 +51,6 @@ func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
 			files = 2
 		}
 	}
-}
-
-// awaitJournalCheckpoint returns when the generation has to end, and whether its file is to be recycled. Meanwhile it prepares the other
-// file of a busy journal, and then sets spare.
-func (d *Disk) awaitJournalCheckpoint(ctx context.Context) (recycle, spare bool, err error) {
-	began, timer := time.Now(), time.NewTimer(d.checkpointInterval)
-	defer timer.Stop()
-	for d.Full() == nil {
-		select {
-		case <-d.journal.begun:
-			if spare = time.Since(began) < d.checkpointInterval/journalBusyShare; !spare {
-				continue
-			}
-			if change, err := d.fillSpareJournalFile(ctx); change || err != nil {
-				return change, spare, err
-			}
-		case <-d.journal.filled:
-			return d.Full() == nil, spare, nil
-		case <-timer.C:
-			return false, spare, nil
-		case <-ctx.Done():
-			return false, spare, ctx.Err()
-		}
-	}
-	return false, spare, nil
 }
 
 // checkpointJournal begins a new generation, syncs the logs that have writes in the old one, and retires that. Appends go on
@@ -117,7 +98,7 @@ func (d *Disk) rotateJournal(busy bool) (journal.Generation, []*Log) {
 	last, logs := j.takeLocked(), j.logs
 	j.generation++
 	j.logs, j.bytes = nil, 0
-	for _, about := range []chan struct{}{j.used, j.begun, j.filled} { // the old generation
+	for _, about := range []chan struct{}{j.used, j.filled} { // the old generation
 		select {
 		case <-about:
 		default:

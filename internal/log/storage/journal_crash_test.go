@@ -171,11 +171,6 @@ func (w *journalWorld) commitJournal(l *journaledLog) {
 	}
 }
 
-func (w *journalWorld) fillSpare(l *journaledLog) {
-	_, err := l.log.disk.journal.writer.Spare().Fill(int64(w.rng.IntN(20_000)), func() bool { return true })
-	w.must(err)
-}
-
 func (w *journalWorld) commitLogs(l *journaledLog) {
 	l.log.disk.commit.drain((*Log).commit)
 	l.log.disk.report.drain(l.log.disk.reportQueued)
@@ -282,7 +277,7 @@ func (w *journalWorld) run(steps int) {
 	}{
 		{"append", 40, w.append}, {"bypass", 5, w.appendBypassing}, {"journal", 20, w.commitJournal}, {"commit", 12, w.commitLogs},
 		{"recycle", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(true, nil)) }},
-		{"sweep", 2, func(l *journaledLog) { w.must(l.log.disk.tails.sweep()) }}, {"spare", 2, w.fillSpare},
+		{"sweep", 2, func(l *journaledLog) { w.must(l.log.disk.tails.sweep()) }},
 		{"remove", 1, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(false, nil)) }},
 		{"checkpoint", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointLogs(context.Background(), []*Log{l.log})) }},
 		{"truncate", 3, w.truncate}, {"start over", 1, w.startOver}, {"delete", 1, w.delete}, {"soft delete", 2, w.softDelete},
