@@ -11,10 +11,9 @@ import (
 // follower keeps only the tail of its log cached, for lagging consumers in case it becomes leader, and evicts the
 // rest once it is synced (docs/adr/0015).
 const (
-	// followerCacheBytesMin is how much each log keeps in memory at least.
-	followerCacheBytesMin = 4 << 20
-	// evictBytesMin is how much is dropped at a time.
-	evictBytesMin = 8 << 20
+	// A log's pages are dropped in steps of a quarter of what it keeps, within these bounds. Pages that are freed early are used again
+	// for the next writes, which costs much less than fresh ones.
+	evictBytesMin, evictBytesMax = 256 << 10, 8 << 20
 	// recentFetch is for how long after a fetch from this follower (KIP-392) nothing is evicted.
 	recentFetch = 10 * time.Second
 )
@@ -35,8 +34,9 @@ func (l *Log) evictFollowerPages(u *unsynced) {
 	if f.base != u.base {
 		*f = evictionState{base: u.base}
 	}
-	n := u.size - max(followerCacheBytesMin, l.disk.followerCacheBytes/max(l.disk.points.opened.Load(), 1)) - f.evicted
-	if n < evictBytesMin || time.Since(time.Unix(0, l.lastRead.Load())) < recentFetch {
+	kept := l.disk.followerCacheBytes / max(l.disk.points.opened.Load(), 1)
+	n := u.size - kept - f.evicted
+	if n < min(max(kept/4, evictBytesMin), evictBytesMax) || time.Since(time.Unix(0, l.lastRead.Load())) < recentFetch {
 		return
 	}
 	n = n / evictBytesMin * evictBytesMin

@@ -16,10 +16,11 @@ func TestFollowersRecordsLeaveThePageCache(t *testing.T) {
 		follows, reads, keeps bool
 		share                 int64
 	}{
-		"a follower":                    {follows: true, share: 1},
+		"a follower":                    {follows: true, share: 4 << 20},
+		"one of thousands":              {follows: true, share: 1},
 		"a follower with memory enough": {follows: true, share: total, keeps: true},
 		"a follower with no limit":      {follows: true, keeps: true},
-		"a follower that is read":       {follows: true, share: 1, reads: true, keeps: true},
+		"a follower that is read":       {follows: true, share: 4 << 20, reads: true, keeps: true},
 		"a leader":                      {share: 1, keeps: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -46,7 +47,7 @@ func TestFollowersRecordsLeaveThePageCache(t *testing.T) {
 			}
 			// The kernel may reclaim a synced page at any time, so only the absence of pages is checked in its cache.
 			evicted := b.log.eviction.evicted
-			if (evicted == 0) != c.keeps || b.log.Size()-evicted < followerCacheBytesMin {
+			if (evicted == 0) != c.keeps || b.log.Size()-evicted < min(c.share, total) {
 				t.Errorf("%d of %d bytes are evicted", evicted, b.log.Size())
 			}
 			file, _ := vfs.OSFile(b.log.active().file.File)
