@@ -91,9 +91,11 @@ func (d *disk) settled() outcome {
 	return d.run(2 * probePeriod)
 }
 
-// doublingAt is a disk whose commits wait a millisecond, and one more for every so many MiB/s that are read.
-func doublingAt(rate float64) func(float64) time.Duration {
-	return func(read float64) time.Duration { return time.Duration(float64(time.Millisecond) * (1 + read/rate)) }
+// tolerating is a disk whose commits wait a millisecond, and as long as is tolerated if so many MiB/s are read.
+func tolerating(rate float64) func(float64) time.Duration {
+	return func(read float64) time.Duration {
+		return time.Duration(float64(time.Millisecond) * (1 + (tolerance-1)*read/rate))
+	}
 }
 
 // limitedTo is a volume whose commits wait twenty times as long once its throughput is used up.
@@ -121,7 +123,7 @@ func TestReaderThatDoesNoHarmIsHardlySlowed(t *testing.T) {
 
 func TestRateSettlesWhereCommitsWaitAsLongAsIsTolerated(t *testing.T) {
 	for _, rate := range []float64{40, 100, 300} {
-		d := newDisk(doublingAt(rate))
+		d := newDisk(tolerating(rate))
 		d.add(reader{})
 		between(t, "the rate", d.settled().total, 0.8*rate, rate+2.5*rateMin/mebi) // the baseline includes rateMin
 	}
@@ -137,7 +139,7 @@ func TestFewCommitsMeetTheLimitOfAVolume(t *testing.T) {
 
 // A baseline that included the reader's effect would let the rate rise a little more with every adjustment.
 func TestBaselineDoesNotDriftUnderAPermanentReader(t *testing.T) {
-	d := newDisk(doublingAt(100))
+	d := newDisk(tolerating(100))
 	d.add(reader{})
 	d.run(time.Minute)
 	early := d.settled().total
@@ -149,18 +151,18 @@ func TestBaselineDoesNotDriftUnderAPermanentReader(t *testing.T) {
 // The producers' own load changes their latency, while the reader's effect stays in proportion.
 func TestBaselineFollowsTheProducersLoad(t *testing.T) {
 	for _, factor := range []float64{0.2, 5} {
-		d := newDisk(doublingAt(100))
+		d := newDisk(tolerating(100))
 		d.add(reader{})
 		d.run(time.Minute)
 		before := d.settled().total
-		d.wait = func(rate float64) time.Duration { return time.Duration(factor * float64(doublingAt(100)(rate))) }
+		d.wait = func(rate float64) time.Duration { return time.Duration(factor * float64(tolerating(100)(rate))) }
 		d.run(6 * probePeriod)
 		between(t, "the rate", d.settled().total, 0.85*before, 1.15*before)
 	}
 }
 
 func TestReaderThatCameBeforeTheProducersGetsABaseline(t *testing.T) {
-	d := &disk{wait: doublingAt(100), now: time.Unix(1_000_001, 0), random: rand.New(rand.NewPCG(1, 2))}
+	d := &disk{wait: tolerating(100), now: time.Unix(1_000_001, 0), random: rand.New(rand.NewPCG(1, 2))}
 	d.Bypassed(d.now)
 	d.add(reader{})
 	between(t, "the rate", d.run(3*time.Second).total, 80, 140)
@@ -168,7 +170,7 @@ func TestReaderThatCameBeforeTheProducersGetsABaseline(t *testing.T) {
 
 // Reads that are not paced, such as a search's, must not pass for the disk's normal state.
 func TestBypassingReadsStayOutOfTheBaseline(t *testing.T) {
-	d := newDisk(doublingAt(100))
+	d := newDisk(tolerating(100))
 	d.wait = func(float64) time.Duration {
 		d.Bypassed(d.now)
 		return 30 * time.Millisecond
@@ -179,7 +181,7 @@ func TestBypassingReadsStayOutOfTheBaseline(t *testing.T) {
 
 // The consumer's own process keeps the CPUs busy between its fetches.
 func TestGapsBetweenFetchesStayOutOfTheBaseline(t *testing.T) {
-	d := newDisk(doublingAt(100))
+	d := newDisk(tolerating(100))
 	d.add(reader{away: 150 * time.Millisecond})
 	d.wait = func(float64) time.Duration {
 		if d.window.probes() {
@@ -200,7 +202,7 @@ func TestUnusedRateDoesNotRise(t *testing.T) {
 }
 
 func TestReadersShareTheRateEvenly(t *testing.T) {
-	d := newDisk(doublingAt(100))
+	d := newDisk(tolerating(100))
 	for range 4 {
 		d.add(reader{})
 	}
@@ -234,7 +236,7 @@ func TestEveryReaderOutrunsItsProducers(t *testing.T) {
 }
 
 func TestEveryReaderOfManyGetsTheLowestFloor(t *testing.T) {
-	d := newDisk(doublingAt(1))
+	d := newDisk(tolerating(1))
 	d.Limit = 2 * mebi
 	for range 20 {
 		d.add(reader{})
