@@ -167,6 +167,32 @@ func TestASingleNodeReportsTheLossesThatItCanKnowOf(t *testing.T) {
 	})
 }
 
+// A kill takes the tails of the logs with it. Only the journal then has their records.
+func TestAKilledNodeNeedsItsJournal(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		const records = 5
+		disk := vfs.NewMem()
+		n := startOn(t, disk)
+		brokertest.CreateTopic(t, kadm.NewClient(n.Client()), "t", 1, 1)
+		client := n.Client(producing()...)
+		for range records {
+			write(t, client, "deferred")
+		}
+		whole, without := disk.Clone(), disk.Clone()
+		n.Stop()
+
+		n = startOn(t, whole)
+		wantFault(t, n, "")
+		wantOffset(t, write(t, n.Client(producing()...), "new"), records)
+		n.Stop()
+
+		removeMatching(t, without, logDir+"/"+journal.Dir)
+		n = startOn(t, without)
+		wantFault(t, n, "The journal of")
+		wantOffset(t, write(t, n.Client(producing()...), "new"), 1+storage.SkippedOffsets)
+	})
+}
+
 func TestRelaxedFlushingLosesRecordsWithoutAnAlarm(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		r := newLastRun(t, "flush.messages=1000")
