@@ -1,8 +1,10 @@
 package partition
 
 import (
+	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -36,6 +38,14 @@ func (l *LogDirs) endTakeover(name model.TopicPartition, at []*directory) ([]*di
 			continue
 		}
 		rest, err := l.removeReplaced(name, d, at)
+		if err != nil {
+			return nil, err
+		}
+		for _, other := range l.options.Directories {
+			if !slices.ContainsFunc(rest, func(d *directory) bool { return d.Path == other.Path }) {
+				err = errors.Join(err, other.Disk.Forget(name))
+			}
+		}
 		if err != nil {
 			return nil, err
 		}

@@ -240,6 +240,9 @@ func (w *journalWorld) move(l *journaledLog) {
 	defer m.HoldCleaner()()
 	w.must(m.Finish(l.noteDurable(), func(next *Log) { l.log = next }))
 	w.must(m.Retire())
+	if points, err := ReadOffsetCheckpoint(w.mem.Crash(), m.log.disk.dir, RecoveryPointCheckpoint); err != nil || points[l.tp] > 0 {
+		w.t.Fatalf("after a move the old directory still expects %v: %v", points, err)
+	}
 	if w.rng.IntN(2) == 0 { // so that the writes to the old directory would be wrong if it moves back
 		w.truncate(l)
 		w.append(l)

@@ -24,7 +24,7 @@ import (
 //  3. the recovery point, start offset and cleaner offset are written to the other directory's checkpoints
 //  4. the copy gets its name, <topic>-<partition>, which is synced: it has taken over.
 //     The log is opened there, and goes on (Finish)
-//  5. the old directory is renamed to -delete, which is synced
+//  5. the old directory is renamed to -delete, which is synced, and the log is removed from its checkpoints
 //  6. .moved is removed, which is synced (Retire)
 //
 // Crash points: before 4 is durable there is a -future directory, which the next start removes, and the old log, to
@@ -462,6 +462,9 @@ func (m *Move) complete() error {
 func (m *Move) Retire() error {
 	l := m.log
 	if err := l.deleteDir(); err != nil {
+		return err
+	}
+	if err := l.disk.Forget(l.tp); err != nil { // or the old directory would seem to have lost the log
 		return err
 	}
 	if err := EndTakeover(m.to.fs, m.dir); err != nil {
