@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"io"
 	"sync"
 	"sync/atomic"
@@ -9,7 +10,7 @@ import (
 )
 
 const (
-	// tailPieceBytes is the unit in which deferred appends are written. A write costs little more for 64 KiB than for one batch.
+	// tailPieceBytes is how much is deferred before it is written. A write costs little more for 64 KiB than for one batch.
 	tailPieceBytes = 64 << 10
 	// tailAppendBytesMax is the size of the largest append that is copied to a tail.
 	tailAppendBytesMax = 32 << 10
@@ -26,12 +27,12 @@ const (
 //
 // Invariants:
 //
-//   - start ≤ written ≤ end. Without a ring all three are equal.
+//   - start ≤ written ≤ end. Without a ring all three are equal. A flush writes all that is deferred, so the file ends with a whole batch.
 //   - Deferred bytes have disk space reserved, and are in the journal or about to be synced.
 //   - As a vfs.File it behaves as if nothing were deferred: it flushes before it syncs, truncates, writes or tells its size. Whoever
 //     reaches the file in another way has to flush first: by its path, by sendfile, or by a sync of the file system.
-//   - A failed flush fences the disk, which then keeps the journal.
-//   - Close drops what is deferred. A log syncs before that, unless it is deleted or fenced.
+//   - A failed flush fences the disk, which then keeps the journal, and is never repeated.
+//   - Close flushes even if something else has fenced the disk: that may have been the loss of the journal.
 type tail struct {
 	vfs.File
 	set *tails
@@ -41,6 +42,7 @@ type tail struct {
 
 	// writing is held to flush, and to change the fields below. It is taken after Log.syncing and before mu.
 	writing sync.Mutex
+	failed  error // of a flush
 	// mu guards the rest, and is not held during I/O. Changes need writing too, so that either lock suffices to read.
 	mu                  sync.RWMutex
 	ring                *ring
@@ -56,7 +58,10 @@ func (t *tail) deferWrite(r batchRun, position int64) (bool, error) {
 		return false, err
 	}
 	t.put(r, position, t.written)
-	return true, t.flushTo(t.end / tailPieceBytes * tailPieceBytes)
+	if t.end-t.written < tailPieceBytes {
+		return true, nil
+	}
+	return true, t.flushLocked()
 }
 
 // keep copies a run of batches that was just written to a position, if the tail has readers. The caller holds Log.write.
@@ -85,7 +90,7 @@ func (t *tail) makeRoom(n int, position int64) (bool, error) {
 	if need <= t.ring.size() {
 		return true, nil
 	}
-	err := t.flushTo(t.end)
+	err := t.flushLocked()
 	return err == nil && n <= t.ring.size(), err
 }
 
@@ -127,7 +132,7 @@ func (t *tail) replaceRing(larger *ring) {
 	t.set.freeRing(old)
 }
 
-// release frees the ring, and drops what is deferred. The caller holds writing.
+// release frees the ring, after a flush. The caller holds writing.
 func (t *tail) release() {
 	old := t.ring
 	if old == nil {
@@ -144,24 +149,22 @@ func (t *tail) release() {
 func (t *tail) flush() error {
 	t.writing.Lock()
 	defer t.writing.Unlock()
-	return t.flushTo(t.end)
+	return t.flushLocked()
 }
 
-// flushTo writes what is deferred below a position. The caller holds writing.
-func (t *tail) flushTo(position int64) error {
-	for t.written < position {
-		if err := t.set.disk.Err(); err != nil {
-			return err
-		}
-		piece := t.ring.contiguous(t.written, position)
+// flushLocked is flush for a caller that holds writing.
+func (t *tail) flushLocked() error {
+	for t.failed == nil && t.written < t.end {
+		piece := t.ring.contiguous(t.written, t.end)
 		if _, err := t.File.WriteAt(piece, t.written); err != nil {
-			return t.set.disk.fail("write to a segment what the journal has", err)
+			t.failed = t.set.disk.fail("write to a segment what the journal has", err)
+			break
 		}
 		t.mu.Lock()
 		t.written += int64(len(piece))
 		t.mu.Unlock()
 	}
-	return nil
+	return t.failed
 }
 
 // readDeferred copies the deferred part of a read to p. The first inFile bytes have to come from the file, and n bytes exist at most.
@@ -233,7 +236,7 @@ func (t *tail) SizeAt(name string) (int64, error) {
 func (t *tail) Truncate(size int64) error {
 	t.writing.Lock()
 	defer t.writing.Unlock()
-	if err := t.flushTo(t.end); err != nil {
+	if err := t.flushLocked(); err != nil {
 		return err
 	}
 	if size < t.end {
@@ -261,9 +264,10 @@ func (t *tail) Sync() error {
 // Close implements vfs.File.
 func (t *tail) Close() error {
 	t.writing.Lock()
+	err := t.flushLocked()
 	t.release()
 	t.writing.Unlock()
-	return t.File.Close()
+	return errors.Join(err, t.File.Close())
 }
 
 // Unwrap is for vfs.OSFile, whose caller flushes first if it reads from that file.

@@ -136,7 +136,7 @@ func (s *tails) serve(ctx context.Context) {
 func (s *tails) sweep() error {
 	for _, t := range s.list() {
 		t.writing.Lock()
-		err := t.flushTo(t.end)
+		err := t.flushLocked()
 		if err == nil && (!t.appended.Swap(false) || int64(t.ring.size()) > s.share.Load()) {
 			t.release()
 		}

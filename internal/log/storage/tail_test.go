@@ -76,7 +76,7 @@ func TestSmallAppendsAreWrittenInPieces(t *testing.T) {
 	b.fault = func(op vfs.Op) error {
 		if op.Kind == vfs.OpWrite && strings.HasSuffix(op.Name, logSuffix) {
 			writes++
-			if (op.Offset+op.Size)%tailPieceBytes != 0 || op.Offset+op.Size > b.log.activeEnd.reservedTo {
+			if op.Offset+op.Size > b.log.activeEnd.reservedTo {
 				t.Errorf("%d bytes are written at %d", op.Size, op.Offset)
 			}
 		}
@@ -89,6 +89,9 @@ func TestSmallAppendsAreWrittenInPieces(t *testing.T) {
 	if writes != 1 {
 		t.Errorf("%d bytes took %d writes", b.log.Size(), writes)
 	}
+	inFile, err := readFile(b.mem, b.log.active().logPath)
+	require.NoError(t, err)
+	splitBatches(t, inFile) // tools that read the file of a running node find whole batches
 	b.wantRecords(b.mem.Clone(), "after a kill")
 	b.wantRecords(b.mem.Crash(), "after a power loss")
 }
@@ -138,6 +141,23 @@ func TestAFailedFlushFencesTheDiskAndKeepsTheJournal(t *testing.T) {
 			t.Errorf("the disk goes on after %v", cause)
 		}
 		b.wantRecords(b.mem.Crash(), fmt.Sprint("after ", cause))
+	}
+}
+
+// Somebody removes the journal under a running node. The node stops, and must not take the only other copy with it.
+func TestTailsAreWrittenWhenTheJournalIsLost(t *testing.T) {
+	b := newDeferring(t)
+	b.must(b.mem.RemoveAll(journalDir))
+	b.append(1)
+	b.want = b.all()
+	b.disk.commitJournal(nil)
+	if b.log.Close() == nil {
+		t.Fatal("the loss of the journal is not noticed")
+	}
+	inFile, err := readFile(b.mem, b.log.active().logPath)
+	require.NoError(t, err)
+	if got := recordsFrom(t, inFile, 0); !slices.Equal(got, b.want) {
+		t.Errorf("the segment has %q, want %q", got, b.want)
 	}
 }
 

@@ -45,7 +45,7 @@ func journals() []Mistake {
 			Edit{storageDir + "/journal_choice.go", `l.dirDirty || l.dirSyncing || `, ``},
 		),
 		tested("tail-not-flushed", "syncs a segment without writing what is deferred in its tail", storageDir, journalCrashTest,
-			Edit{storageDir + "/tail.go", "Unlock()\n\treturn t.flushTo(t.end)", "Unlock()\n\treturn nil"},
+			Edit{storageDir + "/tail.go", "Unlock()\n\treturn t.flushLocked()", "Unlock()\n\treturn nil"},
 		),
 		tested("tails-miss-the-volume-sync", "syncs the file system without writing what is deferred",
 			storageDir, "TestWhatIsDeferredIsWrittenBeforeTheFileIsUsed",
