@@ -173,7 +173,7 @@ func (w *world) launchOn(n *node, disk *vfs.Mem) {
 		Config:     n.config, Logger: slog.New(&nodeLog{world: w, node: n, process: p}),
 		FS: fs, Store: w.viewOf(p.store, n.id, p), Snapshots: snapshotLimits(w.cluster["snapshot-entries"]),
 		LogFilesMax: w.cluster["log-files"],
-		Cores:       4 * int(n.id), // so that nodes differ in the number of their streams
+		Cores:       4 * n.id, // so that nodes differ in the number of their streams
 	})
 	if err != nil {
 		w.fail(kindNode, "node %d cannot be made: %v", n.id, err)
