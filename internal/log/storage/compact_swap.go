@@ -145,7 +145,7 @@ func (p *cleanPass) swap(group []*logSegment, w *cleanWriter) error {
 }
 
 // swapIn replaces a group by a finished segment, which may lack tombstones and markers below removedTo. It calls beforeRemoval once a
-// crash can no longer bring the group back. The caller holds cleaning and maintenance.
+// crash can no longer bring the group back. The caller holds running and maintenance.
 func (cp *Compactor) swapIn(w *cleanWriter, group []*logSegment, removedTo model.Offset, beforeRemoval func() error) error {
 	l := cp.log
 	cleaned := w.s

@@ -101,7 +101,7 @@
 //
 // The log's start (AdvanceStart, FollowStart) is in the log-start file before anything below it is
 // removed. It stays there until the first segment's own name is durable, and those before it
-// are durably gone (putStart). Crash: removed segments may be back, all or some. They are below
+// are durably gone (savedState.update). Crash: removed segments may be back, all or some. They are below
 // the start, and Open removes them.
 //
 // TruncateTo, StartOver (truncate.go, start_over.go): first the recovery point is lowered, so that recovery will

@@ -10,7 +10,7 @@ import (
 // recovery makes a log from the files that a crash has left.
 //
 // Everything below the recovery point was synced with its indexes, leader epochs and a producer snapshot before the
-// point was written (Log.checkpoint), so it is trusted. From the last index entry below the point on, each batch is
+// point was written (savedState.checkpoint), so it is trusted. From the last index entry below the point on, each batch is
 // checked: frame, CRC, ascending offsets, and epochs that do not go back. The first batch that fails, and everything
 // after it, is torn: it was never synced, so never acknowledged. It is cut off, with the segments behind it. Indexes,
 // epochs and producers are rebuilt from the good batches.

@@ -184,7 +184,7 @@ func (ae *activeEnd) needFile() error {
 	return nil
 }
 
-// reopenFile opens the file that closeActiveFile has closed. A failure changes nothing, so a shortage does not fence the disk.
+// reopenFile opens the file that closeFile has closed. A failure changes nothing, so a shortage does not fence the disk.
 func (ae *activeEnd) reopenFile() error {
 	l := ae.log
 	s := l.active()
