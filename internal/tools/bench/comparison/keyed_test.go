@@ -120,6 +120,16 @@ func TestProducersAndConsumersMustSustainARate(t *testing.T) {
 	}
 }
 
+func TestABacklogFromTheWarmUpIsNotSustainedButAPauseIs(t *testing.T) {
+	for p50, want := range map[float64]bool{328: false, 20: true} {
+		latency := result.Latency{P50: p50, P99: 764}
+		r := result.Result{Seconds: 10, Sides: []result.Side{{Records: 1000, Latency: latency}}}
+		if (Shape{Rate: 100}).Sustained(r) != want {
+			t.Errorf("%+v: sustained is not %t", latency, want)
+		}
+	}
+}
+
 func TestTheLongRunNeedsRetentionAndCompaction(t *testing.T) {
 	for v, want := range map[result.Verified]bool{{Expired: 1}: false, {Compacted: 1}: false, {Expired: 1, Compacted: 1}: true} {
 		if _, err := describeCleanup(&v); (err == nil) != want {

@@ -109,7 +109,7 @@ func (s *Shape) minDuration() time.Duration {
 	return s.WarmUp + s.Length
 }
 
-// A fixed rate is sustained if producers and consumers end at most this far behind it: the longer of a time in seconds, and a share
+// A fixed rate is sustained if producers and consumers are at most this far behind it: the longer of a time in seconds, and a share
 // of the measured time.
 const (
 	behindSecondsMax = 0.3
@@ -117,15 +117,17 @@ const (
 )
 
 // Sustained reports whether a run kept up with the shape's fixed rate, if it has one, and no record failed. Otherwise its latency
-// only describes the client's queue.
+// only describes the client's queue. The count of records shows a backlog that grows in the measured time, and the producers' median
+// latency one that the warm-up has left.
 func (s Shape) Sustained(r result.Result) bool {
 	if s.Rate == 0 {
 		return true
 	}
-	due := s.Rate * (r.Seconds - max(behindSecondsMax, behindShareMax*r.Seconds))
+	behind := max(behindSecondsMax, behindShareMax*r.Seconds)
+	due := s.Rate * (r.Seconds - behind)
 	copies := []int{1, s.Consumers} // by side
 	for i, side := range r.Sides {
-		if side.Failures() > 0 || float64(side.Records) < due*float64(copies[i]) {
+		if side.Failures() > 0 || float64(side.Records) < due*float64(copies[i]) || i == 0 && side.Latency.P50 > 1000*behind {
 			return false
 		}
 	}
