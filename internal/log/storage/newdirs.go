@@ -92,10 +92,8 @@ func (d *Disk) MakeDirs(dirs []NewDir) (err error) {
 	if err := volume.Sync(); err != nil {
 		return d.fail("sync directories of new partitions", err)
 	}
-	for _, rename := range finish {
-		if err := rename(); err != nil { // the names of the others may not be durable
-			return d.fail("make directories of new partitions", err)
-		}
+	if err := callEach(finish); err != nil { // the names of the others may not be durable
+		return d.fail("make directories of new partitions", err)
 	}
 	if err := volume.Sync(); err != nil {
 		return d.fail("sync directories of new partitions", err)
