@@ -23,11 +23,12 @@ const restartDelay = 300 * time.Millisecond
 
 // interruptible returns an operation in which the first command that changes something may be interrupted. That happens just
 // before the controller's nth write to its disk, since each step of a command begins or ends with one. With side=1 the nodes
-// are those of the cluster that clients use.
+// are those of the cluster that clients use. With after-fence=1 the writes count only while a topic is fenced: how many come
+// before that differs between runs.
 func interruptible(o *operation, sides ...int) *operation {
 	parameters := slices.Concat(o.parameters, []parameter{
 		oneOf("kill", 0, 0, 0, 0, killController, killNodes, killCommand, killEverything), oneOf("side", sides...),
-		oneOf("nth", 1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 13, 15, 17, 20, 23, 27, 32),
+		oneOf("nth", 1, 2, 3, 4, 5, 6, 7, 8, 9, 11, 13, 15, 17, 20, 23, 27, 32), oneOf("after-fence", 0, 0, 0, 0, 0, 1),
 	})
 	return row(o.name, o.share, o.weight, func(w *world, a arguments) bool {
 		w.mirror.interruption = nil
@@ -92,6 +93,9 @@ func (w *world) operate(changes bool, timeout time.Duration, run func(context.Co
 func (w *world) planKill(a arguments, at *site, controller *process) *plannedCrash {
 	plan := &plannedCrash{power: a["nth"]%3 == 0, seed: w.nextNumber()}
 	plan.left.Store(int64(a["nth"]))
+	if a["after-fence"] == 1 {
+		plan.counts = watchFences(slices.Concat(w.nodes, w.mirror.standby.nodes))
+	}
 	for _, n := range at.nodes {
 		if a["kill"] != killCommand && (a["kill"] != killController || n.process == controller) {
 			plan.victims = append(plan.victims, n.process)

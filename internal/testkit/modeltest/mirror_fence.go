@@ -11,11 +11,25 @@ import (
 
 // fencedTopics returns the names of the topics that have a fence in the cluster's metadata. No other operation limits the size
 // of batches.
-func (w *world) fencedTopics() []string {
-	image := w.image()
+func (w *world) fencedTopics() []string { return fencedIn(w.image()) }
+
+func fencedIn(image *meta.Image) []string {
 	return slices.DeleteFunc(topicNames(), func(name string) bool {
 		return image.Configs.Of(meta.Resource{Type: meta.TopicResource, Name: name})[fence.Setting] != fence.Value
 	})
+}
+
+// watchFences returns a function that reports whether one of the nodes that are ready now has a fenced topic. Any goroutine may call it.
+func watchFences(nodes []*node) func() bool {
+	var ready []*process
+	for _, n := range nodes {
+		if n.process.Ready() {
+			ready = append(ready, n.process)
+		}
+	}
+	return func() bool {
+		return slices.ContainsFunc(ready, func(p *process) bool { return len(fencedIn(p.Broker.Image())) > 0 })
+	}
 }
 
 // checkFencesShown checks that the mirror's status has each fence at its source, and a warning if the source should take writes.

@@ -74,7 +74,8 @@ type plannedCrash struct {
 	victims []*process
 	power   bool
 	seed    uint64
-	then    func() // may be nil
+	counts  func() bool // whether a write counts now; nil if all do
+	then    func()      // may be nil
 }
 
 // configure returns a node's configuration. Intervals are short, so that retention and compaction run within seconds of
@@ -208,7 +209,7 @@ func (p *process) beforeDiskOperation(op vfs.Op) error {
 
 // countDown counts a disk write, and crashes the victims if it is the last.
 func (c *plannedCrash) countDown() {
-	if left := c.left.Add(-1); left != 0 {
+	if c.counts != nil && !c.counts() || c.left.Add(-1) != 0 {
 		return
 	}
 	for _, victim := range c.victims {
