@@ -60,6 +60,12 @@ func (d *Disk) ReplayJournal(lost func() error) error {
 	return nil
 }
 
+// CheckJournal returns journal.ErrDamaged if ReplayJournal would set the journal aside. It changes nothing.
+func (d *Disk) CheckJournal() error {
+	_, err := d.readJournal()
+	return err
+}
+
 // readJournal reads the journal, and compares it with its checkpoint and the mark of a clean shutdown.
 func (d *Disk) readJournal() (*journal.Contents, error) {
 	contents, err := journal.Read(d.fs, d.dir)

@@ -46,6 +46,7 @@ const (
 	remedyForeign  = "These files are no replica of a chronik node. Leave them in place, and take the records from another copy."
 	remedyMetadata = "Leave the files in place, and restart the node. If other nodes hold the quorum, it copies the metadata from them. " +
 		"Otherwise it says what is left to do."
+	remedyJournal = "Put it back if you have it. Otherwise the next start reports a possible loss, and replicas catch up with their leaders."
 	remedyRestart = "Restart the node, which writes this file again. The records are not affected."
 	remedyRebuild = "Stop the node, delete this file and start the node. The records are not affected."
 	remedyTorn    = "A crash leaves such a torn write, and the next start truncates it. If the node has not crashed, check its disk."

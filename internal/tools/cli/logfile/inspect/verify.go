@@ -38,6 +38,7 @@ func Verify(ctx context.Context, targets []*Target, progress func(bytes int64)) 
 			v.add(checkFile(path)...)
 		}
 		v.add(missingPartitions(t.dir)...)
+		v.add(damagedJournal(t.dir)...)
 		for _, l := range t.Logs {
 			v.log(ctx, l)
 			if ctx.Err() != nil {

@@ -13,7 +13,9 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -124,6 +126,26 @@ func TestFindings(t *testing.T) {
 	f(9, "", func(d files) { aborted(d); listed(d) })
 	f(9, `damage .*txnindex: the abort at offset 5`, aborted)
 	f(9, `damage .*no such marker`, listed)
+}
+
+func TestALostJournalIsDamageAndARetiredOneIsNot(t *testing.T) {
+	for _, retired := range []bool{false, true} {
+		dir := intactFiles().write(t)
+		w := journal.NewWriter(vfs.OS(), dir)
+		t.Cleanup(w.Close)
+		require.NoError(t, w.Commit(journal.AppendWrite(nil, journal.Write{Log: "t-0", Segment: 6, Batches: batchAt(9, nil)})))
+		if found := damagedJournal(dir); len(found) > 0 {
+			t.Fatalf("of a whole journal: %+v", found)
+		}
+		if retired {
+			require.NoError(t, w.Rotate().Remove())
+		}
+		require.NoError(t, os.RemoveAll(filepath.Join(dir, journal.Dir)))
+		r := verify(t, dir, func(int64) {})
+		if lost := slices.ContainsFunc(r.Findings, func(f Finding) bool { return f.Remedy == remedyJournal }); lost == retired {
+			t.Errorf("retired %t: %+v", retired, r.Findings)
+		}
+	}
 }
 
 func TestEveryByteOfABatchIsChecked(t *testing.T) {
