@@ -84,8 +84,8 @@
 //
 // An append that goes to the journal (journal.go) is durable instead when its frame is synced, and all before it is durable.
 // It may then still be in the tail alone (tail.go). Crash, also of the process only: ReplayJournal writes it to its segment, before
-// Open. Truncation, Clean, Move, Close and soft deletion begin by
-// cancelling such writes, once their segments are synced; Delete ends with it.
+// Open. Truncation, Clean, Move, Close and soft deletion begin by cancelling such writes, once their segments are synced;
+// Delete ends with it.
 //
 // Roll (roll.go) syncs nothing: the sealed file and the new name are part of the next steps 2 and 3. Indexes and
 // snapshot are above the recovery point, so recovery does not trust them.
