@@ -80,6 +80,15 @@ func TestResultsOfSeveralRunsAreWritten(t *testing.T) {
 	}
 }
 
+func TestTheWarmUpShownIsThatOfColdNodes(t *testing.T) {
+	variant, cold := step(report.System{Name: "flushed", Role: report.Variant}, 10, 1), step(report.System{Name: "Kafka"}, 10, 1)
+	variant.WarmUps = []warmup.Curve{{Points: []warmup.Point{{Seconds: 10, Rate: 5}}}}
+	cold.WarmUps = variant.WarmUps
+	if got := warmUpTable([]saved.Measurement{variant, cold}); !strings.Contains(got, "Kafka, at 10") {
+		t.Error(got)
+	}
+}
+
 func TestMixedResultsAreRefused(t *testing.T) {
 	for want, change := range map[string]func(*saved.Measurement){
 		"commit b":           func(m *saved.Measurement) { m.System.Version = "commit b" },

@@ -114,9 +114,10 @@ func warmUpSummary(system string, found []saved.Measurement) string {
 // curveColumnsMax is how many rounds of a warm-up are shown.
 const curveColumnsMax = 10
 
-// warmUpTable returns the curve of the first warm-up, with evenly spaced rounds from its first to its last.
+// warmUpTable returns the curve of the first warm-up, with evenly spaced rounds from its first to its last. A variant runs
+// on nodes that are warm already.
 func warmUpTable(all []saved.Measurement) string {
-	i := slices.IndexFunc(all, func(m saved.Measurement) bool { return len(m.WarmUps) > 0 })
+	i := slices.IndexFunc(all, func(m saved.Measurement) bool { return len(m.WarmUps) > 0 && m.System.Role != report.Variant })
 	if i < 0 {
 		return ""
 	}
