@@ -89,15 +89,42 @@ func TestSeeds(t *testing.T) {
 		}
 	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted && !*disks && !*staged && !*sided && !*harmless:
 		for _, o := range allOperations() {
-			if found.effective[o.name] == 0 {
-				t.Errorf("%s has never had an effect", o.name)
-			}
+			awaitEffect(t, found, o.name, *from+count)
 		}
 		if found.situations[replayRestores] == 0 || found.situations[journalRecycled] == 0 {
 			t.Error("the seeds do not exercise the journal")
 		}
 		if found.situations[readFromStore] == 0 || found.situations[restoreWithTail] == 0 {
 			t.Error("the seeds do not exercise the object store")
+		}
+	}
+}
+
+// The search for a rare operation's effect looks at searchedSeedsMax seeds, and runs extraRunsMax of them.
+const (
+	searchedSeedsMax = 20_000
+	extraRunsMax     = 50
+)
+
+// awaitEffect fails unless an operation has an effect in some seed. A few hundred seeds may lack a rare one by chance, so it goes on
+// with those seeds from first on that have the operation.
+func awaitEffect(t *testing.T, found *tally, name string, first uint64) {
+	var w worker
+	defer w.close()
+	runs := 0
+	for seed := first; found.effective[name] == 0; seed++ {
+		if runs == extraRunsMax || seed == first+searchedSeedsMax {
+			t.Errorf("%s has never had an effect, not even in %d more seeds that have it", name, runs)
+			return
+		}
+		s := Generate(seed)
+		if !s.has(name) {
+			continue
+		}
+		runs++
+		t.Logf("%s has had no effect yet: running seed %d", name, seed)
+		for _, f := range found.add(seed, w.run(s)) {
+			t.Errorf("seed %d: %s", seed, f)
 		}
 	}
 }
