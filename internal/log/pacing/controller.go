@@ -26,8 +26,8 @@ const (
 const (
 	// windowLength is how often the rate is adjusted.
 	windowLength = 50 * time.Millisecond
-	// tolerance is how many times as long as the baseline commits may wait. The producers' p99 rises by more than their mean wait.
-	tolerance = 1.5
+	// tolerance is how many times as long as the baseline commits may wait.
+	tolerance = 2
 	// stepUpMax and stepDownMax bound the factor by which one window changes the rate. The rate falls faster than it rises,
 	// because latency rises abruptly at a disk's limit, and few windows should be spent beyond it.
 	stepUpMax, stepDownMax = 1.1, 0.7
