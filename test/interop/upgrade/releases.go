@@ -71,6 +71,12 @@ func earlierReleases() []release {
 			raiseCode: kerr.InvalidUpdateVersion, raiseText: "The controller knows metadata.version 29 (4.2-IV1) to 33 (4.4-IV2).",
 			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 33 (4.4-IV2): start release later than this one or later",
 		},
+		{
+			release: "0.6", goesBack: true, tag: "v0.6.0", commit: "e9f7a504556ee75fb1e9113fbd7a8e39660dce9f",
+			level: "34", levelName: "4.5-IV0",
+			raiseCode: kerr.InvalidUpdateVersion, raiseText: "The controller knows metadata.version 29 (4.2-IV1) to 34 (4.5-IV0).",
+			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 34 (4.5-IV0): start release later than this one or later",
+		},
 	}
 }
 
