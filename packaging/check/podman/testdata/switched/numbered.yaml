@@ -1,6 +1,6 @@
 # Three brokers that found each other through ZooKeeper. The first starts last but one, and the third once that is healthy.
 x-node: &node
-  image: chronik:0.6.0
+  image: chronik:0.7.0
   healthcheck:
     test: [CMD, kafka-broker-api-versions, --bootstrap-server, "localhost:19092"]
 x-settings: &settings
@@ -22,7 +22,7 @@ services:
       kafka1: {condition: service_healthy}
     environment: {<<: *settings, KAFKA_BROKER_ID: 3, KAFKA_ADVERTISED_LISTENERS: "INNER://kafka3:19092,OUTER://127.0.0.1:9094"}
   verify:
-    image: chronik:0.6.0
+    image: chronik:0.7.0
     command:
       - bash
       - -exc
