@@ -1,0 +1,53 @@
+// Package libraries lists the client libraries of the client matrix, and installs their programs from test/clients/matrix.
+// It has no state and no goroutines.
+package libraries
+
+import (
+	"context"
+	"fmt"
+
+	"github.com/chronik/chronik/test/interop/harness/toolchain"
+)
+
+// Library is one release of a client library, and says which options its program supports.
+type Library struct {
+	Name, Version    string
+	Racks            bool // rack=
+	Transactions     bool // transactional=, transaction.timeout.ms= and isolation=
+	Idempotence      bool // idempotent=
+	ConsumerProtocol bool // protocol=consumer (KIP-848)
+
+	install installer
+}
+
+// Program says how to start a library's program. The arguments are appended to Argv, and Env is added to the caller's
+// environment.
+type Program struct{ Argv, Env []string }
+
+type installer func(context.Context, *toolchain.Tools, Library) (Program, error)
+
+// All returns the libraries, each with its newest release first. That one is the release that the other suites use.
+func All() []Library {
+	return []Library{
+		{Name: "franz-go", Version: "1.22.5", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
+			install: golang("franz")},
+		{Name: "franz-go", Version: "1.18.0", Racks: true, Transactions: true, Idempotence: true, install: olderGolang("franz")},
+		{Name: "sarama", Version: "1.62.0", Racks: true, Transactions: true, Idempotence: true, install: golang("sarama")},
+		{Name: "sarama", Version: "1.45.2", Racks: true, Transactions: true, Idempotence: true, install: olderGolang("sarama")},
+		{Name: "kafka-go", Version: "0.4.51", install: golang("kafkago")},
+		{Name: "kafka-go", Version: "0.4.47", install: olderGolang("kafkago")},
+	}
+}
+
+// ID returns a name such as "sarama-1.45.2", which is valid in the names of topics and groups.
+func (l Library) ID() string { return l.Name + "-" + l.Version }
+
+// Install builds or installs the library's program below the tools' cache, which is cheap if that was done before. Like all
+// installers, it must not run concurrently with another one on the same tools.
+func (l Library) Install(ctx context.Context, tools *toolchain.Tools) (Program, error) {
+	program, err := l.install(ctx, tools, l)
+	if err != nil {
+		return Program{}, fmt.Errorf("install %s: %w", l.ID(), err)
+	}
+	return program, nil
+}
