@@ -166,12 +166,16 @@ func LookupListener(name string) (*Definition, bool) {
 
 // CutListener splits a per-listener name into the setting and its owner, which is "listener" or "listener.mechanism".
 func CutListener(name string) (owner string, d *Definition, ok bool) {
+	return cutListener(brokerTable, name)
+}
+
+func cutListener(table []Definition, name string) (owner string, d *Definition, ok bool) {
 	rest, ok := strings.CutPrefix(name, listenerPrefix)
 	for i := 1; ok && i < len(rest); i++ {
 		if rest[i] != '.' {
 			continue
 		}
-		if d, found := LookupBroker(rest[i+1:]); found && d.PerListener {
+		if d, found := find(table, rest[i+1:]); found && d.PerListener {
 			return rest[:i], d, true
 		}
 	}

@@ -36,7 +36,12 @@ func (l Layers) listenerSettings() (all []Effective) {
 	seen := make(map[string]bool)
 	for _, layer := range [...]map[string]string{l.Broker, l.BrokerDefault, l.Static} {
 		for name := range layer {
-			if e, ok := l.listenerSetting(name); ok && !seen[name] {
+			e, ok := l.listenerSetting(name)
+			if d, noEffect := LookupNoEffect(name); noEffect && strings.HasPrefix(name, listenerPrefix) {
+				e = l.noEffectSetting(d)
+				ok = !e.IsNull
+			}
+			if ok && !seen[name] {
 				all, seen[name] = append(all, e), true
 			}
 		}

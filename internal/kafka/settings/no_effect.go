@@ -7,16 +7,19 @@ import (
 )
 
 // noEffectTable holds broker settings that Kafka can alter at run time and that have no effect in chronik, sorted by
-// name. They are stored and shown. Settings that would add protection or enable an unsupported feature do not belong
-// here: they are rejected.
+// name. They are stored and shown. Settings that would add protection, such as ssl.provider, do not belong here: they
+// are rejected. A new row needs no new metadata.version, since release 0.6 ignores stored names that it lacks (ADR 16).
 var noEffectTable = inScope(BrokerScope, []Definition{
 	{Name: "background.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "10", rule: atLeast(1),
 		Doc: noEffectDoc(byScheduler)},
 	{Name: "follower.fetch.last.tiered.offset.enable", Type: Boolean, Update: ClusterWide, Since: 31, Default: "false",
 		Doc: noEffectDoc(fromLocalStart)},
+	{Name: "group.consumer.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Since: 34, Default: "true", Doc: noEffectDoc(noOffload)},
 	{Name: "group.coordinator.cached.buffer.max.bytes", Type: Int, Update: ClusterWide, Since: 31, Default: "1048588",
 		rule: atLeast(524288),
 		Doc:  noEffectDoc(noBuffers)},
+	{Name: "group.share.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Since: 34, Default: "true", Doc: noEffectDoc(noOffload)},
+	{Name: "group.streams.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Since: 34, Default: "true", Doc: noEffectDoc(noOffload)},
 	{Name: "log.cleaner.io.buffer.load.factor", Type: Double, Update: ClusterWide, Since: 31, Default: "0.9", rule: atLeast(0),
 		Doc: noEffectDoc(noBuffers)},
 	{Name: "log.cleaner.io.buffer.size", Type: Int, Update: ClusterWide, Since: 31, Default: "524288", rule: atLeast(0),
@@ -26,9 +29,11 @@ var noEffectTable = inScope(BrokerScope, []Definition{
 		Doc: noEffectDoc("compaction is not throttled")},
 	{Name: "log.cleaner.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "1", rule: atLeast(0),
 		Doc: noEffectDoc(byScheduler)},
+	{Name: "metric.reporters", Type: List, Update: ClusterWide, Since: 34, Default: "org.apache.kafka.common.metrics.JmxReporter",
+		Doc: noEffectDoc(noJMX)},
 	{Name: "num.io.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "8", rule: atLeast(1),
 		Doc: noEffectDoc(byScheduler)},
-	{Name: "num.network.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "3", rule: atLeast(1),
+	{Name: "num.network.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "3", rule: atLeast(1), PerListener: true,
 		Doc: noEffectDoc(byScheduler)},
 	{Name: "num.recovery.threads.per.data.dir", Type: Int, Update: ClusterWide, Since: 31, Default: "2", rule: atLeast(1),
 		Doc: noEffectDoc(byScheduler)},
@@ -41,9 +46,23 @@ var noEffectTable = inScope(BrokerScope, []Definition{
 		Doc: noEffectDoc(ownTiering)},
 	{Name: "remote.log.manager.follower.thread.pool.size", Type: Int, Update: ClusterWide, Since: 31, Default: "2", rule: atLeast(1),
 		Doc: noEffectDoc(ownTiering)},
+	ofListeners("sasl.kerberos.kinit.cmd", String, "/usr/bin/kinit", rule{}, noTicket),
+	ofListeners("sasl.kerberos.min.time.before.relogin", Long, "60000", rule{}, noTicket),
+	ofListeners("sasl.kerberos.ticket.renew.jitter", Double, "0.05", rule{}, noTicket),
+	ofListeners("sasl.kerberos.ticket.renew.window.factor", Double, "0.8", rule{}, noTicket),
+	ofListeners("sasl.login.refresh.buffer.seconds", Short, "300", rule{}, noLogin),
+	ofListeners("sasl.login.refresh.min.period.seconds", Short, "60", rule{}, noLogin),
+	ofListeners("sasl.login.refresh.window.factor", Double, "0.8", rule{}, noLogin),
+	ofListeners("sasl.login.refresh.window.jitter", Double, "0.05", rule{}, noLogin),
+	ofListeners("sasl.mechanism.inter.broker.protocol", String, "GSSAPI", rule{}, noLogin),
 	{Name: "share.coordinator.cached.buffer.max.bytes", Type: Int, Update: ClusterWide, Since: 31, Default: "1048588",
 		rule: atLeast(524288),
 		Doc:  noEffectDoc(noBuffers)},
+	ofListeners("ssl.endpoint.identification.algorithm", String, "https", rule{}, noConnections),
+	ofListeners("ssl.keymanager.algorithm", String, "SunX509", rule{}, ownTLS),
+	ofListeners("ssl.protocol", String, "TLSv1.3", rule{}, ownTLS),
+	ofListeners("ssl.secure.random.implementation", String, "", rule{}, ownTLS),
+	ofListeners("ssl.trustmanager.algorithm", String, "PKIX", oneOf("PKIX", "SunX509"), ownTLS), // others decide whom to trust
 })
 
 // Reasons that several settings share.
@@ -53,18 +72,39 @@ const (
 	noPlugins      = "tiered storage is built in, and remote.storage.url turns it on"
 	fromLocalStart = "a new replica copies what its leader has on disk"
 	noBuffers      = "chronik has no such buffer"
+	noJMX          = "there is no JMX; metrics are in Prometheus format"
+	noTicket       = "a node checks Kerberos tickets with its keytab, and needs no ticket of its own"
+	noLogin        = "chronik's nodes authenticate each other by certificates, and never act as SASL clients"
+	noConnections  = "chronik's nodes do not connect to listeners"
+	ownTLS         = "chronik uses Go's TLS, not Java's"
 )
 
 func noEffectDoc(reason string) string { return "Does nothing here: " + reason + "." }
 
-// lookupNoEffect finds a broker setting that can be altered at run time but has no effect.
-func lookupNoEffect(name string) (*Definition, bool) { return find(noEffectTable, name) }
+// ofListeners defines a setting of Kafka's TLS or SASL that has no effect. An empty value stands for no default.
+func ofListeners(name string, t Type, value string, r rule, reason string) Definition {
+	return Definition{
+		Name: name, Type: t, Update: PerBroker, PerListener: true, Since: 34, Default: value, Null: value == "", rule: r, Doc: noEffectDoc(reason),
+	}
+}
+
+// LookupNoEffect finds a broker setting that can be altered at run time but has no effect, also one of a single listener.
+// The result's Name is the full name.
+func LookupNoEffect(name string) (*Definition, bool) {
+	_, of, ok := cutListener(noEffectTable, name)
+	if !ok {
+		return find(noEffectTable, name)
+	}
+	d := *of
+	d.Name, d.Since = name, 34
+	return &d, true
+}
 
 // ValidateAltered checks a broker's dynamic settings, including those without effect.
 func ValidateAltered(values map[string]string) error {
 	served := make(map[string]string, len(values))
 	for _, name := range slices.Sorted(maps.Keys(values)) {
-		d, noEffect := lookupNoEffect(name)
+		d, noEffect := LookupNoEffect(name)
 		if !noEffect {
 			served[name] = values[name]
 			continue
@@ -89,12 +129,17 @@ func (l Layers) AllBrokerSettings() []Effective {
 	return all
 }
 
+// noEffectSetting resolves a setting without effect. The synonyms of a listener's include the setting without the prefix.
 func (l Layers) noEffectSetting(d *Definition) Effective {
-	// A static value is not shown: package config lists it as ignored.
-	l.Static = nil
-	synonyms := append(l.appendBrokerSynonyms(nil, []string{d.Name}), Synonym{d.Name, d.Default, FromDefault})
-	for i := range synonyms {
-		synonyms[i].Value = d.Normalize(synonyms[i].Value)
+	l.Static = nil // a static value is not shown: package config lists it as ignored
+	if _, general, ok := cutListener(noEffectTable, d.Name); ok {
+		e := l.brokerSetting(d)
+		e.Synonyms = append(e.Synonyms, l.noEffectSetting(general).Synonyms...)
+		return e
 	}
+	if d.Null {
+		return l.brokerSetting(d)
+	}
+	synonyms := append(l.appendBrokerSynonyms(nil, []string{d.Name}), Synonym{d.Name, d.Default, FromDefault})
 	return Effective{Definition: d, Value: synonyms[0].Value, Source: synonyms[0].Source, Synonyms: synonyms}
 }

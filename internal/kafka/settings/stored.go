@@ -34,7 +34,7 @@ func (s Scope) Lookup(name string) (*Definition, bool) {
 	if d, ok := LookupListener(name); ok {
 		return d, true
 	}
-	return lookupNoEffect(name)
+	return LookupNoEffect(name)
 }
 
 // ValidateStored checks settings of the scope that are to be stored in the metadata.

@@ -15,8 +15,8 @@ type reasonGroup struct {
 var unusedPrefixes = [...]struct{ prefix, reason string }{
 	{listenerPrefix, "only TLS, client authentication and connection limits can be set per listener"},
 	{"config.providers.", "only the providers that config.providers lists at startup are used"},
-	{"metrics.context.", "there is no JMX; metrics are in Prometheus format"},
-	{"metrics.jmx.", "there is no JMX; metrics are in Prometheus format"},
+	{"metrics.context.", noJMX},
+	{"metrics.jmx.", noJMX},
 	{"rsm.config.", noPlugins},
 	{"rlmm.config.", noPlugins},
 }

@@ -2,18 +2,16 @@ package settings
 
 // unusedTable holds the broker settings of Kafka 4.4 that have no effect in chronik, with the reason.
 var unusedTable = []reasonGroup{
-	{"chronik uses Go's TLS, not Java's", []string{
+	{ownTLS, []string{
 		"security.providers", "ssl.engine.factory.class", "ssl.keymanager.algorithm", "ssl.protocol", "ssl.provider",
 		"ssl.secure.random.implementation", "ssl.trustmanager.algorithm",
 	}},
-	{"chronik's nodes do not connect to listeners", []string{
-		"ssl.endpoint.identification.algorithm",
-	}},
-	{"a node checks Kerberos tickets with its keytab, and needs no ticket of its own", []string{
+	{noConnections, []string{"ssl.endpoint.identification.algorithm"}},
+	{noTicket, []string{
 		"sasl.kerberos.kinit.cmd", "sasl.kerberos.min.time.before.relogin", "sasl.kerberos.ticket.renew.jitter",
 		"sasl.kerberos.ticket.renew.window.factor",
 	}},
-	{"chronik's nodes authenticate each other by certificates, and never act as SASL clients", []string{
+	{noLogin, []string{
 		"sasl.client.callback.handler.class", "sasl.login.callback.handler.class", "sasl.login.class",
 		"sasl.login.connect.timeout.ms", "sasl.login.read.timeout.ms", "sasl.login.refresh.buffer.seconds",
 		"sasl.login.refresh.min.period.seconds", "sasl.login.refresh.window.factor", "sasl.login.refresh.window.jitter",
@@ -119,7 +117,7 @@ var unusedTable = []reasonGroup{
 		"alter.config.policy.class.name", "client.quota.callback.class", "create.topic.policy.class.name",
 		"group.share.dlq.manager.class.name", "group.share.persister.class.name", "group.streams.topology.description.plugin.class",
 	}},
-	{"there is no JMX; metrics are in Prometheus format", []string{
+	{noJMX, []string{
 		"kafka.metrics.polling.interval.secs", "kafka.metrics.reporters", "metric.reporters", "metrics.num.samples",
 		"metrics.recording.level", "metrics.sample.window.ms",
 	}},

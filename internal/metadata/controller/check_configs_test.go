@@ -69,7 +69,7 @@ func (c *cluster) accepts(t *testing.T, d *settings.Definition) bool {
 	_, resources := resourcesOf(d.Scope)
 	if d.Update == settings.PerBroker {
 		resources = resources[1:]
-		d, _ = settings.LookupListener(settings.ListenerName("a", d.Name))
+		d, _ = settings.BrokerScope.Lookup(settings.ListenerName("a", d.Name))
 	}
 	if d.Name == settings.PreferredLeaderRacks { // not for a single broker
 		resources = resources[:1]
@@ -124,7 +124,7 @@ func (c *cluster) storable(t *testing.T) (lines []string) {
 	return lines
 }
 
-// Goal: until the version is raised, nothing is stored that the release of that version does not know.
+// Goal: until the version is raised, nothing is stored that the release of that version would have to know.
 func TestAVersionTakesTheSettingsOfItsRelease(t *testing.T) {
 	for v := meta.Oldest; v <= meta.Newest; v++ {
 		if strings.HasPrefix(release.Version, v.Since()+".0") {
@@ -137,7 +137,9 @@ func TestAVersionTakesTheSettingsOfItsRelease(t *testing.T) {
 		}
 		want := strings.Split(strings.TrimSpace(string(file)), "\n")[1:]
 		for _, line := range got {
-			if !slices.Contains(want, line) {
+			// From 0.6 on, a release does with a name that it lacks what is right for such a setting. The upgrade suite shows that.
+			_, noEffect := settings.LookupNoEffect(strings.Fields(line)[1])
+			if !slices.Contains(want, line) && (!noEffect || v < meta.Version6) {
 				t.Errorf("%s lacks %q: a new setting needs a Since that is not released, and new values an earlier rule", path, line)
 			}
 		}

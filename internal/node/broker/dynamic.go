@@ -32,6 +32,8 @@ type dynamic struct {
 
 	mu    sync.Mutex // held while files are read
 	parts []*part
+	// ignored has the stored settings without effect that the node has warned of.
+	ignored config.Dynamic
 }
 
 // part is a piece of the node whose settings change together.
@@ -105,6 +107,7 @@ func (d *dynamic) Refresh(names []string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	all := d.stored(d.image())
+	d.warnOfIgnoredLocked(all)
 	var problems []string
 	for _, p := range d.parts {
 		if own := p.of(all); p.problem != "" || !maps.Equal(own, p.applied) || p.readsAny(names) {
@@ -115,6 +118,20 @@ func (d *dynamic) Refresh(names []string) {
 		}
 	}
 	d.problems.Store(&problems)
+}
+
+// warnOfIgnoredLocked logs each setting without effect that is new or has a new value.
+func (d *dynamic) warnOfIgnoredLocked(all config.Dynamic) {
+	ignored := make(config.Dynamic)
+	for _, name := range slices.Sorted(maps.Keys(all)) {
+		if setting, ok := settings.LookupNoEffect(name); ok {
+			ignored[name] = all[name]
+			if value, warned := d.ignored[name]; !warned || value != all[name] {
+				d.logger.Warn("A dynamic setting has no effect", "setting", name, "reason", setting.Doc)
+			}
+		}
+	}
+	d.ignored = ignored
 }
 
 func (d *dynamic) applyLocked(p *part, own config.Dynamic) {

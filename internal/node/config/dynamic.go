@@ -63,7 +63,8 @@ func (d Dynamic) OfCleaner() Dynamic {
 func (d Dynamic) ofListener(listener, family string) Dynamic {
 	return d.where(func(name string) bool {
 		owner, setting := splitName(name)
-		return strings.HasPrefix(setting, family) && settings.IsPerBroker(name) && (owner == "" || isOwner(owner, listener))
+		_, noEffect := settings.LookupNoEffect(name)
+		return strings.HasPrefix(setting, family) && settings.IsPerBroker(name) && !noEffect && (owner == "" || isOwner(owner, listener))
 	})
 }
 
@@ -83,6 +84,9 @@ func isOwner(owner, listener string) bool {
 
 // CheckDynamic refuses a per-broker value that no listener of this node could ever use.
 func (c *Config) CheckDynamic(name, text string) error {
+	if _, noEffect := settings.LookupNoEffect(name); noEffect {
+		return nil
+	}
 	owner, setting := splitName(name)
 	if meant := intendedName(name, c.Listeners); meant != name {
 		return fmt.Errorf("%s would do nothing; write %s", name, meant)

@@ -245,3 +245,36 @@ func TestCleanerBackoffChangesAtRunTime(t *testing.T) {
 		return consumeAll(t, b, "t", 1)[0] != "0"
 	})
 }
+
+// librdkafka's own tests alter this setting on a broker without SASL, with both APIs.
+func TestHarmlessSettingsAreAcceptedWithAWarning(t *testing.T) {
+	t.Parallel()
+	const name, ofListener = "sasl.kerberos.min.time.before.relogin", "listener.name.ssl.ssl.protocol"
+	var logs logtest.Buffer
+	s := tlsBroker{authority: certtest.NewAuthority(t, "ca"), dir: t.TempDir()}
+	pair := s.authority.Issue(t, pkix.Name{CommonName: "node"})
+	s.Broker = start(t, t.TempDir(), logs.Logger(slog.LevelWarn), "listeners=SSL://127.0.0.1:0",
+		"ssl.keystore.location="+certtest.Write(t, s.dir, "node.pem", pair.Certificate, pair.Key))
+	c := s.Client(kgo.DialTLSConfig(s.client(t, nil)))
+
+	replaced, err := kadm.NewClient(c).AlterBrokerConfigsState(Context(t), []kadm.AlterConfig{{Name: name, Value: new("58000")}}, 1)
+	must(t, err)
+	must(t, replaced[0].Err)
+	must(t, alterNode(t, c, "1", false, name+"=58000", ofListener+"=TLSv1.2", "listener.name.ssl.ssl.enabled.protocols=TLSv1.3"))
+	must(t, alterNode(t, c, "", false, "metric.reporters=com.example.Reporter"))
+	refusedWith(t, alterNode(t, c, "1", false, name+"=soon"), "not a whole number")
+	refusedWith(t, alterNode(t, c, "", false, name+"=1"), "broker id must be specified")
+	refusedWith(t, alterNode(t, c, "1", false, "ssl.provider=BCJSSE"), "not served")
+
+	described, err := kadm.NewClient(c).DescribeBrokerConfigs(Context(t), 1)
+	must(t, err)
+	for setting, want := range map[string]string{name: "58000", ofListener: "TLSv1.2", "metric.reporters": "com.example.Reporter"} {
+		if !slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == setting && c.MaybeValue() == want }) {
+			t.Errorf("%s is not described as %s", setting, want)
+		}
+		if n := logs.Count("setting=" + setting + " "); n != 1 {
+			t.Errorf("%d warnings of %s:\n%s", n, setting, logs.String())
+		}
+	}
+	s.presents(t, pair)
+}

@@ -153,9 +153,9 @@ func TestSettingsWithoutUseAreTaken(t *testing.T) {
 	if *c.Value != "16" || c.ReadOnly || !strings.HasPrefix(*c.Documentation, "Does nothing here") {
 		t.Errorf("%s, read-only %t: %s", *c.Value, c.ReadOnly, *c.Documentation)
 	}
-	class := "com.example.Reporter"
+	class := "com.example.Factory"
 	got, err = kadm.NewClient(b.Client()).AlterBrokerConfigs(ctx,
-		[]kadm.AlterConfig{{Name: "metric.reporters", Value: &class}}, 1)
+		[]kadm.AlterConfig{{Name: "ssl.engine.factory.class", Value: &class}}, 1)
 	if err != nil || got[0].Err == nil {
 		t.Errorf("a class that is never run: %v %+v", err, got)
 	}

@@ -126,7 +126,9 @@ func upgradeFrom(s *harness.Suite, from release, server string) {
 			u.completes()
 		}
 		if from.hasLevelNow() {
+			own.Check("settings without effect are stored, which the release may lack", u.storesHarmless)
 			own.Check("roll back, node by node", u.rollsBack)
+			own.Check("the release alters other settings beside them, and removes them", u.removesHarmless)
 		} else {
 			own.Check("features downgrade is refused, safe and unsafe", u.refusesToLower)
 			own.Check("a node of the release before is refused", u.refusesOld)
