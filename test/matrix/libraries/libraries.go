@@ -28,7 +28,15 @@ type installer func(context.Context, *toolchain.Tools, Library) (Program, error)
 
 // All returns the libraries, each with its newest release first. That one is the release that the other suites use.
 func All() []Library {
+	const confluent, kafkaPython, aiokafka = "confluent_program.py", "kafka_python_program.py", "aiokafka_program.py"
 	return []Library{
+		{Name: "java", Version: "4.4.0", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true, install: java},
+		{Name: "java", Version: toolchain.Kafka39, Racks: true, Transactions: true, Idempotence: true, install: olderJava},
+		{Name: "librdkafka", Version: "2.16.1", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
+			install: python(newestPython, confluent)},
+		{Name: "librdkafka", Version: "2.12.2", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
+			install: python(librdkafka212, confluent)},
+		{Name: "librdkafka", Version: "2.6.1", Racks: true, Transactions: true, Idempotence: true, install: python(olderPython, confluent)},
 		{Name: "franz-go", Version: "1.22.5", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
 			install: golang("franz")},
 		{Name: "franz-go", Version: "1.18.0", Racks: true, Transactions: true, Idempotence: true, install: olderGolang("franz")},
@@ -36,6 +44,11 @@ func All() []Library {
 		{Name: "sarama", Version: "1.45.2", Racks: true, Transactions: true, Idempotence: true, install: olderGolang("sarama")},
 		{Name: "kafka-go", Version: "0.4.51", install: golang("kafkago")},
 		{Name: "kafka-go", Version: "0.4.47", install: olderGolang("kafkago")},
+		{Name: "kafkajs", Version: "2.2.4", Racks: true, Transactions: true, Idempotence: true, install: kafkaJS},
+		{Name: "kafka-python", Version: "3.0.12", Racks: true, Transactions: true, Idempotence: true, install: python(newestPython, kafkaPython)},
+		{Name: "kafka-python", Version: "2.0.6", install: python(olderPython, kafkaPython)},
+		{Name: "aiokafka", Version: "0.14.0", Racks: true, Transactions: true, Idempotence: true, install: python(newestPython, aiokafka)},
+		{Name: "aiokafka", Version: "0.12.0", Transactions: true, Idempotence: true, install: python(olderPython, aiokafka)},
 	}
 }
 
