@@ -17,11 +17,8 @@ func CodeOf(err error) *kerr.Error {
 		return kerr.NotCoordinator
 	case errors.Is(err, ErrLoading):
 		return kerr.CoordinatorLoadInProgress
-	case errors.Is(err, ErrTooLarge):
-		// Kafka returns UNKNOWN_SERVER_ERROR here; this error says what to change.
-		return kerr.MessageTooLarge
-	case errors.Is(err, ErrFull):
-		return kerr.PolicyViolation
+	case errors.Is(err, ErrTooLarge), errors.Is(err, ErrFull):
+		return kerr.UnknownServerError // as from Kafka, if it cannot store a request's records; the node logs why
 	case errors.Is(err, ErrProducerFenced):
 		return kerr.InvalidProducerEpoch
 	}

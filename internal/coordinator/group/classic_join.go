@@ -7,7 +7,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/history"
 )
 
@@ -53,7 +52,7 @@ func (s *Groups) Join(now time.Time, w *waiter, j Join) outcome {
 	out.Records = append(out.Records, groupRecord(g.classic))
 	out.Failed = func(err error) outcome {
 		s.dropClassic(g)
-		return answer(w, joinError(r, "", coordinator.CodeOf(err)))
+		return answer(w, joinError(r, "", memberCodeOf(err)))
 	}
 	return out
 }
@@ -67,11 +66,11 @@ func (s *Groups) checkJoin(r *kmsg.JoinGroupRequest) *kerr.Error {
 	case session < s.config.SessionTimeoutMin || session > s.config.SessionTimeoutMax:
 		return kerr.InvalidSessionTimeout
 	case len(text(r.InstanceID)) > stringBytesMax || len(r.ProtocolType) > stringBytesMax:
-		return kerr.InvalidRequest
+		return kerr.UnknownServerError // Kafka's JoinGroup has no INVALID_REQUEST
 	}
 	for _, p := range r.Protocols {
 		if len(p.Name) > stringBytesMax {
-			return kerr.InvalidRequest
+			return kerr.UnknownServerError
 		}
 	}
 	return nil
@@ -86,7 +85,7 @@ func (s *Groups) joinGroup(now time.Time, c *classicGroup, w *waiter, j Join) ou
 	case !s.hasRoom(c, r, protocols):
 		return answer(w, joinError(r, "", kerr.GroupMaxSizeReached))
 	case !s.hasMemory(c, j, protocols):
-		return answer(w, joinError(r, r.MemberID, coordinator.CodeOf(coordinator.ErrFull)))
+		return answer(w, joinError(r, r.MemberID, kerr.GroupMaxSizeReached))
 	case !c.supports(r.ProtocolType, protocols):
 		return answer(w, joinError(r, r.MemberID, kerr.InconsistentGroupProtocol))
 	case r.MemberID != "":
@@ -179,7 +178,7 @@ func (s *Groups) rejoin(now time.Time, c *classicGroup, w *waiter, j Join, proto
 	r := j.Request
 	if _, ok := c.pending[r.MemberID]; ok {
 		if text(r.InstanceID) != "" { // ids are handed out to dynamic members only
-			return answer(w, joinError(r, r.MemberID, kerr.InvalidRequest))
+			return answer(w, joinError(r, r.MemberID, kerr.UnknownServerError))
 		}
 		return s.addClassicMember(now, c, r.MemberID, w, j, protocols)
 	}

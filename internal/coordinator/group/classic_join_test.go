@@ -34,7 +34,7 @@ func TestJoinRefusals(t *testing.T) {
 	f(kerr.UnknownMemberID, func(r *kmsg.JoinGroupRequest) { r.MemberID = "ghost" })
 	f(kerr.InconsistentGroupProtocol, func(r *kmsg.JoinGroupRequest) { r.ProtocolType = "" })
 	f(kerr.InconsistentGroupProtocol, func(r *kmsg.JoinGroupRequest) { r.Protocols = nil })
-	f(kerr.InvalidRequest, func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Name = strings.Repeat("p", 1<<15) })
+	f(kerr.UnknownServerError, func(r *kmsg.JoinGroupRequest) { r.Protocols[0].Name = strings.Repeat("p", 1<<15) })
 	f(kerr.MemberIDRequired, func(*kmsg.JoinGroupRequest) {})
 }
 
@@ -83,7 +83,7 @@ func TestPendingMemberHoldsUpTheRebalance(t *testing.T) {
 func TestPendingMemberIsNotStatic(t *testing.T) {
 	d := newDriver(t)
 	id := d.join(joinRequest(9, "", "", "x")).Get().MemberID
-	wantCode(t, d.join(joinRequest(9, id, "i", "x")).Get().ErrorCode, kerr.InvalidRequest)
+	wantCode(t, d.join(joinRequest(9, id, "i", "x")).Get().ErrorCode, kerr.UnknownServerError)
 }
 
 func TestFirstRebalanceWaitsForMore(t *testing.T) {

@@ -163,7 +163,7 @@ func TestAssignmentThatIsNotWritten(t *testing.T) {
 	}
 	f(coordinator.ErrUnavailable, kerr.CoordinatorNotAvailable)
 	f(coordinator.ErrNotLeader, kerr.NotCoordinator)
-	f(coordinator.ErrTooLarge, kerr.MessageTooLarge)
+	f(coordinator.ErrTooLarge, kerr.UnknownServerError)
 }
 
 func TestHeartbeatRefusals(t *testing.T) {

@@ -74,7 +74,7 @@ func (s *Groups) resumeStatic(now time.Time, c *classicGroup, m *classicMember, 
 		m.rebalanceTimeout, m.sessionTimeout = was.before.rebalanceTimeout, was.before.sessionTimeout
 		c.count(m, +1)
 		s.renewSession(now, c, m)
-		return outcome{Answers: was.fenced}.Join(answer(w, joinError(r, "", coordinator.CodeOf(err))))
+		return outcome{Answers: was.fenced}.Join(answer(w, joinError(r, "", memberCodeOf(err))))
 	}
 	c.subscribe()
 	s.maybeEndRebalance(now, c.id)

@@ -8,8 +8,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"github.com/chronik/chronik/internal/coordinator"
 )
 
 // ConsumerHeartbeat is a ConsumerGroupHeartbeat request with the inputs that a pure state machine cannot produce.
@@ -79,7 +77,7 @@ func (s *Groups) isStatic(group, id string) bool {
 func consumerResponse(r *kmsg.ConsumerGroupHeartbeatRequest, id string, to heartbeatResult) *kmsg.ConsumerGroupHeartbeatResponse {
 	resp := r.ResponseKind().(*kmsg.ConsumerGroupHeartbeatResponse)
 	if to.err != nil {
-		resp.ErrorCode, resp.ErrorMessage = coordinator.CodeAndMessage(to.err)
+		resp.ErrorCode, resp.ErrorMessage = memberCodeOf(to.err).Code, new(to.err.Error())
 		return resp
 	}
 	resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = &id, to.epoch, to.interval

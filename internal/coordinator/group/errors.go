@@ -30,7 +30,7 @@ func ErrorResponse(request kmsg.Request, err error) any {
 	code := coordinator.CodeOf(err)
 	switch r := request.(type) {
 	case *kmsg.JoinGroupRequest:
-		return joinError(r, r.MemberID, code)
+		return joinError(r, r.MemberID, memberCodeOf(err))
 	case *kmsg.SyncGroupRequest:
 		return syncError(r, code)
 	case *kmsg.HeartbeatRequest:
@@ -47,13 +47,21 @@ func ErrorResponse(request kmsg.Request, err error) any {
 	case *kmsg.StreamsGroupHeartbeatRequest:
 		return streamsError(r, err)
 	case *kmsg.OffsetCommitRequest:
-		return commitError(r, commitCodeOf(err))
+		return commitError(r, code)
 	case *kmsg.TxnOffsetCommitRequest:
-		return txnCommitError(r, commitCodeOf(err))
+		return txnCommitError(r, code)
 	case *kmsg.OffsetDeleteRequest:
 		return offsetDeleteError(r, code)
 	}
 	panic(fmt.Sprintf("group: no error response for a %T", request))
+}
+
+// memberCodeOf is coordinator.CodeOf for the requests with which members join. Kafka has an error for one that finds no room.
+func memberCodeOf(err error) *kerr.Error {
+	if errors.Is(err, coordinator.ErrFull) {
+		return kerr.GroupMaxSizeReached
+	}
+	return coordinator.CodeOf(err)
 }
 
 // checkNames rejects a heartbeat whose ids are blank, or too long for a record's key.

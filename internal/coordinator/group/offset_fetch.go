@@ -20,7 +20,7 @@ func (s *Groups) FetchOffsets(w *waiter, r kmsg.OffsetFetchRequestGroup, stable 
 	var pending map[model.TopicPartition]int
 	if g := s.groups[r.Group]; g != nil {
 		if code := g.checkFetch(text(r.MemberID), r.MemberEpoch); code != nil {
-			return answer(w, OffsetFetchError(r, code))
+			return answer(w, kmsg.OffsetFetchResponseGroup{Group: r.Group, ErrorCode: code.Code})
 		}
 		committed, pending = g.offsets, g.pending
 	}
@@ -77,10 +77,15 @@ func (o offsets) list() []kmsg.OffsetFetchRequestGroupTopic {
 	return list
 }
 
-// fetchGroups is the first version of OffsetFetch that asks for several groups at once (KIP-709).
-const fetchGroups = 8
+// The first versions of OffsetFetch with a feature.
+const (
+	fetchGroupError = 2 // a group has an error of its own
+	fetchGroups     = 8 // several groups at once (KIP-709)
+)
 
-// EachOffsetFetch answers a request of any version by calling fetch for each of its groups.
+// EachOffsetFetch answers a request of any version by calling fetch for each of its groups. Before v8, a
+// coordinator's passing error is repeated for each partition, as Kafka does only before v2: aiokafka looks nowhere
+// else, and would reset its position and skip unread records.
 func EachOffsetFetch(
 	r *kmsg.OffsetFetchRequest, fetch func(kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup,
 ) *kmsg.OffsetFetchResponse {
@@ -102,6 +107,11 @@ func EachOffsetFetch(
 	}
 	found := fetch(asked)
 	resp.ErrorCode = found.ErrorCode
+	if err := kerr.ErrorForCode(found.ErrorCode); err != nil && (r.Version < fetchGroupError || kerr.IsRetriable(err)) {
+		for _, t := range asked.Topics {
+			found.Topics = append(found.Topics, FailedOffsetFetch(t, found.ErrorCode))
+		}
+	}
 	for _, t := range found.Topics {
 		one := kmsg.NewOffsetFetchResponseTopic()
 		one.Topic = t.Topic
@@ -116,23 +126,15 @@ func EachOffsetFetch(
 	return resp
 }
 
-// OffsetFetchError returns the response for a group whose offsets cannot be read. The error is set on the group and
-// on every partition: clients differ in where they look, and one that misses it resets to the latest offset and skips
-// unread records.
-func OffsetFetchError(asked kmsg.OffsetFetchRequestGroup, code *kerr.Error) kmsg.OffsetFetchResponseGroup {
-	resp := kmsg.NewOffsetFetchResponseGroup()
-	resp.Group, resp.ErrorCode = asked.Group, code.Code
-	for _, t := range asked.Topics {
-		one := kmsg.NewOffsetFetchResponseGroupTopic()
-		one.Topic, one.TopicID = t.Topic, t.TopicID
-		for _, p := range t.Partitions {
-			failed := offsets(nil).fetch(t.Topic, model.Partition(p))
-			failed.ErrorCode = code.Code
-			one.Partitions = append(one.Partitions, failed)
-		}
-		resp.Topics = append(resp.Topics, one)
+// FailedOffsetFetch returns a topic's response entry with an error for each partition.
+func FailedOffsetFetch(t kmsg.OffsetFetchRequestGroupTopic, code int16) kmsg.OffsetFetchResponseGroupTopic {
+	out := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic, TopicID: t.TopicID}
+	for _, p := range t.Partitions {
+		failed := offsets(nil).fetch(t.Topic, model.Partition(p))
+		failed.ErrorCode = code
+		out.Partitions = append(out.Partitions, failed)
 	}
-	return resp
+	return out
 }
 
 // RestoreAndFetchOffsets is FetchOffsets after the group's offsets of undeleted topics are restored. A consumer

@@ -1,7 +1,6 @@
 package group
 
 import (
-	"errors"
 	"slices"
 	"time"
 	"unicode/utf16"
@@ -158,12 +157,4 @@ func commitError(r *kmsg.OffsetCommitRequest, code *kerr.Error) *kmsg.OffsetComm
 		resp.Topics = append(resp.Topics, answered)
 	}
 	return resp
-}
-
-// commitCodeOf is coordinator.CodeOf for commits: Kafka has a separate error for those that are too large.
-func commitCodeOf(err error) *kerr.Error {
-	if errors.Is(err, coordinator.ErrTooLarge) {
-		return kerr.InvalidCommitOffsetSize
-	}
-	return coordinator.CodeOf(err)
 }

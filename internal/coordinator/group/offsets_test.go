@@ -72,7 +72,7 @@ func TestCommitThatIsNotWritten(t *testing.T) {
 		wantCode(t, d.commit("", -1, "t", 1), want)
 		d.wantOffset("t", -1)
 	}
-	f(coordinator.ErrTooLarge, kerr.InvalidCommitOffsetSize)
+	f(coordinator.ErrTooLarge, kerr.UnknownServerError)
 	f(coordinator.ErrNotLeader, kerr.NotCoordinator)
 	f(coordinator.ErrLoading, kerr.CoordinatorLoadInProgress)
 	f(errAppend, kerr.CoordinatorNotAvailable)

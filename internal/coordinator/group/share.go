@@ -8,7 +8,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -41,7 +40,7 @@ func (s *Groups) ShareHeartbeat(now time.Time, w *waiter, client Client, r *kmsg
 func shareResponse(r *kmsg.ShareGroupHeartbeatRequest, to heartbeatResult) *kmsg.ShareGroupHeartbeatResponse {
 	resp := r.ResponseKind().(*kmsg.ShareGroupHeartbeatResponse)
 	if to.err != nil {
-		resp.ErrorCode, resp.ErrorMessage = coordinator.CodeAndMessage(to.err)
+		resp.ErrorCode, resp.ErrorMessage = memberCodeOf(to.err).Code, new(to.err.Error())
 		return resp
 	}
 	resp.MemberID, resp.MemberEpoch, resp.HeartbeatIntervalMillis = &r.MemberID, to.epoch, to.interval

@@ -213,7 +213,7 @@ func streamsResponse(r *streamsRequest, member string, epoch int32) *kmsg.Stream
 
 func streamsError(r *streamsRequest, why error) StreamsAnswer {
 	resp := streamsResponse(r, "", 0)
-	resp.ErrorCode, resp.ErrorMessage = coordinator.CodeAndMessage(why)
+	resp.ErrorCode, resp.ErrorMessage = memberCodeOf(why).Code, new(why.Error())
 	return StreamsAnswer{Response: resp}
 }
 

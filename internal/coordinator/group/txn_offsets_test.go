@@ -64,7 +64,7 @@ func TestTxnCommitRules(t *testing.T) {
 	d.Fail = coordinator.ErrProducerFenced
 	f(txnRequest(3, "", -1, 1), kerr.InvalidProducerEpoch)
 	d.Fail = coordinator.ErrTooLarge
-	f(txnRequest(3, "", -1, 1), kerr.InvalidCommitOffsetSize)
+	f(txnRequest(3, "", -1, 1), kerr.UnknownServerError)
 }
 
 func TestTxnCommitOfAStaticMemberIsFenced(t *testing.T) {

@@ -84,7 +84,7 @@ func TestNoCommitAfterADeletion(t *testing.T) {
 						d.reload()
 					}
 					d.add(p, 1).ok() // adding a partition does not make the transaction committable
-					d.end(p, true, g).refused(kerr.TransactionAbortable)
+					d.end(p, true, g).refused(kerr.InvalidTxnState)
 					if m := d.sent()[0]; m.Commit || m.RefusedFor != "a" {
 						t.Errorf("markers are %+v", m)
 					}
@@ -174,7 +174,7 @@ func TestInquiries(t *testing.T) {
 	d.inquire(p, id, false, Ongoing)
 	d.reload()
 	d.inquire(p, id, true, PrepareAbort)
-	d.end(p, true, Version2).refused(kerr.TransactionAbortable)
+	d.end(p, true, Version2).refused(kerr.InvalidTxnState)
 	d.inquire(p, id, false, PrepareAbort)
 	d.markersWritten()
 	d.inquire(p, id, true, Empty)

@@ -51,7 +51,7 @@ type Markers struct {
 }
 
 // End commits or aborts a transaction, and answers with the Producer that the client continues with. If one of the
-// transaction's topics was deleted meanwhile, it aborts and refuses the commit.
+// transaction's topics was deleted meanwhile, it aborts, and refuses the commit as Kafka does that of an aborted transaction.
 func (s *Transactions) End(now time.Time, w *waiter, r End) outcome {
 	if s.predatesRestore(r.Producer) {
 		return refuse(w, kerr.ProducerFenced)
@@ -104,7 +104,7 @@ func (s *Transactions) End(now time.Time, w *waiter, r End) outcome {
 	if deleted != "" {
 		m := s.markers(next)
 		m.RefusedFor = deleted
-		return s.decide(next).Join(outcome{Effects: []any{m}}).Join(refuse(w, kerr.TransactionAbortable))
+		return s.decide(next).Join(outcome{Effects: []any{m}}).Join(refuse(w, kerr.InvalidTxnState))
 	}
 	return s.endWith(next).Join(answer(w, continueAs))
 }
@@ -119,9 +119,6 @@ func answerOtherEpoch(w *waiter, t *txn, r End) outcome {
 		return refuse(w, kerr.ProducerFenced)
 	case t.state.Committed() == r.Commit:
 		return answer(w, t.client())
-	case r.Commit:
-		// The coordinator has aborted the transaction. The client may abort too, and continue.
-		return refuse(w, kerr.TransactionAbortable)
 	}
 	return refuse(w, kerr.InvalidTxnState)
 }
@@ -145,8 +142,8 @@ func (s *Transactions) markers(t *txn) Markers {
 	}
 }
 
-// timeOut aborts a transaction that has exceeded its timeout. The same producer may continue once it has learned
-// of that; see answerOtherEpoch.
+// timeOut aborts a transaction that has exceeded its timeout. As in Kafka, the same producer may continue
+// once it has aborted too; see answerOtherEpoch.
 func (s *Transactions) timeOut(now time.Time, t *txn) outcome {
 	return s.retryOnFailure(now, deadline{transactionTimeout, t.id}, s.endWith(t.abort(now, t.producer.Epoch)))
 }

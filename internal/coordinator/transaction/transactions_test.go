@@ -147,7 +147,7 @@ func TestTimeoutAborts(t *testing.T) {
 	d.markersWritten()
 	d.add(p, 0).refused(kerr.ProducerFenced)
 	d.end(p, true, Version0).refused(kerr.ProducerFenced)
-	d.end(p, true, Version2).refused(kerr.TransactionAbortable)
+	d.end(p, true, Version2).refused(kerr.InvalidTxnState)
 	next := d.end(p, false, Version2).ok() // the producer hears of it, and goes on
 	d.add(next, 0).ok()
 }

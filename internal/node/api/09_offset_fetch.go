@@ -13,18 +13,16 @@ import (
 // OffsetFetch (key 9), v0–v10.
 //
 // Behaviour: returns a group's committed offsets, and -1 for a partition without one.
-// Since v2, null topics ask for all of the group's. An error of the group is set for each
-// partition as well, in every version; if all were asked for, it is set for the partition
-// of __consumer_offsets that the group is in.
+// Since v2, null topics ask for all of the group's.
 // Versions: v0 read offsets from ZooKeeper, and gets UNSUPPORTED_VERSION for each partition,
 // as from Kafka with KRaft; v2 top-level error; v5 leader epoch; v6 flexible;
 // v7 require stable (KIP-447); v8 several groups (KIP-709); v9 member id and epoch;
 // v10 topic ids (KIP-848).
-// Divergence: the tagged fields 10000 and 10001 of a group ask for its lag, now or over time, or for its history and
-// earlier offsets. Field 10002 of the response has the lag of partitions without an offset.
+// Divergence: in v2–v7, an error that asks for a retry is set for each partition as well. The tagged fields 10000 and
+// 10001 of a group ask for its lag, now or over time, or for its history and earlier offsets. Field 10002 of the response
+// has the lag of partitions without an offset.
 
 const (
-	offsetFetchErrorsSince = 2 // the version from which a group has an error of its own
 	offsetFetchGroupsSince = 8
 	offsetFetchIDsSince    = 10
 )
@@ -55,22 +53,15 @@ func (c call) fetchOffsets(ctx context.Context, g kmsg.OffsetFetchRequestGroup, 
 		err = c.h.refuseZooKeeperOffsets(c.Request)
 	}
 	if err != nil {
-		out := kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: wireCode(err)}
-		if c.Version < offsetFetchErrorsSince {
-			for _, t := range g.Topics {
-				out.Topics = append(out.Topics, failedOffsetFetch(t, err))
-			}
-		}
-		return out
+		return kmsg.OffsetFetchResponseGroup{Group: g.Group, ErrorCode: wireCode(err)}
 	}
 	g, refused := c.resolveTopics(g)
 	out := c.h.Groups.OffsetFetch(ctx, &kmsg.OffsetFetchRequest{
 		Version: offsetFetchGroupsSince, Groups: []kmsg.OffsetFetchRequestGroup{g}, RequireStable: stable,
 	}).Groups[0]
-	if out.ErrorCode == 0 { // otherwise the partitions carry the error, and stay
-		out.Topics = c.visibleOffsets(out.Topics)
+	if out.ErrorCode == 0 {
+		out.Topics = append(c.visibleOffsets(out.Topics), refused...)
 	}
-	out.Topics = append(out.Topics, refused...)
 	return out
 }
 
@@ -102,24 +93,11 @@ func (c call) resolveTopics(g kmsg.OffsetFetchRequestGroup) (kmsg.OffsetFetchReq
 		if err == nil {
 			t.Topic = topic.Name
 		} else if isTopicDenial(err) || c.Version >= offsetFetchIDsSince {
-			refused = append(refused, failedOffsetFetch(t, err))
+			refused = append(refused, group.FailedOffsetFetch(t, wireCode(err)))
 			continue
 		}
 		topics = append(topics, t)
 	}
 	g.Topics = topics
 	return g, refused
-}
-
-// failedOffsetFetch returns a topic's response entry with an error for each partition.
-func failedOffsetFetch(t kmsg.OffsetFetchRequestGroupTopic, err error) kmsg.OffsetFetchResponseGroupTopic {
-	out := kmsg.NewOffsetFetchResponseGroupTopic()
-	out.Topic, out.TopicID = t.Topic, t.TopicID
-	for _, index := range t.Partitions {
-		p := kmsg.NewOffsetFetchResponseGroupTopicPartition()
-		p.Partition, p.Offset, p.LeaderEpoch, p.ErrorCode = index, -1, -1, wireCode(err)
-		p.Metadata = kmsg.StringPtr("")
-		out.Partitions = append(out.Partitions, p)
-	}
-	return out
 }

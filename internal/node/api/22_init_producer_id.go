@@ -20,14 +20,14 @@ import (
 // Versions: v2 flexible; v3 a producer may ask for the next epoch of its id
 // (KIP-360), which for one without transactions is a new id, as in Kafka; v4 PRODUCER_FENCED.
 // Divergence: Kafka answers CONCURRENT_TRANSACTIONS at once while a transaction ends. A new transactional id of more
-// than 1,024 bytes is an INVALID_REQUEST, and one for which its user has no memory left a POLICY_VIOLATION.
+// than 1,024 bytes is an INVALID_REQUEST, and one for which its user has no memory left an UNKNOWN_SERVER_ERROR.
 
 func (h *Handler) initProducerID(ctx context.Context, _ call, r *kmsg.InitProducerIDRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrInitProducerIDResponse()
 	resp.ProducerID, resp.ProducerEpoch = int64(model.NoProducerID), int16(model.NoProducerEpoch)
 	producer, err := h.initProducer(ctx, r)
 	if err != nil {
-		resp.ErrorCode = transactionCode(err, r.Version, 4, never)
+		resp.ErrorCode = transactionCode(err, r.Version, 4)
 		return resp, nil
 	}
 	resp.ProducerID, resp.ProducerEpoch = int64(producer.ID), int16(producer.Epoch)

@@ -17,15 +17,14 @@ import (
 //
 // Behaviour: adds partitions to the transaction of a transactional id; the first one begins the transaction. All of
 // them are added or none. If the previous transaction is still ending, the response waits for that, for at most 250 ms.
-// A topic that follows a mirror's source is refused with POLICY_VIOLATION.
+// A topic that follows a mirror's source is refused with TOPIC_AUTHORIZATION_FAILED.
 // Versions: v2 PRODUCER_FENCED; v3 flexible; v4 several transactions, and verification only
 // (KIP-890); v5 TRANSACTION_ABORTABLE.
 // Divergence: Kafka answers CONCURRENT_TRANSACTIONS at once, and clients wait for longer.
 
 const (
-	addPartitionsFencedSince    = 2
-	addPartitionsBatchedSince   = 4
-	addPartitionsAbortableSince = 5
+	addPartitionsFencedSince  = 2
+	addPartitionsBatchedSince = 4
 )
 
 func (h *Handler) addPartitionsToTxn(ctx context.Context, c call, r *kmsg.AddPartitionsToTxnRequest) (kmsg.Response, error) {
@@ -94,7 +93,7 @@ func (h *Handler) addTransaction(
 	codeFor := func(name model.TopicPartition) int16 {
 		switch {
 		case err != nil:
-			return transactionCode(err, version, addPartitionsFencedSince, addPartitionsAbortableSince)
+			return transactionCode(err, version, addPartitionsFencedSince)
 		case t.VerifyOnly && !refused:
 			one := add
 			one.Partitions = []model.TopicPartition{name}
@@ -102,7 +101,7 @@ func (h *Handler) addTransaction(
 			if errors.Is(err, kerr.InvalidTxnState) { // not in the transaction; Kafka says so in v4 too
 				return kerr.TransactionAbortable.Code
 			}
-			return transactionCode(err, version, addPartitionsFencedSince, addPartitionsAbortableSince)
+			return transactionCode(err, version, addPartitionsFencedSince)
 		case refused && c.checkAdded(name, version) == nil:
 			return kerr.OperationNotAttempted.Code
 		}
@@ -132,7 +131,7 @@ func (c call) checkAdded(name model.TopicPartition, version int16) error {
 		}
 		// A held topic is accepted: not every client retries this request, but all retry Produce.
 		if err := partition.CheckWritable(c.image, topic.Name, topic.ID, topic.Mirror); errors.Is(err, partition.ErrMirrored) {
-			return err
+			return kerr.TopicAuthorizationFailed
 		}
 	}
 	return nil

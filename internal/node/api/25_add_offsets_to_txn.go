@@ -15,7 +15,7 @@ import (
 //
 // Behaviour: adds the partition of __consumer_offsets that a group is in to the transaction,
 // as AddPartitionsToTxn does.
-// Versions: v2 PRODUCER_FENCED; v3 flexible; v4 TRANSACTION_ABORTABLE.
+// Versions: v2 PRODUCER_FENCED; v3 flexible.
 
 func (h *Handler) addOffsetsToTxn(ctx context.Context, c call, r *kmsg.AddOffsetsToTxnRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
@@ -29,7 +29,7 @@ func (h *Handler) addOffsetsToTxn(ctx context.Context, c call, r *kmsg.AddOffset
 	if errors.Is(err, transaction.ErrStaleConnection) {
 		return nil, err // closes the connection
 	}
-	resp.ErrorCode = transactionCode(err, r.Version, 2, 4)
+	resp.ErrorCode = transactionCode(err, r.Version, 2)
 	return resp, nil
 }
 

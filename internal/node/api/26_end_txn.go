@@ -14,12 +14,10 @@ import (
 //
 // Behaviour: commits or aborts a transaction, and responds once that decision is durable. The markers are written
 // afterwards; the next transaction waits for them.
-// Versions: v2 PRODUCER_FENCED; v3 flexible; v4 TRANSACTION_ABORTABLE; v5 raises the
-// producer's epoch, and answers with it.
+// Versions: v2 PRODUCER_FENCED; v3 flexible; v5 raises the producer's epoch, and answers with it.
 // Divergence: up to v4, a request that arrives on an older connection than the one that added the transaction's
-// partitions counts as delayed, and its connection is closed. A v5 producer whose transaction timed out may abort it
-// and continue; Kafka fences it. Committing a transaction whose topic was deleted meanwhile fails with
-// TRANSACTION_ABORTABLE, up to v3 with INVALID_TXN_STATE.
+// partitions counts as delayed, and its connection is closed. A transaction whose topic was deleted meanwhile is
+// aborted, so its commit gets INVALID_TXN_STATE.
 
 // endBumpsEpochSince is the version from which ending a transaction bumps the producer epoch.
 const endBumpsEpochSince = 5
@@ -44,6 +42,6 @@ func (h *Handler) endTxn(ctx context.Context, c call, r *kmsg.EndTxnRequest) (km
 	if errors.Is(err, transaction.ErrStaleConnection) {
 		return nil, err // closes the connection
 	}
-	resp.ErrorCode = transactionCode(err, r.Version, 2, 4)
+	resp.ErrorCode = transactionCode(err, r.Version, 2)
 	return resp, nil
 }

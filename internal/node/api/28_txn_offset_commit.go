@@ -21,6 +21,7 @@ import (
 // delayed, and its connection is closed.
 
 const (
+	txnOffsetsLoadingSince   = 2 // earlier clients take COORDINATOR_LOAD_IN_PROGRESS for fatal (KAFKA-7296)
 	txnOffsetsAbortableSince = 4
 	txnOffsetsAddSince       = 5 // the version from which offsets need no AddOffsetsToTxn
 	txnOffsetsIDsSince       = 6
@@ -78,8 +79,8 @@ func (c call) commitInTransaction(ctx context.Context, r *kmsg.TxnOffsetCommitRe
 	committed := c.h.Groups.TxnOffsetCommit(ctx, r, func(ctx context.Context) (storage.TxnID, error) {
 		ctx, cancel := context.WithTimeout(ctx, verificationTimeout)
 		defer cancel()
-		if c.reserveProducer(add) != nil {
-			return storage.TxnID{}, kerr.PolicyViolation
+		if err := c.reserveProducer(add); err != nil {
+			return storage.TxnID{}, err
 		}
 		txn, err := c.h.Transactions.AddAtCoordinator(ctx, add)
 		if err != nil {
@@ -105,9 +106,11 @@ func txnOffsetCode(err error, version int16) int16 {
 	case kerr.ConcurrentTransactions, kerr.NotCoordinator, kerr.CoordinatorNotAvailable:
 		return kerr.CoordinatorLoadInProgress.Code // the client asks again, here
 	case kerr.InvalidTxnState: // the offsets were not added to the transaction
-		err = kerr.TransactionAbortable
+		if version >= txnOffsetsAbortableSince {
+			return kerr.TransactionAbortable.Code
+		}
 	}
-	return transactionCode(err, version, never, txnOffsetsAbortableSince)
+	return wireCode(err)
 }
 
 // mergeTxnCommitted builds the response in the order of the request.
@@ -128,6 +131,9 @@ func mergeTxnCommitted(
 		for j, p := range r.Topics[i].Partitions {
 			out := kmsg.NewTxnOffsetCommitResponseTopicPartition()
 			out.Partition, out.ErrorCode = p.Partition, codes[i][j]
+			if out.ErrorCode == kerr.CoordinatorLoadInProgress.Code && r.Version < txnOffsetsLoadingSince {
+				out.ErrorCode = kerr.CoordinatorNotAvailable.Code
+			}
 			t.Partitions = append(t.Partitions, out)
 		}
 		resp.Topics = append(resp.Topics, t)

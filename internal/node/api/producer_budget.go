@@ -4,6 +4,8 @@ import (
 	"context"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -31,7 +33,7 @@ func (c call) reserveProducer(add transaction.Add) (err error) {
 			err = c.h.Producers.Reserve(c.Conn.Principal, name, now, add.Producer.ID)
 		}
 		if err != nil {
-			return err
+			return kerr.UnknownServerError // as when the coordinator has no room; the budget logs why
 		}
 	}
 	return nil

@@ -35,20 +35,14 @@ func producerOf(id int64, epoch int16) transaction.Producer {
 	return transaction.Producer{ID: model.ProducerID(id), Epoch: model.ProducerEpoch(epoch)}
 }
 
-// transactionCode returns an error's code for a request version. fenced and abortable are the versions that introduced
-// PRODUCER_FENCED and TRANSACTION_ABORTABLE; older versions get the codes that they know.
-func transactionCode(err error, version, fenced, abortable int16) int16 {
-	switch code := codeOf(err); {
-	case code == kerr.ProducerFenced && version < fenced:
+// transactionCode returns an error's code for a request version. fenced is the version that introduced PRODUCER_FENCED;
+// older versions get the code that they know.
+func transactionCode(err error, version, fenced int16) int16 {
+	if codeOf(err) == kerr.ProducerFenced && version < fenced {
 		return kerr.InvalidProducerEpoch.Code
-	case code == kerr.TransactionAbortable && version < abortable:
-		return kerr.InvalidTxnState.Code
 	}
 	return wireCode(err)
 }
-
-// never is the version for transactionCode if no version of an API has the error.
-const never = 1<<15 - 1
 
 // checkTransactional refuses an empty transactional id, and a cluster that has no transactions yet.
 func (h *Handler) checkTransactional(id string) error {

@@ -175,3 +175,16 @@ func TestOffsetsOutsideTheTransaction(t *testing.T) {
 type noReplicas struct{ Partitions }
 
 func (noReplicas) Get(model.TopicPartition) *partition.Partition { return nil }
+
+// Kafka never tells the clients of v0 and v1 that the coordinator is loading, since they would give up.
+func TestOldProducersAreNotToldOfLoading(t *testing.T) {
+	for version, want := range map[int16]*kerr.Error{1: kerr.CoordinatorNotAvailable, 2: kerr.CoordinatorLoadInProgress} {
+		r := &kmsg.TxnOffsetCommitRequest{Version: version, Topics: []kmsg.TxnOffsetCommitRequestTopic{{
+			Partitions: make([]kmsg.TxnOffsetCommitRequestTopicPartition, 1),
+		}}}
+		resp := mergeTxnCommitted(r, [][]int16{{kerr.CoordinatorLoadInProgress.Code}}, new(kmsg.TxnOffsetCommitResponse))
+		if got := resp.Topics[0].Partitions[0].ErrorCode; got != want.Code {
+			t.Errorf("version %d: code %d, want %v", version, got, want)
+		}
+	}
+}

@@ -62,8 +62,8 @@ func TestAnswersAboutGroups(t *testing.T) {
 	}
 }
 
-// A node that is not the group's coordinator returns NOT_COORDINATOR in every error field of OffsetFetch, in every
-// version.
+// A node that is not the group's coordinator returns NOT_COORDINATOR in every error field of OffsetFetch. From v8 on the
+// response lists no partitions, as Kafka's.
 func TestOffsetFetchAtAnotherNodeFails(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, logger(t), []int{1, 2, 3}, "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=3")
@@ -91,14 +91,17 @@ func TestOffsetFetchAtAnotherNodeFails(t *testing.T) {
 			codes = append(codes, topic.Partitions[0].ErrorCode)
 		}
 		for _, g := range resp.Groups {
-			codes = []int16{g.ErrorCode, g.Topics[0].Partitions[0].ErrorCode}
+			codes = []int16{g.ErrorCode}
+			if len(g.Topics) > 0 {
+				t.Errorf("v%d: %+v", version, g)
+			}
 		}
 		for _, code := range codes {
 			if code != kerr.NotCoordinator.Code {
 				t.Errorf("v%d: %v", version, kerr.ErrorForCode(code))
 			}
 		}
-		if want := 2; len(codes) != want && version > 1 || len(codes) == 0 {
+		if twice := version > 1 && version < 8; len(codes) != map[bool]int{false: 1, true: 2}[twice] {
 			t.Errorf("v%d: %+v", version, resp)
 		}
 	}

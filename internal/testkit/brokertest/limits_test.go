@@ -28,7 +28,7 @@ func TestOneUsersTransactionalIDsLeaveRoomForOthers(t *testing.T) {
 			switch {
 			case err == nil:
 				created++
-			case err == kerr.PolicyViolation:
+			case err == kerr.UnknownServerError:
 				return created
 			case !kerr.IsRetriable(err):
 				t.Fatal(err)

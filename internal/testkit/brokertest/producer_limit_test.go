@@ -84,7 +84,7 @@ func TestPartitionsOfEmptyTransactionsCountAsProducers(t *testing.T) {
 	b := Start(t, t.TempDir(), "producer.state.max.bytes.per.user=1024", "transaction.state.log.num.partitions=1")
 	b.CreateTopic(t, "t", 2)
 	client := b.Client()
-	for i, want := range []error{nil, nil, kerr.PolicyViolation} {
+	for i, want := range []error{nil, nil, kerr.UnknownServerError} {
 		id := fmt.Sprint("id", i)
 		var producer *kmsg.InitProducerIDResponse
 		require.Eventually(t, func() (err error) {

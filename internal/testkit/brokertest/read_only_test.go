@@ -50,7 +50,7 @@ func TestAMirroredTopicRefusesWritersAndLetsReadersWait(t *testing.T) {
 	add := &kmsg.AddPartitionsToTxnRequest{Version: 3, TransactionalID: "x", Topics: []kmsg.AddPartitionsToTxnRequestTopic{
 		{Topic: "t", Partitions: []int32{0}},
 	}}
-	if got := raw.Ask(add).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0]; got.ErrorCode != kerr.PolicyViolation.Code {
+	if got := raw.Ask(add).(*kmsg.AddPartitionsToTxnResponse).Topics[0].Partitions[0]; got.ErrorCode != kerr.TopicAuthorizationFailed.Code {
 		t.Errorf("AddPartitionsToTxn: %+v", got)
 	}
 	var before kadm.Offsets

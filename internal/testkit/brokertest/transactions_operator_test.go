@@ -44,7 +44,7 @@ func TestOperatorsMarkersAreValidated(t *testing.T) {
 		p.awaitState("Ongoing")
 
 		p.expectCode(mark(p, node, a, func(*marker) {}), nil)
-		p.expectCode(p.end(true), kerr.TransactionAbortable, kerr.ProducerFenced)
+		p.expectCode(p.end(true), kerr.InvalidTxnState, kerr.ProducerFenced)
 		p.expectCommitted(node, b)
 		p.awaitState("CompleteAbort")
 		next := newManualProducer(t, c, p.id, p.kip890)

@@ -45,7 +45,7 @@ func TestTransactionsOutliveTopics(t *testing.T) {
 				}
 			}
 			write("first", func() {}, nil)
-			write("refused", func() { remove(goes); c.awaitTopic(t, goes, false) }, kerr.TransactionAbortable)
+			write("refused", func() { remove(goes); c.awaitTopic(t, goes, false) }, kerr.InvalidTxnState)
 			create(goes)
 			write("second", func() {}, nil)
 			readCommitted(t, c, []string{stays, goes}, 3) // its markers are there

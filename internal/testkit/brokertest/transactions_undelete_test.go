@@ -35,7 +35,7 @@ func TestDeletionSplitsNoTransaction(t *testing.T) {
 		expectUndelete(t, p.client, goes, id, "")
 		p.expectCommitted(node, goes) // nobody waits for the producer
 		if p.kip890 {
-			p.expectCode(p.end(true), kerr.TransactionAbortable)
+			p.expectCode(p.end(true), kerr.InvalidTxnState)
 		} else {
 			p.expectCode(p.end(true), kerr.ProducerFenced)
 		}
@@ -46,7 +46,7 @@ func TestDeletionSplitsNoTransaction(t *testing.T) {
 		mustDelete(t, p.client, goes)
 		c.awaitTopic(t, goes, false)
 		p.create(goes, node)
-		p.expectCode(p.end(true), kerr.TransactionAbortable)
+		p.expectCode(p.end(true), kerr.InvalidTxnState)
 		p.expectCode(p.end(false), nil)
 		p.expectCommitted(coordinatorOf(node), stays)
 		p.write(node, goes, "next")

@@ -296,7 +296,7 @@ func (t *txnProducer) endTransaction(commit bool) {
 			}
 			t.unresolved = false
 			t.next()
-		case answer == kerr.TransactionAbortable:
+		case answer == kerr.InvalidTxnState && commit && t.kip890: // aborted by the coordinator; franz-go goes on
 			k.outcomeReported(t.c.checkers, t.current, false)
 			t.endTransaction(false)
 		default:

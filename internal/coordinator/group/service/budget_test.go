@@ -57,7 +57,7 @@ func (c *cluster) fill(t *testing.T, s store, user, prefix string) int {
 	for n := range 100 {
 		switch code := s(ctx, c, user+prefix+strconv.Itoa(n)); code {
 		case 0:
-		case kerr.PolicyViolation.Code:
+		case kerr.GroupMaxSizeReached.Code, kerr.UnknownServerError.Code:
 			return n
 		default:
 			t.Fatal(kerr.ErrorForCode(code))
@@ -159,4 +159,19 @@ func TestANewLeaderCountsClassicMembersForTheirUser(t *testing.T) {
 			t.Errorf("%d bytes are left", left)
 		}
 	})
+}
+
+// Kafka has no such limit, but it has these answers for a member without room and for records that it cannot store.
+func TestTheLimitHasKafkasCodes(t *testing.T) {
+	f := func(s store, want *kerr.Error) {
+		t.Helper()
+		withSmallBudget(t, func(t *testing.T, c *cluster) {
+			c.fill(t, s, "ann", "a")
+			wantCode(t, s(coordinator.WithUser(t.Context(), &model.Principal{Type: "User", Name: "ann"}), c, "one more group"), want)
+		})
+	}
+	f(storeClassic, kerr.GroupMaxSizeReached)
+	f(storeConsumer, kerr.GroupMaxSizeReached)
+	f(storeOffset, kerr.UnknownServerError)
+	f(storeTxnOffset, kerr.UnknownServerError)
 }

@@ -58,27 +58,19 @@ func (c *Coordinator) EndTransaction(ctx context.Context, p model.Partition, m p
 // OffsetFetch looks up the offsets of one group or several. The request names its topics.
 func (c *Coordinator) OffsetFetch(ctx context.Context, r *kmsg.OffsetFetchRequest) *kmsg.OffsetFetchResponse {
 	return group.EachOffsetFetch(r, func(g kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
-		failure := func(err error) any { return c.offsetFetchError(g, err) }
+		failure := func(err error) any { return offsetFetchError(g.Group, err) }
 		return c.do(ctx, c.PartitionFor(g.Group), failure, func(s *group.Groups, now time.Time, w *waiter) outcome {
 			return s.RestoreAndFetchOffsets(now, w, g, r.RequireStable)
 		}).(kmsg.OffsetFetchResponseGroup)
 	})
 }
 
-func (c *Coordinator) offsetFetchError(asked kmsg.OffsetFetchRequestGroup, err error) kmsg.OffsetFetchResponseGroup {
-	if asked.Topics == nil {
-		// A request for all offsets names no partition that could carry the error. The group's partition of the
-		// offsets topic stands in.
-		t := kmsg.NewOffsetFetchRequestGroupTopic()
-		t.Topic, t.Partitions = group.OffsetsTopic, []int32{int32(c.PartitionFor(asked.Group))}
-		fillTopicID(c.image(), t.Topic, &t.TopicID)
-		asked.Topics = []kmsg.OffsetFetchRequestGroupTopic{t}
-	}
+func offsetFetchError(id string, err error) kmsg.OffsetFetchResponseGroup {
 	code := coordinator.CodeOf(err)
 	if code == kerr.CoordinatorNotAvailable {
 		code = kerr.NotCoordinator // as Kafka does: many consumers do not retry the other code here
 	}
-	return group.OffsetFetchError(asked, code)
+	return kmsg.OffsetFetchResponseGroup{Group: id, ErrorCode: code.Code}
 }
 
 // OffsetDelete deletes offsets that no member uses.

@@ -52,8 +52,8 @@ func groupError(r *kmsg.OffsetFetchResponse) int16 {
 	return r.ErrorCode
 }
 
-// A coordinator's error must appear wherever a client may look for it: a client that
-// looks only at the partitions would take "no offset" for a new group.
+// aiokafka looks only at the partitions that it has named, and would take a missing one for a new group. Other requests
+// get only the group's error, as from Kafka.
 func TestOffsetFetchNeverTakesAnErrorForNoOffset(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newCluster(t, 50)
@@ -72,8 +72,11 @@ func TestOffsetFetchNeverTakesAnErrorForNoOffset(t *testing.T) {
 				for _, r := range []*kmsg.OffsetFetchRequest{one, all} {
 					resp := c.OffsetFetch(t.Context(), r)
 					partitions := fetched(resp)
-					if len(partitions) != 1 || partitions[0].ErrorCode != want.Code || partitions[0].Offset != -1 ||
-						groupError(resp) != want.Code {
+					ok := len(partitions) == 0
+					if r == one && version < 8 {
+						ok = len(partitions) == 1 && partitions[0].ErrorCode == want.Code && partitions[0].Offset == -1
+					}
+					if !ok || groupError(resp) != want.Code {
 						t.Errorf("v%d: %+v, and not %v", version, resp, want)
 					}
 				}
