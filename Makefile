@@ -35,6 +35,10 @@ SECONDS ?= 60
 TARGET ?= chronik
 FAULTS ?=
 
+# Which clients and events of the client matrix run (empty: all).
+CLIENTS ?=
+EVENTS ?=
+
 # What a release is built for, as os/arch,os/arch (empty: all), and where it goes.
 PLATFORMS ?=
 DIST ?= dist
@@ -61,7 +65,7 @@ MYPY := .cache/mypy-$(MYPY_VERSION)/bin/mypy
 
 .DEFAULT_GOAL := help
 .PHONY: help build release packages test race structure lint format web web-check console screenshots interop acceptance \
-	faults fuzz crash sim model plants explore nightly apis extensions metrics dashboard settings clean
+	faults matrix fuzz crash sim model plants explore nightly apis extensions metrics dashboard settings clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' 'FNR == 1 { print (NR == 1 ? "Build and test" : "\nMeasure") } \
@@ -94,9 +98,10 @@ lint: structure $(LINT) $(RUFF) $(MYPY) ## check the sources and the workflow (g
 	$(LINT) run ./... ./test/... ./examples/go/...
 	cd packaging && CGO_ENABLED=0 GOFLAGS=-trimpath ../$(LINT) run ./...
 	$(RUFF) check --no-cache --isolated --select E4,E9,F packaging test
-	$(RUFF) check --no-cache examples/python
-	$(RUFF) format --no-cache --diff examples/python
+	$(RUFF) check --no-cache examples/python test/clients/matrix/python
+	$(RUFF) format --no-cache --diff examples/python test/clients/matrix/python
 	$(MYPY) --strict --cache-dir .cache/mypy examples/python
+	$(MYPY) --strict --cache-dir .cache/mypy --config-file test/clients/matrix/python/mypy.ini test/clients/matrix/python
 	GOFLAGS=-trimpath go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
 
 $(LINT):
@@ -125,12 +130,21 @@ NODE_MODULES := web/node_modules/.package-lock.json
 $(NODE_MODULES): web/package-lock.json
 	cd web && npm ci
 
+# tsc reads KafkaJS's types from here.
+KAFKAJS := .cache/kafkajs/node_modules/.package-lock.json
+
+$(KAFKAJS): test/clients/kafkajs/package-lock.json
+	mkdir -p .cache/kafkajs && cp test/clients/kafkajs/package*.json .cache/kafkajs
+	cd .cache/kafkajs && npm ci --ignore-scripts
+
 web: $(NODE_MODULES) ## build the console's files from web/ into internal/gateway/console/dist (needs Node)
 	cd web && npm run build
 
-web-check: $(NODE_MODULES) ## check the sources in web/ and examples/node, and that internal/gateway/console/dist was built from them
+web-check: $(NODE_MODULES) $(KAFKAJS) ## check the sources in web/, examples/node and the client matrix, and that internal/gateway/console/dist was built from them
 	cd web && npm run check
 	cd examples/node && ../../web/node_modules/.bin/biome check --error-on-warnings --config-path ../../web *.ts
+	web/node_modules/.bin/tsc -p test/clients/matrix/kafkajs
+	cd test/clients/matrix/kafkajs && $(CURDIR)/web/node_modules/.bin/biome check --error-on-warnings --config-path $(CURDIR)/web *.cjs
 	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && cp -R internal/gateway/console/dist "$$before" && $(MAKE) -s web && \
 	{ diff -rq "$$before/dist" internal/gateway/console/dist || { echo 'internal/gateway/console/dist was out of date, and is now rebuilt: commit it'; exit 1; }; }
 
@@ -152,6 +166,10 @@ faults: RUNS = 10
 faults: build ## inject faults into clusters of real processes: RUNS=10 SEED=1 SECONDS=60 TARGET=chronik|kafka FAULTS=name,name
 	go build -o .cache/bin/test ./test
 	.cache/bin/test faults -target $(TARGET) -server bin/chronik-server -runs $(RUNS) -seed $(SEED) -length $(SECONDS)s -faults '$(FAULTS)'
+
+# Installs the client libraries, and Kafka, on which it runs the cells that fail.
+matrix: build ## take each client library through ordinary events: CLIENTS=name,name EVENTS=name,name TARGET=chronik|kafka ARGS="-server PATH"
+	go run ./test matrix -target $(TARGET) -clients '$(CLIENTS)' -events '$(EVENTS)' $(ARGS)
 
 fuzz: ## run every fuzz target for a while: T=10s PACKAGES=folder
 	.ci/fuzz '$(T)' '$(PACKAGES)'

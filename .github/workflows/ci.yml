@@ -51,7 +51,7 @@ jobs:
         part:
           - test windows-rules race crash packages
           - faults interop
-          - large distant
+          - matrix large distant
           - sim sim-groups model
           - plants fuzz
           - explore explore-deep explore-plants

@@ -1,0 +1,183 @@
+package matrix
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+
+	"github.com/chronik/chronik/internal/tools/nodes"
+	"github.com/chronik/chronik/test/interop/harness"
+)
+
+// clients stands for all clients, where a node's id is expected.
+const clients = 0
+
+// network is a set of proxies on loopback, through which the clients and the nodes reach each node. Unlike network namespaces it
+// needs no root, and several can exist at once.
+type network struct {
+	mu        sync.Mutex
+	listeners []net.Listener
+	pids      map[int]int // by node
+	links     map[*link]bool
+	blocked   func(from, to int) bool // nil: nothing is
+	delays    func(sent []byte)       // if not nil, it is called before a client's bytes are passed on
+}
+
+// link is a connection through a proxy.
+type link struct {
+	near, far net.Conn
+	broken    bool // it has lost bytes
+}
+
+func newNetwork() *network { return &network{pids: map[int]int{}, links: map[*link]bool{}} }
+
+// proxy returns an address that leads to an address of a node. fromNodes says that nodes connect to it, and not clients.
+func (n *network) proxy(node int, target string, fromNodes bool) (string, error) {
+	port, err := nodes.FreePort()
+	if err != nil {
+		return "", err
+	}
+	listener, err := net.Listen("tcp", fmt.Sprint(harness.Loopback, ":", port))
+	if err != nil {
+		return "", err
+	}
+	n.listeners = append(n.listeners, listener)
+	go func() {
+		for {
+			near, err := listener.Accept()
+			if err != nil {
+				return
+			}
+			go n.forward(near, node, target, fromNodes)
+		}
+	}()
+	return listener.Addr().String(), nil
+}
+
+func (n *network) forward(near net.Conn, node int, target string, fromNodes bool) {
+	defer near.Close()
+	from := clients
+	if fromNodes {
+		if from = n.dialer(near); from == clients { // it has hung up already
+			return
+		}
+	}
+	far, err := net.Dial("tcp", target)
+	if err != nil {
+		return
+	}
+	l := &link{near: near, far: far}
+	n.mu.Lock()
+	n.links[l] = true
+	n.mu.Unlock()
+	go n.pass(l, far, near, node, from)
+	n.pass(l, near, far, from, node)
+}
+
+// pass copies one direction of a link. Once it has lost bytes it loses all later ones, since TCP leaves no gaps.
+func (n *network) pass(l *link, source, sink net.Conn, from, to int) {
+	buffer := make([]byte, 32<<10)
+	var discards bool
+	for {
+		size, err := source.Read(buffer)
+		n.mu.Lock()
+		discards = discards || n.blocked != nil && n.blocked(from, to)
+		l.broken = l.broken || discards
+		delays := n.delays
+		n.mu.Unlock()
+		if delays != nil && from == clients {
+			delays(buffer[:size])
+		}
+		if err == nil && !discards {
+			_, err = sink.Write(buffer[:size])
+		}
+		if err != nil {
+			break
+		}
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if !discards { // or the other side does not learn of the end either
+		n.drop(l)
+	}
+}
+
+func (n *network) drop(l *link) {
+	l.near.Close()
+	l.far.Close()
+	delete(n.links, l)
+}
+
+// started tells the network a node's process.
+func (n *network) started(node, pid int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.pids[node] = pid
+}
+
+// dialer returns the node whose process has the other end of a connection. On loopback, addresses do not tell.
+func (n *network) dialer(conn net.Conn) int {
+	const localAt, remoteAt, inodeAt = 1, 2, 9
+	port := func(a net.Addr) string { return fmt.Sprintf(":%04X", a.(*net.TCPAddr).Port) }
+	var socket string
+	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		text, _ := os.ReadFile(table) // a machine may lack IPv6
+		for line := range strings.Lines(string(text)) {
+			f := strings.Fields(line)
+			if strings.HasSuffix(f[localAt], port(conn.RemoteAddr())) && strings.HasSuffix(f[remoteAt], port(conn.LocalAddr())) {
+				socket = "socket:[" + f[inodeAt] + "]"
+			}
+		}
+	}
+	n.mu.Lock()
+	pids := maps.Clone(n.pids)
+	n.mu.Unlock()
+	for node, pid := range pids {
+		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
+		for _, file := range files {
+			if name, err := os.Readlink(file); err == nil && name == socket {
+				return node
+			}
+		}
+	}
+	return clients
+}
+
+// block silently loses all bytes that go in the directions for which a function is true.
+func (n *network) block(blocked func(from, to int) bool) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.blocked = blocked
+}
+
+// delay has what clients send wait until a function returns.
+func (n *network) delay(delays func(sent []byte)) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.delays = delays
+}
+
+// heal ends a block. It closes the connections that have lost bytes, and returns their number.
+func (n *network) heal() (dropped int) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.blocked = nil
+	for l := range n.links {
+		if l.broken {
+			n.drop(l)
+			dropped++
+		}
+	}
+	return dropped
+}
+
+func (n *network) close() {
+	for _, listener := range n.listeners {
+		listener.Close()
+	}
+	n.heal()
+}

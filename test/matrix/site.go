@@ -1,0 +1,337 @@
+package matrix
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+	"github.com/twmb/franz-go/pkg/kversion"
+
+	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/kafka"
+	"github.com/chronik/chronik/test/interop/harness"
+	"github.com/chronik/chronik/test/interop/harness/sites"
+)
+
+// site is three nodes of chronik or Kafka, with the driver's own connection to them.
+type site struct {
+	sites.Site
+	network   *network
+	bootstrap []string // the addresses for clients
+}
+
+// siteSettings make the background work of both systems prompt.
+func siteSettings() []string {
+	return []string{harness.NoRebalanceDelay, "log.cleaner.backoff.ms=500", "log.retention.check.interval.ms=500",
+		"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000"}
+}
+
+// kafkaSettings make Kafka start sooner, and in less memory.
+func kafkaSettings() []string {
+	return []string{"log.initial.task.delay.ms=1000", "log.cleaner.dedupe.buffer.size=4194304", "offsets.topic.num.partitions=3",
+		"transaction.state.log.num.partitions=1"}
+}
+
+// newSite starts three empty nodes, which are closed after the event.
+func (t *trial) newSite(settings ...string) *site {
+	nodes, err := cluster.Bare()
+	t.NoError(err)
+	s := &site{Site: sites.Site{Cluster: nodes}, network: newNetwork()}
+	t.sites = append(t.sites, s)
+	specs, err := cluster.NewSpecs(cluster.Size, nodes.Dir)
+	t.NoError(err)
+	var peers []string
+	for i := range specs {
+		specs[i].Host = harness.Loopback
+		s.bootstrap = append(s.bootstrap, t.route(s, specs[i].ID, specs[i].Addr(), false))
+		peers = append(peers, fmt.Sprint(specs[i].ID, "@", t.route(s, specs[i].ID, specs[i].ClusterAddr(), true)))
+	}
+	for i, spec := range specs {
+		spec.Peers, spec.Settings = peers, slices.Concat(siteSettings(), settings)
+		if t.event.racks {
+			spec.Settings = append(spec.Settings, fmt.Sprint("broker.rack=rack-", spec.ID),
+				"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
+		}
+		if t.onKafka {
+			nodes.Nodes = append(nodes.Nodes, t.kafkaNode(s, spec, s.bootstrap[i]))
+			continue
+		}
+		n := cluster.ChronikNode(t.server, spec)
+		n.AdvertiseProxy(s.bootstrap[i])
+		nodes.Nodes = append(nodes.Nodes, n)
+	}
+	// Up to this version, Fetch names topics.
+	versions := kversion.Stable()
+	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 11)
+	s.Client, err = kgo.NewClient(kgo.SeedBrokers(s.bootstrap...), kgo.MaxVersions(versions), kgo.MetadataMinAge(100*time.Millisecond))
+	t.NoError(err)
+	s.Admin = kadm.NewClient(s.Client)
+	t.startAt(s, 1, 2, 3)
+	t.await(func(ctx context.Context) error { return harness.AwaitBrokers(ctx, nodes) })
+	return s
+}
+
+// route returns the address by which others reach an address of a node. Only events that disturb the network get proxies, since a proxy
+// accepts connections even while its node is down.
+func (t *trial) route(s *site, node int, addr string, fromNodes bool) string {
+	if !t.event.proxies {
+		return addr
+	}
+	proxy, err := s.network.proxy(node, addr, fromNodes)
+	t.NoError(err)
+	return proxy
+}
+
+// kafkaNode prepares a node of Kafka. Its followers have a listener of their own, so that they can be cut off apart from the clients.
+func (t *trial) kafkaNode(s *site, spec cluster.Spec, advertised string) *cluster.Node {
+	ports, err := cluster.NewSpec(spec.ID, s.Dir)
+	t.NoError(err)
+	internal := fmt.Sprint(harness.Loopback, ":", ports.Port)
+	spec.Settings = slices.Concat(spec.Settings, kafkaSettings(), []string{"controller.quorum.voters=" + strings.Join(spec.Peers, ","),
+		fmt.Sprintf("listeners=PLAINTEXT://%s,INTERNAL://%s,CONTROLLER://%s", spec.Addr(), internal, spec.ClusterAddr()),
+		fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,INTERNAL://%s", advertised, t.route(s, spec.ID, internal, true)),
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=INTERNAL"})
+	n, err := cluster.KafkaNode(kafka.JVM(t.tools.Kafka.Java("512m")), spec, spec.DataDir+"-config")
+	t.NoError(err)
+	t.NoError(n.Format(t.ctx))
+	return n
+}
+
+// close ends a site, and moves its logs to a directory.
+func (s *site) close(logs string) error {
+	if s.Client != nil {
+		s.Client.Close()
+	}
+	err := s.Close(true)
+	s.network.close()
+	for _, n := range s.Nodes {
+		if text, missing := os.ReadFile(n.LogPath); missing == nil {
+			err = errors.Join(err, os.WriteFile(logs+"-"+filepath.Base(n.LogPath), text, 0o600))
+		}
+	}
+	return errors.Join(err, os.RemoveAll(s.Dir))
+}
+
+func (t *trial) startAt(s *site, ids ...int) {
+	for _, id := range ids {
+		t.NoError(s.Node(id).Start())
+		s.network.started(id, s.Node(id).PID())
+	}
+	for _, id := range ids {
+		t.await(func(context.Context) error {
+			t.NoError(s.Node(id).UnexpectedExit())
+			return harness.ErrorUnless(harness.Listens(s.Node(id).Addr), "node %d does not listen", id)
+		})
+	}
+}
+
+// start starts nodes, and waits until all replicas are in sync.
+func (t *trial) start(ids ...int) {
+	t.startAt(t.site, ids...)
+	t.awaitInSync()
+}
+
+// stop shuts nodes down gracefully, all at once.
+func (t *trial) stop(ids ...int) {
+	t.note("stop nodes %v", ids)
+	for _, id := range ids {
+		t.NoError(t.Node(id).Interrupt())
+	}
+	for _, id := range ids {
+		if t.onKafka && len(ids) == cluster.Size {
+			// Kafka's last node waits for minutes for a controller. A service manager kills it, and so does this.
+			_ = t.Node(id).AwaitExitWithin(20 * time.Second)
+		} else {
+			t.NoError(t.Node(id).AwaitExitWithin(harness.SettleTimeout))
+		}
+	}
+}
+
+// signal does something to each of some nodes, such as (*cluster.Node).Kill.
+func (t *trial) signal(do func(*cluster.Node) error, ids ...int) {
+	t.note("signal nodes %v", ids)
+	for _, id := range ids {
+		t.NoError(do(t.Node(id)))
+	}
+}
+
+// createTopics gives each client a topic with the event's replicas and settings.
+func (t *trial) createTopics() {
+	request := kmsg.NewPtrCreateTopicsRequest()
+	for _, name := range t.topics() {
+		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
+		fewest := cluster.Size
+		for p, replicas := range t.replicas {
+			topic.ReplicaAssignment = append(topic.ReplicaAssignment,
+				kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: replicas})
+			fewest = min(fewest, len(replicas))
+		}
+		for _, setting := range append([]string{fmt.Sprint("min.insync.replicas=", fewest/2+1)}, t.event.topic...) {
+			name, value, _ := strings.Cut(setting, "=")
+			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
+		}
+		request.Topics = append(request.Topics, topic)
+	}
+	t.await(func(ctx context.Context) error {
+		response, err := request.RequestWith(ctx, t.Client)
+		if err != nil {
+			return err
+		}
+		for _, topic := range response.Topics {
+			if topic.ErrorCode != kerr.TopicAlreadyExists.Code {
+				err = errors.Join(err, kerr.ErrorForCode(topic.ErrorCode))
+			}
+		}
+		return err
+	})
+	t.awaitInSync()
+}
+
+// awaitPartitions waits until some nodes all report a state of each partition of the clients' topics.
+func (t *trial) awaitPartitions(state string, holds func(kmsg.MetadataResponseTopicPartition) bool, ids ...int) {
+	request := kmsg.NewPtrMetadataRequest()
+	for _, topic := range t.topics() {
+		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
+	}
+	for _, id := range ids {
+		t.await(func(ctx context.Context) error {
+			response, err := request.RequestWith(ctx, t.Client.SeedBrokers()[id-1])
+			if err != nil {
+				return err
+			}
+			for _, topic := range response.Topics {
+				if len(topic.Partitions) == 0 ||
+					slices.ContainsFunc(topic.Partitions, func(p kmsg.MetadataResponseTopicPartition) bool { return !holds(p) }) {
+					return fmt.Errorf("node %d does not report that %s: %s has %+v", id, state, *topic.Topic, topic.Partitions)
+				}
+			}
+			return nil
+		})
+	}
+	t.note("%s", state)
+}
+
+func (t *trial) awaitInSync() {
+	t.awaitPartitions("all replicas are in sync", func(p kmsg.MetadataResponseTopicPartition) bool {
+		return p.Leader > 0 && len(p.ISR) == len(p.Replicas)
+	}, 1, 2, 3)
+}
+
+// awaitDeposed waits until the other nodes lead all partitions.
+func (t *trial) awaitDeposed(id int) {
+	t.awaitPartitions("the other nodes lead", func(p kmsg.MetadataResponseTopicPartition) bool {
+		return p.Leader > 0 && int(p.Leader) != id
+	}, harness.OtherNodes(id)...)
+}
+
+// move gives the partitions of each topic these replicas, and makes the first of each the leader.
+func (t *trial) move(replicas ...[]int32) {
+	var moves kadm.AlterPartitionAssignmentsReq
+	var all kadm.TopicsSet
+	for _, topic := range t.topics() {
+		for p, ids := range replicas {
+			moves.Assign(topic, int32(p), ids)
+			all.Add(topic, int32(p))
+		}
+	}
+	t.await(func(ctx context.Context) error {
+		moved, err := t.Admin.AlterPartitionAssignments(ctx, moves)
+		return errors.Join(err, moved.Error())
+	})
+	t.awaitPartitions(fmt.Sprint("the replicas are ", replicas), func(p kmsg.MetadataResponseTopicPartition) bool {
+		return slices.Equal(p.Replicas, replicas[p.Partition]) && len(p.ISR) == len(p.Replicas)
+	}, 2)
+	t.await(func(ctx context.Context) error {
+		elected, err := t.Admin.ElectLeaders(ctx, kadm.ElectPreferredReplica, all)
+		for _, partitions := range elected {
+			for _, p := range partitions {
+				if !errors.Is(p.Err, kerr.ElectionNotNeeded) {
+					err = errors.Join(err, p.Err)
+				}
+			}
+		}
+		return err
+	})
+}
+
+// configure changes a setting of the clients' topics.
+func (t *trial) configure(name, value string) {
+	t.await(func(ctx context.Context) error {
+		altered, err := t.Admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: name, Value: &value}}, t.topics()...)
+		for _, a := range altered {
+			err = errors.Join(err, a.Err)
+		}
+		return err
+	})
+}
+
+// commit sets the offsets of each client's group, which must have no members.
+func (t *trial) commit(offset func(topic string, partition int32) int64) {
+	for _, topic := range t.topics() {
+		var offsets kadm.Offsets
+		for p := range int32(len(t.replicas)) {
+			offsets.AddOffset(topic, p, offset(topic, p), -1)
+		}
+		t.await(func(ctx context.Context) error { return t.Admin.CommitAllOffsets(ctx, topic, offsets) })
+	}
+}
+
+// offsets lists offsets of the clients' topics, by a method such as Admin.ListEndOffsets.
+func (t *trial) offsets(list func(context.Context, ...string) (kadm.ListedOffsets, error)) (listed kadm.ListedOffsets) {
+	t.await(func(ctx context.Context) (err error) {
+		listed, err = list(ctx, t.topics()...)
+		return errors.Join(err, listed.Error(), harness.ErrorUnless(len(listed) == len(t.clients), "only %d topics have offsets", len(listed)))
+	})
+	return listed
+}
+
+// readLog returns a topic's committed records. It uses Fetch itself, and so none of the consumers that are tested.
+func (t *trial) readLog(topic string) (log []record) {
+	var partitions []sites.FetchedLog
+	t.await(func(ctx context.Context) (err error) {
+		partitions, err = t.Logs(ctx, topic)
+		return errors.Join(err, harness.ErrorUnless(len(partitions) == len(t.replicas), "%s has %d partitions", topic, len(partitions)))
+	})
+	for p, partition := range partitions {
+		for _, line := range partition.Committed {
+			r, key := record{partition: p}, ""
+			_, err := fmt.Sscanf(line, `%d %q "%d"`, &r.offset, &key, &r.value)
+			t.NoError(err)
+			log = append(log, r)
+		}
+	}
+	return log
+}
+
+// counted returns the topics for which one of kafka_server_brokertopicmetrics is above zero on a chronik node.
+func (t *trial) counted(id int, metric string) (topics []string) {
+	response, err := http.Get("http://" + t.Node(id).AdminAddr() + "/metrics")
+	t.NoError(err)
+	page, err := io.ReadAll(response.Body)
+	t.NoError(errors.Join(err, response.Body.Close()))
+	line := regexp.MustCompile(`(?m)^kafka_server_brokertopicmetrics_` + metric + `\{topic="([^"]+)"\} [1-9]`)
+	for _, match := range line.FindAllStringSubmatch(string(page), -1) {
+		topics = append(topics, match[1])
+	}
+	return topics
+}
+
+// chronik runs the command line against the site, and returns its output.
+func (t *trial) chronik(args ...string) string {
+	t.note("chronik %s", strings.Join(args[:2], " "))
+	line := harness.ChronikLine(t.server, strings.Join(t.bootstrap, ","), append(args, "--yes", "--timeout", "1m")...)
+	line.Limit = harness.SettleTimeout
+	return t.Exec(line)
+}

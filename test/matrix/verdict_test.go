@@ -1,0 +1,113 @@
+package matrix
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/test/matrix/libraries"
+)
+
+// faultless returns a history in which three records were acknowledged, stored and delivered, and their log.
+func faultless() (*history, []record) {
+	h := &history{deliveries: map[record]int{}}
+	log := []record{{0, 0, 0}, {0, 1, 1}, {0, 2, 2}}
+	for i, r := range log {
+		h.sends = append(h.sends, send{key: string(rune('a' + i)), outcome: acked})
+		h.deliveries[r] = 1
+	}
+	return h, log
+}
+
+func TestEachCheckCanFail(t *testing.T) {
+	const none = -1
+	for _, c := range []struct {
+		name    string
+		removed int // from the log
+		change  func(*history)
+		want    string
+	}{
+		{"nothing", none, func(*history) {}, "passes"},
+		{"an acknowledged record is missing", 1, func(*history) {}, "lost acknowledged records (1)"},
+		{"a failed one is", 1, func(h *history) { h.sends[1].outcome = failed }, "passes"},
+		{"one that the event removes is", 1, func(h *history) { h.sends[1].expendable = true }, "passes"},
+		{"an overwritten one is", 1, func(h *history) { h.sends[1].key = "c" }, "passes"},
+		{"a key's newest is", 1, func(h *history) { h.sends[1].key = "a" }, "lost acknowledged records (1)"},
+		{"an aborted one is stored", none, func(h *history) { h.sends[1].forbidden = true }, "kept refused or aborted records (1)"},
+		{"an aborted one is delivered", 1, func(h *history) { h.sends[1].forbidden, h.sends[1].outcome = true, failed },
+			"kept refused or aborted records (1)"},
+		{"one is not delivered", none, func(h *history) { delete(h.deliveries, record{0, 1, 1}) }, "consumer skipped records (1)"},
+		{"the last is not", none, func(h *history) { delete(h.deliveries, record{0, 2, 2}) }, "consumer stuck"},
+		{"one is repeated", none, func(h *history) { h.deliveries[record{0, 1, 1}] = 3 }, "passes"},
+		{"one is repeated without end", none, func(h *history) { h.deliveries[record{0, 1, 1}] = deliveriesMax + 1 }, "consumer loops"},
+		{"a crash hides no loss", 1, func(h *history) { h.faults = []fault{{kind: crashed}} }, "crashed, lost acknowledged records (1)"},
+	} {
+		h, log := faultless()
+		c.change(h)
+		log = slices.DeleteFunc(log, func(r record) bool { return r.value == c.removed })
+		if got := (&result{faults: h.judge(log)}).String(); got != c.want {
+			t.Errorf("%s: %s, want %s", c.name, got, c.want)
+		}
+	}
+}
+
+func TestKafkaMustFailAtLeastAsBadly(t *testing.T) {
+	of := func(kind faultKind, records int) []fault { return []fault{{kind: kind, records: records}} }
+	for _, c := range []struct {
+		ours, kafkas []fault
+		against      bool
+	}{
+		{nil, nil, false},
+		{of(crashed, 0), nil, true},
+		{of(crashed, 0), of(crashed, 0), false},
+		{of(crashed, 0), of(gaveUp, 0), true},
+		{of(gaveUp, 0), of(consumerStuck, 0), true},
+		{of(consumerStuck, 0), of(gaveUp, 0), false},
+		{of(consumerStuck, 0), of(producerStuck, 0), true},
+		{of(lost, 2), of(lost, 1), true},
+		{of(lost, 2), of(lost, 2), false},
+		{of(lost, 1), of(crashed, 0), true},
+		{append(of(loops, 0), of(skipped, 1)...), of(loops, 0), true},
+	} {
+		if got := (cell{result{faults: c.ours}, &result{faults: c.kafkas}}).countsAgainst(); got != c.against {
+			t.Errorf("%v, and on Kafka %v: counts against chronik: %v", c.ours, c.kafkas, got)
+		}
+	}
+	if !(cell{result: result{faults: of(crashed, 0)}}).countsAgainst() {
+		t.Error("a fault is excused without a run on Kafka")
+	}
+}
+
+func TestAProgramsLinesBecomeItsHistory(t *testing.T) {
+	c := &client{history: history{sends: make([]send, 3), deliveries: map[record]int{}}}
+	c.sends[1].handover = true
+	for _, line := range []string{"acked 0", "failed 1 no leader", "record 1 7 0", "error retrying", "fatal fenced"} {
+		c.take(line, nil)
+	}
+	if c.count(0, acked) != 1 || c.count(0, unanswered) != 1 || c.failedInHandovers() != 1 || c.deliveries[record{1, 7, 0}] != 1 ||
+		len(c.faults) != 1 || !c.has(gaveUp) {
+		t.Errorf("%+v", c.history)
+	}
+}
+
+func TestTheTableIsReplacedInPlace(t *testing.T) {
+	stuck := result{faults: []fault{{kind: consumerStuck}}}
+	var columns []column
+	for _, c := range []cell{{result{failedSends: 3}, nil}, {stuck, &stuck}, {stuck, &result{}}} {
+		columns = append(columns, column{cells: map[string]cell{"a-1": c}})
+	}
+	path := filepath.Join(t.TempDir(), "page.md")
+	require.NoError(t, os.WriteFile(path, []byte("above\n"+tableBegins+"stale\n"+tableEnds+"below\n"), 0o600))
+	require.NoError(t, writeInto(path, table([]subject{{Library: libraries.Library{Name: "a", Version: "1"}}}, append(columns, column{}))))
+	page, err := os.ReadFile(path)
+	require.NoError(t, err)
+	for text, want := range map[string]bool{"above": true, "below": true, "stale": false, "| a-1 | ✓ 3 | K | **✗** | – |": true,
+		"a-1: consumer stuck, as on Kafka": true, "a-1: consumer stuck; on Kafka: passes": true} {
+		if strings.Contains(string(page), text) != want {
+			t.Errorf("%q is there: %v, in\n%s", text, !want, page)
+		}
+	}
+}
