@@ -5,6 +5,7 @@
 //   - explore visits every state that three replicas can reach within bounds.
 //   - inprocess connects nodes in memory, and kills them. The model test and the public package chroniktest build on it.
 //   - kafkadir writes the directories of a stopped Kafka, for the tests of their adoption.
+//   - observer checks that clients get only answers that Kafka can give, in the model test and in the fault tests.
 //   - modeltest runs whole nodes in virtual time, and compares each replica with a model (docs/internals/model-test.md).
 //   - brokertest runs real brokers, in the test's process or as processes.
 //   - virtual runs real brokers in virtual time, with disks and network in memory, for tests that wait for their timers.

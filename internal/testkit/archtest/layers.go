@@ -28,7 +28,7 @@ func layers() [][]string {
 		folder("gateway", "memory", "body forward oidc", "login", "console records"),
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "flaghelp kubernetes nodes setup", "bench cli localcluster"),
-		folder("testkit", "inprocess lazygc logtest minio require", "kafkadir", "archtest brokertest modeltest sim sweep virtual", "explore"),
+		folder("testkit", "inprocess lazygc logtest minio require", "kafkadir observer", "archtest brokertest modeltest sim sweep virtual", "explore"),
 		[][]string{{"chroniktest", "cmd", "examples", "packaging", "test"}},
 	)
 }
