@@ -257,13 +257,6 @@ var kafkaCodes = map[kmsg.Key][]row{
 	},
 }
 
-// keptCodes has the codes that chronik sends on purpose, although Kafka does not.
-var keptCodes = map[kmsg.Key][]row{
-	// A mirror's topic is read-only, and a user's producers are limited. Kafka has neither. A code that clients retry would hide the
-	// cause behind a timeout.
-	kmsg.Produce: {at(partition, kerr.PolicyViolation)},
-}
-
 func (e exchange) checkCodes(resp kmsg.Response) {
 	key, version := kmsg.Key(resp.Key()), resp.GetVersion()
 	eachField(reflect.ValueOf(resp).Elem(), "", func(list, field string, value reflect.Value) {

@@ -61,6 +61,11 @@ func answer(key kmsg.Key, version int16, code *kerr.Error) talk {
 	switch resp := k.resp.(type) {
 	case *kmsg.ListOffsetsResponse:
 		resp.Topics = []kmsg.ListOffsetsResponseTopic{{Partitions: []kmsg.ListOffsetsResponseTopicPartition{{ErrorCode: code.Code}}}}
+	case *kmsg.OffsetFetchResponse:
+		resp.Topics = []kmsg.OffsetFetchResponseTopic{{Partitions: []kmsg.OffsetFetchResponseTopicPartition{{ErrorCode: code.Code}}}}
+		resp.Groups = []kmsg.OffsetFetchResponseGroup{{Topics: []kmsg.OffsetFetchResponseGroupTopic{{
+			Partitions: []kmsg.OffsetFetchResponseGroupTopicPartition{{ErrorCode: code.Code}},
+		}}}}
 	case *kmsg.EndTxnResponse:
 		resp.ErrorCode = code.Code
 	case *kmsg.CreateTopicsResponse:
@@ -164,6 +169,7 @@ func TestEachRuleTellsAnAnswerFromTheNearestHarmlessOne(t *testing.T) {
 		"duplicate":        {ForeignCode, failed(13, kerr.DuplicateSequenceNumber), failed(13, kerr.OutOfOrderSequenceNumber)},
 		"produce, storage": {ForeignCode, failed(3, kerr.KafkaStorageError), failed(4, kerr.KafkaStorageError)},
 		"kept code":        {ForeignCode, fetched(12, 10, refused(kerr.PolicyViolation)), failed(12, kerr.PolicyViolation)},
+		"kept up to v7":    {ForeignCode, answer(kmsg.OffsetFetch, 8, kerr.NotCoordinator), answer(kmsg.OffsetFetch, 7, kerr.NotCoordinator)},
 		"fetch, storage":   {ForeignCode, fetched(5, 10, refused(kerr.KafkaStorageError)), fetched(6, 10, refused(kerr.KafkaStorageError))},
 		"follower":         {ForeignCode, fetched(12, 30, refused(kerr.OffsetNotAvailable)), fetched(12, 30, refused(kerr.OffsetOutOfRange))},
 		"new leader":       {ForeignCode, answer(kmsg.ListOffsets, 4, kerr.OffsetNotAvailable), answer(kmsg.ListOffsets, 5, kerr.OffsetNotAvailable)},

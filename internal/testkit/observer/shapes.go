@@ -36,8 +36,8 @@ func (e exchange) checkMetadata(resp *kmsg.MetadataResponse, planned bool, stopp
 			if t.Topic != nil {
 				name.topic = *t.Topic
 			}
-			e.report(rule, "%s has leader %d of epoch %d, error %d, replicas %v, in sync %v",
-				name, p.Leader, p.LeaderEpoch, p.ErrorCode, p.Replicas, p.ISR)
+			e.report(rule, "%s has leader %d of epoch %d, error %d, replicas %v, in sync %v; of %d brokers, node %d is named as the controller",
+				name, p.Leader, p.LeaderEpoch, p.ErrorCode, p.Replicas, p.ISR, len(resp.Brokers), resp.ControllerID)
 		}
 	}
 }
@@ -136,9 +136,6 @@ func outOfRange(req *kmsg.FetchRequest, asked *kmsg.FetchRequestTopicPartition, 
 	}
 	return ""
 }
-
-// ownReaders has the client ids of chronik's programs. They get batches without records on purpose, since mirrors and backups copy them.
-var ownReaders = []string{"chronik", "chronik-console", "chronik-http", "chronik-mirror"}
 
 // likeKafkaGo reports whether a fetch may be kafka-go's, which uses up to v10 and no sessions.
 func likeKafkaGo(req *kmsg.FetchRequest) bool {
