@@ -90,7 +90,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		EarlierRefused:     a.EarlierRefused,
 		Marker:             a.ending,
 		Shared:             shared,
-		ProveBelow:         p.set.image.Load().Mirrors.Producers().AmbiguousBelow(),
+		AmbiguousBelow:     p.set.image.Load().Mirrors.Producers().AmbiguousBelow(),
 	})
 	if storage.IsUnverified(err) {
 		return Pending{}, nil, err

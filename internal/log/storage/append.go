@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
-// Append adds batches as the partition's leader. It validates them. For a duplicate from an idempotent producer it
+// Append adds batches as the partition's leader. It validates them. For a retry of an idempotent producer (proveRetry) it
 // returns the original offsets. It writes offsets and the leader epoch into the headers in place (the CRC does not
 // cover them), writes the bytes to the file or its tail, and queues the log for a sync. Batches are encoded again only if
 // compression.type or the timestamp type requires it.
@@ -28,37 +28,44 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 		l.logIfTooLarge(err, a.Now)
 		return Appended{}, fmt.Errorf("append to %s: %w", l.tp, err)
 	}
+	appended, original, err := l.appendIfNew(batches, a, c)
+	if original == nil {
+		return appended, err
+	}
+	if b := record.Batch(batches); a.Origin == FromClient {
+		if *original, err = l.proveRetry(b, *original, b.ProducerID() < a.AmbiguousBelow, c); err != nil {
+			return Appended{}, fmt.Errorf("append to %s: %w", l.tp, err)
+		}
+	}
+	if !c.LogAppendTime {
+		original.timestamp = model.NoTimestamp
+	}
+	return Appended{
+		BaseOffset: original.base, EndOffset: original.end, LogAppendTime: original.timestamp, StartOffset: l.StartOffset(), Duplicate: true,
+	}, nil
+}
 
+// appendIfNew writes validated batches, unless the log has a batch with their sequence numbers, or their marker. It returns that instead.
+func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *originalBatch, error) {
 	l.write.Lock()
 	defer l.write.Unlock()
 	if err := l.checkUsable(); err != nil {
-		return Appended{}, err
+		return Appended{}, nil, err
 	}
 	if last, ok := l.epochs.latest(); ok && a.LeaderEpoch < last.epoch {
-		return Appended{}, fmt.Errorf("append to %s in epoch %d after %d: %w", l.tp, a.LeaderEpoch, last.epoch, ErrEpochBackwards)
+		return Appended{}, nil, fmt.Errorf("append to %s in epoch %d after %d: %w", l.tp, a.LeaderEpoch, last.epoch, ErrEpochBackwards)
 	}
-	dup, err := l.checkProducers(batches, &a)
-	if IsUnverified(err) {
-		return Appended{}, err
-	}
-	if err != nil {
-		return Appended{}, fmt.Errorf("append to %s: %w", l.tp, err)
+	switch original, err := l.checkProducers(batches, &a); {
+	case IsUnverified(err):
+		return Appended{}, nil, err
+	case err != nil:
+		return Appended{}, nil, fmt.Errorf("append to %s: %w", l.tp, err)
+	case original != nil:
+		return Appended{}, original, nil
 	}
 	logAppendTime := model.NoTimestamp
 	if c.LogAppendTime {
 		logAppendTime = a.Now
-	}
-	if dup != nil {
-		if b := record.Batch(batches); a.Origin == FromClient && b.ProducerID() < a.ProveBelow {
-			if err := l.proveRetry(b, dup, c); err != nil {
-				return Appended{}, err
-			}
-		}
-		if c.LogAppendTime {
-			logAppendTime = dup.timestamp
-		}
-		return Appended{BaseOffset: dup.base, EndOffset: dup.end,
-			LogAppendTime: logAppendTime, StartOffset: l.start, Duplicate: true}, nil
 	}
 	l.isFollower.Store(false)
 	base, sent := l.end, record.Batch(batches)
@@ -72,18 +79,18 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 	assignOffsets(batches, l.end, a.LeaderEpoch, logAppendTime)
 	r, err := nextRun(batches, math.MaxInt64)
 	if err != nil {
-		return Appended{}, err
+		return Appended{}, nil, err
 	}
 	if len(r.batches) < len(batches) {
-		return Appended{}, fmt.Errorf("append to %s: %w", l.tp, ErrRecordListTooLarge)
+		return Appended{}, nil, fmt.Errorf("append to %s: %w", l.tp, ErrRecordListTooLarge)
 	}
 	if err := l.addRun(r, a.Now); err != nil {
-		return Appended{}, err
+		return Appended{}, nil, err
 	}
 	if a.Verified.Token.given || sent.Attributes().Control() {
 		l.write.producers.noteAppended(sent, &a)
 	}
-	return Appended{BaseOffset: base, EndOffset: l.end, LogAppendTime: logAppendTime, StartOffset: l.start}, nil
+	return Appended{BaseOffset: base, EndOffset: l.end, LogAppendTime: logAppendTime, StartOffset: l.start}, nil, nil
 }
 
 // batchRun is a sequence of batches that go to one segment in one write.

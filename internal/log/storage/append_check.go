@@ -122,7 +122,7 @@ func addLimit(t model.Timestamp, d time.Duration, unlimited model.Timestamp) mod
 
 // originalBatch is where the original of a duplicate batch or marker is in the log.
 type originalBatch struct {
-	base      model.Offset // NoOffset: no longer known
+	base      model.Offset // NoOffset: somewhere below end
 	end       model.Offset // exclusive
 	timestamp model.Timestamp
 }

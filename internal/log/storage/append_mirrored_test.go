@@ -123,7 +123,7 @@ func TestARetryOfAnAmbiguousProducerNeedsTheSameRecords(t *testing.T) {
 		c := smallSegments()
 		c.ProducerIDExpiration, c.LogAppendTime = never, rewrites
 		c.Compression.Recompress, c.Compression.Codec = rewrites, record.CodecGzip
-		b, how := newFixture(t, vfs.NewMem(), c), Append{ProveBelow: 2}
+		b, how := newFixture(t, vfs.NewMem(), c), Append{AmbiguousBelow: 2}
 		for sequence := range model.Sequence(windowBatches + 1) {
 			b.mustAppend(batch(sequence, 1, "one"), how)
 		}

@@ -79,12 +79,8 @@ func (p *producer) duplicate(b record.Batch) (sentBatch, bool) {
 	return sentBatch{}, false
 }
 
-// repeated reports whether every record of a batch is already in the log, possibly from before the window, where
+// repeated reports whether the producer has used all sequence numbers of a batch, possibly before the window, where
 // offsets are no longer known.
-//
-// A leader that is cut off may have replicated a batch without answering. Its producer goes on
-// with the next leader, and sends the batch again after a timeout, many batches later. Kafka
-// calls that out of order, and the Java client would repeat it until its delivery.timeout.ms.
 func (p *producer) repeated(b record.Batch) bool {
 	if b.ProducerEpoch() != p.epoch || p.windowLen == 0 {
 		return false

@@ -13,7 +13,7 @@ import (
 
 // A batch that is sent again after it has left the window of five is a duplicate, not out of
 // order: the Java producer would retry that for two minutes and then fail.
-func TestABatchFromBeforeTheWindowIsKnownWithoutItsOffset(t *testing.T) {
+func TestABatchFromBeforeTheWindowGetsItsOffset(t *testing.T) {
 	const batches, records = 10, 3
 	for name, first := range map[string]model.Sequence{"from zero": 0, "from its midst": 500, "around zero": math.MaxInt32 - 10} {
 		t.Run(name, func(t *testing.T) {
@@ -32,9 +32,6 @@ func TestABatchFromBeforeTheWindowIsKnownWithoutItsOffset(t *testing.T) {
 			for i := range batches {
 				a, err := send(at(i))
 				base, end := model.Offset(i*records), model.Offset((i+1)*records)
-				if i < batches-windowBatches {
-					base, end = model.NoOffset, (batches-windowBatches)*records
-				}
 				if err != nil || !a.Duplicate || a.BaseOffset != base || a.EndOffset != end {
 					t.Errorf("batch %d again: %+v, %v; want offsets from %d below %d", i, a, err, base, end)
 				}

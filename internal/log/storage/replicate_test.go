@@ -134,26 +134,22 @@ func isSubset(some, all []model.Offset) bool {
 	return !slices.ContainsFunc(some, func(o model.Offset) bool { return !slices.Contains(all, o) })
 }
 
-// A batch older than the window is known as a repeated one after a restart and on a follower of the trimmed log.
-func TestAnOldBatchIsRecognizedByAFollower(t *testing.T) {
+// A retry of deleted records is never appended again, after a restart and on a follower of the trimmed log. Within the window its
+// timestamp proves it. Before that nothing does, and it is refused, as by Kafka.
+func TestARetryOfDeletedRecordsIsRecognizedByAFollower(t *testing.T) {
 	leader := newFixture(t, vfs.NewMem(), compacted())
-	send := func(b *fixture, sequence model.Sequence) Appended {
-		t.Helper()
-		a, err := b.log.Append(keyed(&record.Producer{ID: 1, BaseSequence: sequence}, false, "k", "v"), Append{Now: testNow})
-		b.must(err)
-		return a
-	}
+	batch := func(sequence model.Sequence) []byte { return sentAt(sequence, testNow, "v") }
 	for sequence := range model.Sequence(9) {
-		send(leader, sequence)
+		leader.mustAppend(batch(sequence), Append{Now: testNow})
 	}
 	leader.must(leader.log.AdvanceStart(8))
 	follower := newFixture(t, vfs.NewMem(), compacted())
 	follower.startOverFrom(leader)
 	follower.copyFrom(leader)
 	for _, b := range []*fixture{follower.crashed(), leader.reopen(true)} {
-		if a := send(b, 1); !a.Duplicate {
-			t.Errorf("the batch is appended again, at %d", a.BaseOffset)
-		}
+		b.expectRetry("before the window", batch(1), model.NoOffset)
+		b.expectRetry("within it", batch(5), 5)
+		b.expectRetry("later records with its numbers", sentAt(5, testNow+1, "new"), model.NoOffset)
 	}
 }
 

@@ -4,43 +4,114 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// proveRetry returns an error unless b has the records of the batch whose producer id, epoch and sequence numbers it has.
-// It is for ids that two clusters may have given to different producers. Acknowledging the batch of one as a retry of the
-// other's would lose its records. After the error, a client sends them again with a new epoch or id.
+// A sequence number does not prove that a batch is a retry. Sarama gives the numbers of failed batches to new records, franz-go starts
+// again at 0 after a purge, and two clusters may have given one id to different producers. Acknowledging such a batch would lose its
+// records. So a batch counts as a retry only if the log has the same records. Otherwise it is out of order, and the client reports
+// an error, or sends the records again with a new epoch.
 //
-// The caller holds write.
-func (l *Log) proveRetry(b record.Batch, original *originalBatch, c *Config) error {
+// Kafka refuses a retry from before the producer's last five batches. Here it is looked up: a leader that is cut off may have
+// replicated a batch without answering, and Java's producer sends that again after a timeout, many batches later. If it were
+// refused, the producer would repeat it until its delivery.timeout.ms.
+
+const (
+	// retrySearchBytesMax bounds what is read to find the original of a retry. Beyond it the retry is refused.
+	retrySearchBytesMax = 64 << 20
+	retrySearchStep     = 32 << 10
+)
+
+// proveRetry returns where the log has the records of b, whose sequence numbers its producer has used, or ErrOutOfOrderSequence.
+//
+// Sarama and KafkaJS give a retry new timestamps. So those are compared only where more proof is needed: for an ambiguous producer
+// id, and before the producer's last five batches. It holds no lock, since it may read from the disk.
+func (l *Log) proveRetry(b record.Batch, original originalBatch, ambiguous bool, c *Config) (originalBatch, error) {
+	recent := original.base != model.NoOffset
+	search := retrySearch{log: l, retry: b}
+	logged, err := search.find(original)
 	same := false
-	if original.base != model.NoOffset { // otherwise it is older than the window, and Kafka refuses it too
-		read, err := l.Read(Read{From: original.base, To: original.end, MinOneBatch: true, BelowStart: true, Urgent: true})
-		if err != nil && !errors.Is(err, ErrOffsetOutOfRange) {
-			return err
-		}
-		if logged, _, splitErr := record.Split(read.Batches); splitErr == nil && logged.Count() > 0 {
-			same, err = hasRecordsOf(b, logged, c.limits())
-		} else { // retention or compaction has removed the records
-			same, err = hasTimestamp(b, original.timestamp, c.limits())
-		}
-		if err != nil {
-			return fmt.Errorf("compare a retry with offset %d of %s: %w", original.base, l.tp, err)
-		}
+	switch {
+	case err != nil:
+	case logged != nil && logged.Count() > 0:
+		original = originalBatch{logged.BaseOffset(), logged.NextOffset(), logged.MaxTimestamp()}
+		same, err = hasRecordsOf(b, logged, ambiguous || !recent, c.limits())
+	case recent: // retention or compaction has removed the records
+		same, err = hasTimestamp(b, original.timestamp, c.limits())
 	}
-	if same {
-		return nil
+	switch {
+	case err != nil:
+		return original, fmt.Errorf("compare sequence %d of producer %d with the log: %w", b.BaseSequence(), b.ProducerID(), err)
+	case !same:
+		return original, fmt.Errorf("producer %d has used sequence %d before, and the log does not have these records there: %w",
+			b.ProducerID(), b.BaseSequence(), ErrOutOfOrderSequence)
 	}
-	return fmt.Errorf("append to %s: sequence %d of producer %d is used, maybe by a producer that has the same id from another cluster: %w",
-		l.tp, b.BaseSequence(), b.ProducerID(), ErrOutOfOrderSequence)
+	return original, nil
 }
 
-// hasRecordsOf reports whether b has each record of a batch in the log, at the same position. The log may have
-// recompressed or compacted that one, or replaced its timestamps.
-func hasRecordsOf(b, logged record.Batch, limits record.Limits) (bool, error) {
+// retrySearch finds the batch in a log that has the producer, epoch and sequence numbers of a retry.
+type retrySearch struct {
+	log    *Log
+	retry  record.Batch
+	buffer []byte
+	bytes  int // read so far
+}
+
+// find returns the batch, or nil. A producer's sequence numbers grow with the offset, and a retry is usually recent. So it steps
+// back by 1, 2, 4, … offsets until it meets an earlier batch of the producer, and then bisects.
+func (s *retrySearch) find(original originalBatch) (record.Batch, error) {
+	if original.base != model.NoOffset {
+		return s.first(original.base, original.end)
+	}
+	low, high := s.log.StartOffset(), original.end
+	for step := model.Offset(1); low < high; {
+		from := max(high-step, low+(high-low)/2)
+		b, err := s.first(from, high)
+		switch {
+		case err != nil:
+			return nil, err
+		case b != nil && b.BaseSequence() == s.retry.BaseSequence() && b.LastSequence() == s.retry.LastSequence():
+			return b, nil
+		case b != nil && (s.retry.BaseSequence()-b.BaseSequence())&math.MaxInt32 < contiguousMax:
+			low = b.NextOffset()
+		default:
+			high, step = from, min(2*step, high)
+		}
+	}
+	return nil, nil
+}
+
+// first returns the first data batch of the retry's producer and epoch that has an offset in [from, to), or nil. The next call overwrites it.
+func (s *retrySearch) first(from, to model.Offset) (record.Batch, error) {
+	for from < to && s.bytes < retrySearchBytesMax {
+		read, err := s.log.Read(Read{
+			From: from, To: math.MaxInt64, MaxBytes: retrySearchStep, MinOneBatch: true, BelowStart: true, Urgent: true, Buffer: s.buffer,
+		})
+		if errors.Is(err, ErrOffsetOutOfRange) {
+			break
+		}
+		if err != nil || len(read.Batches) == 0 {
+			return nil, err
+		}
+		s.buffer, s.bytes, from = read.Batches[:0], s.bytes+len(read.Batches), read.NextOffset
+		for rest := read.Batches; len(rest) > 0; rest = rest[batchSize(rest):] {
+			b := record.Batch(rest[:batchSize(rest)])
+			if b.BaseOffset() < to && b.ProducerID() == s.retry.ProducerID() && b.ProducerEpoch() == s.retry.ProducerEpoch() &&
+				!b.Attributes().Control() {
+				return b, nil
+			}
+		}
+	}
+	return nil, nil
+}
+
+// hasRecordsOf reports whether b has each record of a batch in the log, at the same position, and if sameTimes is set with the same
+// timestamp. The log may have recompressed or compacted that one, or replaced its timestamps.
+func hasRecordsOf(b, logged record.Batch, sameTimes bool, limits record.Limits) (bool, error) {
 	sent, err := b.Records(limits)
 	if err != nil {
 		return false, err
@@ -60,7 +131,7 @@ func hasRecordsOf(b, logged record.Batch, limits record.Limits) (bool, error) {
 		for more && got.OffsetDelta < want.OffsetDelta {
 			got, more, err = sent.Next()
 		}
-		if !more || !sameContent(got, want) || got.Timestamp != want.Timestamp && !logged.Attributes().LogAppendTime() {
+		if !more || !sameContent(got, want) || sameTimes && got.Timestamp != want.Timestamp && !logged.Attributes().LogAppendTime() {
 			return false, err
 		}
 	}

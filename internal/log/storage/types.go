@@ -84,9 +84,9 @@ type Append struct {
 	Marker                             MarkerInfo // of an end-transaction marker
 	// Shared is set in a log that was mirrored.
 	Shared SharedIDs
-	// ProveBelow is the exclusive upper bound of the producer ids that two clients may have. Their batches count as
-	// retries only if the log has the same records.
-	ProveBelow model.ProducerID
+	// AmbiguousBelow is the exclusive upper bound of the producer ids that two clients may have. Their batches count as
+	// retries only if the timestamps are the same too.
+	AmbiguousBelow model.ProducerID
 }
 
 // Appended says where the batches of an append are.
@@ -96,7 +96,7 @@ type Appended struct {
 	LogAppendTime model.Timestamp // NoTimestamp if the producer's timestamps were kept
 	StartOffset   model.Offset    // the log start offset
 	// Duplicate: the batch was in the log already, or it is a late marker, and nothing was written.
-	// The offsets are those of the first time, with NoOffset for an unknown BaseOffset.
+	// The offsets are those of the first time.
 	Duplicate bool
 }
 

@@ -35,6 +35,9 @@ import (
 // is waited for; here even a single replica waits for its fsync.
 const produceTimeoutMinMillis = 1000
 
+// produceSinceStorageError is the first version whose clients know KAFKA_STORAGE_ERROR.
+const produceSinceStorageError = 4
+
 // produceAppend is one partition of a produce request after its first stage.
 type produceAppend struct {
 	resp    *kmsg.ProduceResponseTopicPartition
@@ -227,10 +230,6 @@ func (h *Handler) finishProduce(
 			continue
 		}
 		a.resp.BaseOffset = int64(a.pending.BaseOffset)
-		if a.pending.BaseOffset == model.NoOffset && r.Acks != 0 {
-			// Clients treat this code as success (KIP-98).
-			a.resp.ErrorCode = kerr.DuplicateSequenceNumber.Code
-		}
 		a.resp.LogAppendTime = int64(a.pending.LogAppendTime)
 		a.resp.LogStartOffset = int64(a.pending.LogStart())
 	}
@@ -293,6 +292,9 @@ func (h *Handler) setProduceError(r *kmsg.ProduceRequest, a *produceAppend) {
 	code := codeOf(a.err)
 	if a.counts != nil && isFailure(code) {
 		a.counts.produceFailures.Add(1)
+	}
+	if code == kerr.KafkaStorageError && r.Version < produceSinceStorageError {
+		code = kerr.NotLeaderForPartition
 	}
 	a.resp.ErrorCode = code.Code
 	a.resp.ErrorMessage = errorMessage(a.err)

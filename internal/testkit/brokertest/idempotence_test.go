@@ -60,7 +60,7 @@ func TestBatchSentAgainAfterARestartHasItsOldOffset(t *testing.T) {
 		for i := model.Sequence(2); i < 7; i++ {
 			s.send(b, 0, 10*i, int64(10*i), nil)
 		}
-		s.send(b, 0, 10, -1, kerr.DuplicateSequenceNumber)  // it is there, and nobody knows where
+		s.send(b, 0, 10, -1, kerr.OutOfOrderSequenceNumber) // older than the last five, and with other timestamps
 		s.send(b, 0, 80, -1, kerr.OutOfOrderSequenceNumber) // one is missing
 	}
 	window()
