@@ -41,6 +41,17 @@ func (p *Partition) Followers(to []Follower) []Follower {
 	return to
 }
 
+// FollowerServes reports whether this leader knows that an offset is in a follower's log, or is its end.
+func (p *Partition) FollowerServes(node model.NodeID, offset model.Offset) bool {
+	if offset < p.Offsets().Start {
+		return false
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	end, _, known := p.mu.replica.Known(node, time.Now())
+	return known && offset <= end
+}
+
 // isrChanged reports a change of the ISR of a partition that this node leads.
 func (h *host) isrChanged(before *State, isr []model.NodeID) {
 	if !before.Leading {

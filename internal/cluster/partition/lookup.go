@@ -12,7 +12,7 @@ import (
 )
 
 // ErrOffsetNotAvailable: this node has just become leader and does not know yet how far its
-// predecessor had committed (KIP-207), or it is a follower that has not got that far (KIP-392).
+// predecessor had committed (KIP-207), or it is a follower that cannot read its own log yet.
 // The caller asks again.
 var ErrOffsetNotAvailable = errors.New("high watermark has not reached the start of the leader epoch yet")
 

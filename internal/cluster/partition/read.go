@@ -169,22 +169,25 @@ func (p *Partition) prepareRead(r Read) (result ReadResult, bound model.Offset, 
 		return ReadResult{}, r.From, err
 	}
 	result = ReadResult{Offsets: p.Offsets()}
-	if r.LastEpoch != model.NoLeaderEpoch {
-		end, err := p.Lookup().consumerEpochEnd(r.LastEpoch)
-		if err != nil {
+	if r.From < result.Start {
+		return result, r.From, p.outOfRange(r.From)
+	}
+	// An empty log may have no epochs to compare with.
+	if r.LastEpoch != model.NoLeaderEpoch && (result.Start < result.End || r.From > result.End) {
+		switch end, err := p.Lookup().consumerEpochEnd(r.LastEpoch); {
+		case err != nil:
 			return result, r.From, err
-		}
-		if end.Epoch < r.LastEpoch || end.EndOffset < r.From {
+		case end.Epoch == model.NoLeaderEpoch || end.EndOffset == model.NoOffset:
+			return result, r.From, p.outOfRange(r.From)
+		case end.Epoch < r.LastEpoch || end.EndOffset < r.From:
 			result.Diverging = &end
 			return result, r.From, nil
 		}
 	}
 	switch {
-	case r.AnyReplica && r.From > result.End && !p.state.Load().Leading:
-		return result, r.From, ErrOffsetNotAvailable // the leader may have it
 	case r.From > result.End && p.state.Load().ReadOnly():
 		return result, r.From, nil // the consumer comes from the source, and waits for the mirror
-	case r.From < result.Start || r.From > result.End:
+	case r.From > result.End:
 		return result, r.From, p.outOfRange(r.From)
 	}
 	bound = max(result.Bound(r.Isolation), r.From)

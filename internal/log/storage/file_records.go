@@ -128,7 +128,7 @@ func (l *FileRecords) add(h *handle, size int64, r Read) bool {
 		return false
 	case l.Length+n > int64(r.MaxBytes) && (l.Length > 0 || !r.MinOneBatch):
 		return false
-	case b.NextOffset() <= l.NextOffset, b.NextOffset() > r.To:
+	case b.NextOffset() <= l.NextOffset, b.NextOffset() > r.To, b.Count() == 0: // consumers must not get empty batches
 		return false
 	}
 	l.Length, l.NextOffset = l.Length+n, b.NextOffset()

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -29,8 +30,8 @@ import (
 // Such a response has a throttle time of at least 1 ms, which Kafka's has not.
 // Versions: v5 log start; v7 sessions (KIP-227); v9 leader epoch (KIP-320); v11
 // rack (KIP-392); v12 flexible, last fetched epoch and divergence (KIP-595);
-// v13 topic ids (KIP-516); v16 node endpoints (KIP-951). The new leader is named
-// since v12, by every node, whether it has a replica or not.
+// v13 topic ids (KIP-516); v16 leader hints (KIP-951). The new leader is named
+// by every node, whether it has a replica or not. Batches without records are left out (fetch_empty.go).
 // Divergence: a replica id is ignored. chronik's replicas do not fetch by this API, and a
 // client that claims to be one gets what a consumer gets. Records are sent from the log's
 // files where possible, and else from memory (docs/adr/0014). The tagged field 10021 has records
@@ -122,7 +123,7 @@ func (f *fetch) overhead() int {
 
 // response builds the response from the results that the fetch session has to send.
 func (f *fetch) response(plan fetchPlan) (*kmsg.FetchResponse, fileRecords) {
-	h, r := f.handler, f.request
+	h := f.handler
 	resp := &f.resp
 	f.respPartitions = slices.Grow(f.respPartitions, len(f.results))
 	resp.SessionID = plan.sessionID
@@ -134,7 +135,7 @@ func (f *fetch) response(plan fetchPlan) (*kmsg.FetchResponse, fileRecords) {
 			continue
 		}
 		f.addToResponse(result)
-		if hint := result.resp.CurrentLeader.LeaderID; hint >= 0 && r.Version >= 16 {
+		if hint := result.resp.CurrentLeader.LeaderID; hint >= 0 {
 			leaders = append(leaders, hint)
 		}
 	}
@@ -303,7 +304,7 @@ func (f *fetch) readPartition(ctx context.Context, t *fetchPartition, left int) 
 	}
 	switch {
 	case refused == nil:
-		f.urgent = f.urgent || read.Remote && len(read.Batches) > 0
+		f.urgent = f.urgent || read.Remote && hasRecords(read.Batches)
 	case errors.Is(refused, partition.ErrRemotePending):
 		f.awaitsStore = true
 	case errors.Is(refused, partition.ErrRemoteFailed):
@@ -321,7 +322,13 @@ func (f *fetch) readPartition(ctx context.Context, t *fetchPartition, left int) 
 	if len(read.Batches) > 0 {
 		out.RecordBatches = read.Batches
 	}
-	f.bytes += result.recordBytes()
+	if result.lent != nil || hasRecords(read.Batches) || isOwnReader(f.req) {
+		f.bytes += result.recordBytes()
+	} else if len(read.Batches) > 0 {
+		// An empty batch does not end the wait, or a client that does not move past it would fetch without a pause. It is copied,
+		// since a fetch without bytes may release its buffers.
+		out.RecordBatches = bytes.Clone(read.Batches)
+	}
 	for _, a := range read.Aborted {
 		aborted := kmsg.NewFetchResponseTopicPartitionAbortedTransaction()
 		aborted.ProducerID, aborted.FirstOffset = int64(a.ProducerID), int64(a.FirstOffset)
@@ -354,7 +361,7 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 		Grow: f.growBuffer,
 	}
 	if t.atTail {
-		if read, found := from.ReadTail(asked, f.tailBuffer); found {
+		if read, found := from.ReadTail(asked, f.tailBuffer); found && f.removeEmptyBatches(&read) == model.NoOffset {
 			return read, nil, nil
 		}
 	}
@@ -367,12 +374,20 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 		return read, nil, err
 	}
 	asked.Urgent, asked.Reader = f.hurries, f.cold
-	read, refused = from.Read(asked)
-	for f.lacking > 0 {
-		if err := f.awaitLacking(ctx); err != nil {
-			return read, nil, err
-		}
+	for {
 		read, refused = from.Read(asked)
+		if f.lacking > 0 {
+			if err := f.awaitLacking(ctx); err != nil {
+				return read, nil, err
+			}
+			asked.Buffer = nil // it has been released
+			continue
+		}
+		again := f.removeEmptyBatches(&read)
+		if again == model.NoOffset {
+			break
+		}
+		asked.From, asked.LastEpoch, asked.Buffer = again, model.NoLeaderEpoch, read.Batches
 	}
 	f.releaseUnused(len(read.Batches))
 	f.share -= len(read.Batches)
@@ -394,13 +409,16 @@ func (f *fetch) tailBuffer(bytes int) []byte {
 
 // setError sets a partition's error code, with a leader hint if another node leads it.
 func (f *fetch) setError(out *kmsg.FetchResponseTopicPartition, t *fetchPartition, err error) {
-	code := codeOf(err)
+	code := readCode(err)
+	if code == kerr.KafkaStorageError && f.request.Version < fetchSinceStorageError {
+		code = kerr.NotLeaderForPartition
+	}
 	out.ErrorCode = code.Code
 	var outOfRange *partition.OffsetOutOfRangeError
 	if errors.As(err, &outOfRange) {
 		out.LogStartOffset = int64(outOfRange.Start)
 	}
-	if code != kerr.NotLeaderForPartition && code != kerr.FencedLeaderEpoch || f.request.Version < 12 {
+	if code != kerr.NotLeaderForPartition && code != kerr.FencedLeaderEpoch || f.request.Version < fetchSinceLeaderHints {
 		return
 	}
 	if hint, ok := f.handler.leaderHint(t.name); ok && f.handler.isOtherNode(hint) {

@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"fmt"
-	"iter"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -21,7 +20,8 @@ import (
 //
 // Behaviour: returns the brokers, with their addresses on the client's listener, and the requested topics: all of them
 // for an empty list in v0, and for null since v1. A topic that does not exist is created if auto.create.topics.enable
-// and the client allow it. Tagged fields of chronik's list the soft-deleted topics (ADR 28) and erasures (ADR 36).
+// and the client allow it. Elections are hidden (elections.go).
+// Tagged fields of chronik's list the soft-deleted topics (ADR 28) and erasures (ADR 36).
 // Versions: v4 may forbid creation; v7 leader epochs; v8–v10 authorized
 // operations; v9 flexible; v10 topic ids, v12 asking by them (KIP-516); v13
 // top-level error (KIP-1102).
@@ -38,7 +38,7 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 		_, err := c.requestedTopic(r.Topics[i])
 		return err == nil
 	})
-	c = c.withImage(h.awaitFailover(ctx, c.Received, c.image, c.requestedPartitions(r)))
+	c = c.withImage(h.awaitElections(ctx, c.Received, c.image, partitionsOf(c.quietly().requestedTopics(r)...)))
 	resp := kmsg.NewPtrMetadataResponse()
 	resp.ClusterID = kmsg.StringPtr(c.image.ClusterID)
 	resp.ControllerID = int32(h.controllerID(c.image))
@@ -56,11 +56,12 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 		out.NodeID, out.Host, out.Port, out.Rack = int32(b.node), b.endpoint.Host, int32(b.endpoint.Port), b.rack
 		resp.Brokers = append(resp.Brokers, out)
 	}
-	if r.Topics == nil || r.Version == 0 && len(r.Topics) == 0 {
-		for _, topic := range c.image.Topics.Sorted() {
-			if c.mayList(acl.Topic, topic.Name) {
-				resp.Topics = append(resp.Topics, v.describeTopic(topic))
-			}
+	if len(resp.Brokers) == 0 {
+		return nil, fmt.Errorf("%w: this node is not registered with the listener %s", server.ErrReset, c.Conn.Listener)
+	}
+	if asksForAllTopics(r) {
+		for _, topic := range c.requestedTopics(r) {
+			resp.Topics = append(resp.Topics, v.describeTopic(topic))
 		}
 		return resp, nil
 	}
@@ -92,34 +93,41 @@ type metadataView struct {
 	serving map[model.NodeID]bool
 }
 
-// requestedPartitions returns a function that lists the partitions of the topics that a request names.
-func (c call) requestedPartitions(r *kmsg.MetadataRequest) func(*meta.Image) iter.Seq[*meta.Partition] {
-	return func(image *meta.Image) iter.Seq[*meta.Partition] {
-		return func(yield func(*meta.Partition) bool) {
-			for _, asked := range r.Topics {
-				topic, err := c.withImage(image).quietly().requestedTopic(asked)
-				if err != nil {
-					continue
-				}
-				for i := range topic.Partitions {
-					if !yield(&topic.Partitions[i]) {
-						return
-					}
-				}
+func asksForAllTopics(r *kmsg.MetadataRequest) bool {
+	return r.Topics == nil || r.Version == 0 && len(r.Topics) == 0
+}
+
+// requestedTopics returns the topics that a request asks for, as far as they exist and the client may see them.
+func (c call) requestedTopics(r *kmsg.MetadataRequest) (topics []*meta.Topic) {
+	if asksForAllTopics(r) {
+		for _, topic := range c.image.Topics.Sorted() {
+			if c.mayList(acl.Topic, topic.Name) {
+				topics = append(topics, topic)
 			}
 		}
 	}
+	for _, asked := range r.Topics {
+		if topic, err := c.requestedTopic(asked); err == nil {
+			topics = append(topics, topic)
+		}
+	}
+	return topics
 }
 
-// reachableBrokers lists the brokers that serve the listener of conn, by id.
+// reachableBrokers lists the unfenced brokers that serve the listener of conn, by id. If there is none, as while all nodes stop, it
+// lists this node: after an empty list librdkafka forgets all brokers, also its bootstrap list.
 func (h *Handler) reachableBrokers(image *meta.Image, conn *server.ConnInfo) []brokerAddress {
-	var all []brokerAddress
+	var all, self []brokerAddress
 	for b := range image.Brokers.All() {
-		endpoint, ok := h.endpoint(image, b, conn)
-		if !ok || b.Fenced {
-			continue
+		switch endpoint, ok := h.endpoint(image, b, conn); {
+		case ok && !b.Fenced:
+			all = append(all, brokerAddress{node: b.ID, endpoint: endpoint, rack: rackOf(b)})
+		case ok && b.ID == h.Node:
+			self = []brokerAddress{{node: b.ID, endpoint: endpoint, rack: rackOf(b)}}
 		}
-		all = append(all, brokerAddress{node: b.ID, endpoint: endpoint, rack: rackOf(b)})
+	}
+	if len(all) == 0 {
+		return self
 	}
 	slices.SortFunc(all, func(a, b brokerAddress) int { return int(a.node) - int(b.node) })
 	return all
@@ -178,11 +186,12 @@ func (v *metadataView) describeTopic(topic *meta.Topic) kmsg.MetadataResponseTop
 	for i := range topic.Partitions {
 		p := &topic.Partitions[i]
 		part := kmsg.NewMetadataResponseTopicPartition()
-		part.Partition, part.Leader, part.LeaderEpoch = int32(i), int32(p.Leader), int32(p.LeaderEpoch)
+		leader, epoch := v.h.shownLeader(v.image, partitionID{topic.ID, i}, p)
+		part.Partition, part.Leader, part.LeaderEpoch = int32(i), int32(leader), int32(epoch)
 		part.Replicas, part.ISR = fromNodeIDs(p.Replicas), fromNodeIDs(p.CaughtUpISR(v.image.Brokers))
 		part.OfflineReplicas = fromNodeIDs(offlineReplicas(v.image, p))
-		if !v.serving[p.Leader] {
-			part.Leader, part.ErrorCode = int32(model.NoNode), v.noLeaderCode(p.Leader)
+		if !v.serving[leader] {
+			part.Leader, part.ErrorCode = int32(model.NoNode), v.noLeaderCode(leader)
 		}
 		out.Partitions[i] = part
 	}

@@ -3,7 +3,7 @@ package api
 import (
 	"context"
 	"errors"
-	"iter"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -81,17 +81,17 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 			return 0, meta.Endpoint{}, errNoCoordinator()
 		}
 	}
-	leaderOf := func(image *meta.Image) model.NodeID {
-		topic := image.Topics.ByName(internal.Name)
-		if topic == nil || !topic.Internal {
-			return model.NoNode
-		}
-		return topic.Partitions[coordinator.PartitionFor(key, len(topic.Partitions))].Leader
+	image := h.Image()
+	topic := image.Topics.ByName(internal.Name)
+	if topic == nil || !topic.Internal {
+		return 0, meta.Endpoint{}, errNoCoordinator()
 	}
-	image := h.awaitElections(ctx, c.Received, h.Image(), func(image *meta.Image) iter.Seq[model.NodeID] {
-		return slices.Values([]model.NodeID{leaderOf(image)})
-	})
-	leader := leaderOf(image)
+	id := partitionID{topic.ID, int(coordinator.PartitionFor(key, len(topic.Partitions)))}
+	image = h.awaitElections(ctx, c.Received, image, maps.All(map[partitionID]*meta.Partition{id: id.in(image)}))
+	leader := model.NoNode
+	if p := id.in(image); p != nil {
+		leader = p.Leader
+	}
 	broker := image.Brokers.ByID(leader)
 	if broker == nil || leader == h.Node && h.OutOfTouch() {
 		return 0, meta.Endpoint{}, errNoCoordinator()

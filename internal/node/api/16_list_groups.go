@@ -2,14 +2,11 @@ package api
 
 import (
 	"context"
-	"iter"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator/group"
-	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -21,23 +18,10 @@ import (
 // Versions: v3 flexible; v4 by state (KIP-518); v5 by type (KIP-848).
 
 func (h *Handler) listGroups(ctx context.Context, c call, r *kmsg.ListGroupsRequest) (kmsg.Response, error) {
-	h.awaitElections(ctx, c.Received, h.Image(), groupCoordinators)
+	if offsets := c.image.Topics.ByName(group.OffsetsTopic); offsets != nil {
+		h.awaitElections(ctx, c.Received, c.image, partitionsOf(offsets))
+	}
 	resp := h.Groups.ListGroups(ctx, r)
 	resp.Groups = slices.DeleteFunc(resp.Groups, func(g kmsg.ListGroupsResponseGroup) bool { return !c.mayList(acl.Group, g.Group) })
 	return resp, nil
-}
-
-// groupCoordinators yields the leader, or NoNode, of each partition of the offsets topic.
-func groupCoordinators(image *meta.Image) iter.Seq[model.NodeID] {
-	return func(yield func(model.NodeID) bool) {
-		topic := image.Topics.ByName(group.OffsetsTopic)
-		if topic == nil {
-			return
-		}
-		for i := range topic.Partitions {
-			if !yield(topic.Partitions[i].Leader) {
-				return
-			}
-		}
-	}
 }

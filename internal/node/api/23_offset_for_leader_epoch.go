@@ -31,7 +31,9 @@ func (h *Handler) offsetForLeaderEpoch(_ context.Context, c call, r *kmsg.Offset
 				}
 				err = endErr
 			}
-			out.ErrorCode = wireCode(err)
+			if err != nil {
+				out.ErrorCode = readCode(err).Code
+			}
 			topic.Partitions = append(topic.Partitions, out)
 		}
 		resp.Topics = append(resp.Topics, topic)

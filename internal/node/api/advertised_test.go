@@ -43,6 +43,7 @@ func threeBrokers(t testing.TB) *meta.Image {
 type others struct{ outOfTouch bool }
 
 func (others) Suspected(model.NodeID) bool { return false }
+func (o others) ControllerSilent() bool    { return o.outOfTouch }
 func (others) CheckPresence(model.NodeID)  {}
 func (o others) OutOfTouch() bool          { return o.outOfTouch }
 

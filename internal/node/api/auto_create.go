@@ -38,7 +38,7 @@ func (h *Handler) autoCreate(ctx context.Context, c call, r *kmsg.MetadataReques
 		}
 		if internal := h.internalTopic(*t.Topic); internal != nil { // it has its own settings
 			if err := h.createInternalTopic(ctx, internal); err != nil {
-				failed[*t.Topic] = wire.Errorf(kerr.LeaderNotAvailable, "%s", err)
+				failed[*t.Topic] = err
 			}
 			continue
 		}
@@ -56,6 +56,15 @@ func (h *Handler) autoCreate(ctx context.Context, c call, r *kmsg.MetadataReques
 	if len(create.Topics) > 0 {
 		c.charge(quota.ControllerMutationRate, float64(h.submitAutoCreate(ctx, create, failed)))
 	}
+	// Kafka names no other cause, and its clients ask again. Metadata has no room for a message, so the log has the cause.
+	for name, err := range failed {
+		if !isTopicDenial(err) && codeOf(err) != kerr.InvalidTopicException {
+			if minute := c.Received.Unix() / 60; h.autoCreateLogged.Swap(minute) != minute {
+				h.Logger.Warn("Cannot auto-create a topic; its clients are told that it does not exist", "topic", name, "error", err)
+			}
+			failed[name] = kerr.UnknownTopicOrPartition
+		}
+	}
 	return failed
 }
 
@@ -64,7 +73,7 @@ func (h *Handler) submitAutoCreate(ctx context.Context, create controller.Create
 	result, err := submit[controller.CreateTopicsResult](ctx, h.Controller, create)
 	if err != nil {
 		for _, t := range create.Topics {
-			failed[t.Name] = wire.Errorf(kerr.LeaderNotAvailable, "%s", err)
+			failed[t.Name] = err
 		}
 		return 0
 	}

@@ -18,10 +18,12 @@ func (h *Handler) clientRack(conn *server.ConnInfo, named string) string {
 }
 
 // preferredReplica returns an in-sync replica in the consumer's rack, if this node is the leader and in another rack
-// (KIP-392, like Kafka's RackAwareReplicaSelector).
+// (KIP-392, like Kafka's RackAwareReplicaSelector). The replica must have the consumer's offset: a consumer that a follower refuses
+// comes back to the leader, and applies auto.offset.reset only if the leader refuses it too.
 func (f *fetch) preferredReplica(t *fetchPartition) (model.NodeID, bool) {
 	h := f.handler
-	if !h.RackAware || f.rack == "" || f.request.Version < fetchSinceRack || t.local.CheckLeader(model.NoLeaderEpoch) != nil {
+	if !h.RackAware || f.rack == "" || f.request.Version < fetchSinceRack ||
+		t.local.CheckLeader(model.LeaderEpoch(t.params.CurrentLeaderEpoch)) != nil {
 		return 0, false
 	}
 	brokers := h.Image().Brokers
@@ -33,7 +35,9 @@ func (f *fetch) preferredReplica(t *fetchPartition) (model.NodeID, bool) {
 		return 0, false
 	}
 	isr := t.local.State().ISR
-	i := slices.IndexFunc(isr, there)
+	i := slices.IndexFunc(isr, func(node model.NodeID) bool {
+		return there(node) && t.local.FollowerServes(node, model.Offset(t.params.FetchOffset))
+	})
 	if i < 0 {
 		return 0, false
 	}
@@ -48,8 +52,7 @@ func (f *fetch) preferredReplica(t *fetchPartition) (model.NodeID, bool) {
 //   - chronik's own readers, of any release. They do not follow a redirect, and a mirror would take its empty response for
 //     records that the source lacks.
 func mayRedirectUnasked(req *server.Request) bool {
-	own := slices.Contains([]string{"chronik", "chronik-console", "chronik-http", "chronik-mirror"}, req.ClientID)
-	return !own && req.Software().Name != ""
+	return !isOwnReader(req) && req.Software().Name != ""
 }
 
 const (

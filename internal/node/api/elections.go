@@ -2,7 +2,10 @@ package api
 
 import (
 	"context"
+	"errors"
 	"iter"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -11,88 +14,153 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// electionWaitMax is how long a response waits for the leaders that it will name. An election takes tens of
-// milliseconds. A client that is given a dead leader, or none, retries much later: the Java client after 100 ms,
-// franz-go after five seconds.
-const electionWaitMax = 300 * time.Millisecond
+// Kafka changes a partition's leader in one step. Here every election passes through "no leader", which clients must not see:
+// kafka-go fails its writes for as long as it keeps such an answer, and others retry only seconds later. So a response waits for an
+// election that can succeed, and Metadata names the previous leader if it is not over by then.
 
-// failoverRoundsMax is how many times electionWaitMax a response waits for elections that can succeed. They take longer if a
-// whole rack is lost, or if the nodes are far apart.
-const failoverRoundsMax = 5
+const (
+	// electionWaitMax is how long a response waits for the leaders that it will name. An election takes tens of milliseconds,
+	// and longer if a whole rack is lost, or if the nodes are far apart.
+	electionWaitMax = 1500 * time.Millisecond
+	// electionRecheck is how often a waiting response looks at suspected nodes again, which change without a new image.
+	electionRecheck = 300 * time.Millisecond
+	// previousLeaderShownMax is how long Metadata names the previous leader during an election. Kafka names a dead one as long.
+	previousLeaderShownMax = 9 * time.Second
+)
 
-// awaitFailover is awaitElections for the leaders of partitions. It waits longer while one of them is about to get a new leader.
-func (h *Handler) awaitFailover(
-	ctx context.Context, received time.Time, image *meta.Image, partitions func(*meta.Image) iter.Seq[*meta.Partition],
+// partitionID names a partition in any image.
+type partitionID struct {
+	topic model.TopicID
+	index int
+}
+
+// in returns the partition, or nil if the image lacks it.
+func (id partitionID) in(image *meta.Image) *meta.Partition {
+	if topic := image.Topics.ByID(id.topic); topic != nil && id.index < len(topic.Partitions) {
+		return &topic.Partitions[id.index]
+	}
+	return nil
+}
+
+// partitionsOf yields the partitions of topics.
+func partitionsOf(topics ...*meta.Topic) iter.Seq2[partitionID, *meta.Partition] {
+	return func(yield func(partitionID, *meta.Partition) bool) {
+		for _, topic := range topics {
+			for i := range topic.Partitions {
+				if !yield(partitionID{topic.ID, i}, &topic.Partitions[i]) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// overdueElections has the leader epochs in which a response has waited for an election in vain. No other waits for these: the
+// responses behind it on its connection would wait too, for as long as the partition has no leader.
+type overdueElections struct {
+	mu     sync.Mutex
+	epochs map[partitionID]model.LeaderEpoch
+}
+
+func (o *overdueElections) has(id partitionID, epoch model.LeaderEpoch) bool {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	overdue, ok := o.epochs[id]
+	return ok && overdue == epoch
+}
+
+// add notes the current epochs of partitions, and forgets the epochs that have ended.
+func (o *overdueElections) add(image *meta.Image, ids []partitionID) {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	if o.epochs == nil {
+		o.epochs = make(map[partitionID]model.LeaderEpoch)
+	}
+	maps.DeleteFunc(o.epochs, func(id partitionID, epoch model.LeaderEpoch) bool {
+		p := id.in(image)
+		return p == nil || p.LeaderEpoch > epoch
+	})
+	for _, id := range ids {
+		o.epochs[id] = id.in(image).LeaderEpoch
+	}
+}
+
+// awaitElections returns an image in which the elections that are under way among an image's partitions have ended, or the newest
+// image after electionWaitMax. It does not wait for elections that begin meanwhile, since in a large cluster there may always be one.
+func (h *Handler) awaitElections(
+	ctx context.Context, received time.Time, image *meta.Image, partitions iter.Seq2[partitionID, *meta.Partition],
 ) *meta.Image {
-	leaders := func(image *meta.Image) iter.Seq[model.NodeID] {
-		return func(yield func(model.NodeID) bool) {
-			partitions(image)(func(p *meta.Partition) bool { return yield(p.Leader) })
+	if image.Brokers.Len() < 2 || h.ControllerSilent() { // only the controller elects
+		return image
+	}
+	h.probeLeaders(partitions)
+	var electing []partitionID
+	for id, p := range partitions {
+		if h.expectsLeader(image, p) && !h.overdue.has(id, p.LeaderEpoch) {
+			electing = append(electing, id)
 		}
 	}
-	for range failoverRoundsMax {
-		image = h.awaitElections(ctx, received, image, leaders)
-		received = received.Add(electionWaitMax)
-		if time.Now().Before(received) || !h.expectsLeader(image, partitions(image)) {
-			break
+	if len(electing) == 0 {
+		return image
+	}
+	ended := func(image *meta.Image) bool {
+		electing = slices.DeleteFunc(electing, func(id partitionID) bool {
+			p := id.in(image)
+			return p == nil || !h.expectsLeader(image, p)
+		})
+		return len(electing) == 0
+	}
+	defer resumeStopwatch(ctx)
+	deadline := received.Add(electionWaitMax)
+	ctx, cancel := h.untilStoppingOr(ctx, deadline)
+	defer cancel()
+	for {
+		round, cancel := context.WithTimeout(ctx, electionRecheck)
+		image, err := h.AwaitImage(round, ended)
+		cancel()
+		switch {
+		case !errors.Is(err, context.DeadlineExceeded) || ended(image):
+			return image
+		case !time.Now().Before(deadline):
+			h.overdue.add(image, electing)
+			return image
 		}
 	}
-	return image
 }
 
 // expectsLeader reports whether a partition lacks a live leader, and has enough live replicas to elect one.
-func (h *Handler) expectsLeader(image *meta.Image, partitions iter.Seq[*meta.Partition]) bool {
-	for p := range partitions {
-		if p.Leader != model.NoNode && !h.Suspected(p.Leader) {
-			continue
-		}
-		live := 0
-		for _, node := range p.ISR {
-			if b := image.Brokers.ByID(node); b != nil && !b.Fenced && p.Trusts(node) && !h.Suspected(node) {
-				live++
-			}
-		}
-		if live >= isr.ElectionAnswers(len(p.ISR)) {
-			return true
+func (h *Handler) expectsLeader(image *meta.Image, p *meta.Partition) bool {
+	if p.Leader != model.NoNode && !h.Suspected(p.Leader) {
+		return false
+	}
+	live := 0
+	for _, node := range p.ISR {
+		if b := image.Brokers.ByID(node); b != nil && !b.Fenced && p.Trusts(node) && !h.Suspected(node) {
+			live++
 		}
 	}
-	return false
+	return live >= isr.ElectionAnswers(len(p.ISR))
 }
 
-// awaitElections returns an image in which all the given leaders are elected and seem alive, or the newest image after
-// electionWaitMax.
-func (h *Handler) awaitElections(
-	ctx context.Context, received time.Time, image *meta.Image, leaders func(*meta.Image) iter.Seq[model.NodeID],
-) *meta.Image {
-	if image.Brokers.Len() < 2 || h.OutOfTouch() { // an isolated node hears of no election
-		return image
-	}
-	elected := func(image *meta.Image) bool {
-		for l := range leaders(image) {
-			if l == model.NoNode || h.Suspected(l) {
-				return false
-			}
+// shownLeader returns the leader that clients are told of, and its epoch. During an election that is the previous one.
+func (h *Handler) shownLeader(image *meta.Image, id partitionID, p *meta.Partition) (model.NodeID, model.LeaderEpoch) {
+	if p.Leader == model.NoNode && h.expectsLeader(image, p) {
+		last, ok := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-previousLeaderShownMax))
+		if b := image.Brokers.ByID(last.Node); ok && b != nil && !b.Fenced && slices.Contains(p.Replicas, last.Node) {
+			return last.Node, last.Epoch
 		}
-		return true
 	}
-	h.probeNodes(leaders(image))
-	if elected(image) {
-		return image
-	}
-	defer resumeStopwatch(ctx)
-	ctx, cancel := h.untilStoppingOr(ctx, received.Add(electionWaitMax))
-	defer cancel()
-	image, _ = h.AwaitImage(ctx, elected) // after a timeout, the newest image will do
-	return image
+	return p.Leader, p.LeaderEpoch
 }
 
-// probeNodes probes the given nodes other than this one, so that a node that has just died is suspected.
-func (h *Handler) probeNodes(nodes iter.Seq[model.NodeID]) {
+// probeLeaders probes the leaders other than this node, so that one that has just died is suspected.
+func (h *Handler) probeLeaders(partitions iter.Seq2[partitionID, *meta.Partition]) {
 	seen := map[model.NodeID]struct{}{h.Node: {}, model.NoNode: {}}
 	var checks sync.WaitGroup
-	for node := range nodes {
-		if _, known := seen[node]; !known {
-			seen[node] = struct{}{}
-			checks.Go(func() { h.CheckPresence(node) })
+	for _, p := range partitions {
+		if _, known := seen[p.Leader]; !known {
+			seen[p.Leader] = struct{}{}
+			checks.Go(func() { h.CheckPresence(p.Leader) })
 		}
 	}
 	checks.Wait()

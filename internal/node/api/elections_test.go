@@ -2,7 +2,7 @@ package api
 
 import (
 	"context"
-	"iter"
+	"maps"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -10,6 +10,8 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/server"
+	"github.com/chronik/chronik/internal/node/timeline"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -21,45 +23,106 @@ type deadNodes struct {
 
 func (d deadNodes) Suspected(node model.NodeID) bool { return slices.Contains(d.dead, node) }
 
-func TestMetadataWaitsLongerOnlyForAnElectionThatCanSucceed(t *testing.T) {
-	ledBy := func(leader model.NodeID) *meta.Image {
-		all := []model.NodeID{1, 2, 3}
-		image, err := threeBrokers(t).After([]meta.Record{
-			&meta.PartitionRecord{Topic: model.TopicID{1}, Index: 3, Partition: meta.Partition{Replicas: all, ISR: all, Leader: leader}},
-		}, 2)
-		require.NoError(t, err)
-		return image
-	}
-	replicated := func(image *meta.Image) iter.Seq[*meta.Partition] {
-		return slices.Values([]*meta.Partition{&image.Topics.ByName("t").Partitions[3]})
-	}
+// ledBy returns an image in which partition 3 of topic t has three replicas in sync, and a leader in an epoch.
+func ledBy(t *testing.T, leader model.NodeID, epoch model.LeaderEpoch) *meta.Image {
+	all := []model.NodeID{1, 2, 3}
+	image, err := threeBrokers(t).After([]meta.Record{
+		&meta.PartitionRecord{Topic: model.TopicID{1}, Index: 3, Partition: meta.Partition{Replicas: all, ISR: all, Leader: leader, LeaderEpoch: epoch}},
+	}, 2)
+	require.NoError(t, err)
+	return image
+}
+
+var replicated = partitionID{model.TopicID{1}, 3}
+
+func TestResponsesWaitOnlyForAnElectionThatCanSucceed(t *testing.T) {
 	for name, c := range map[string]struct {
 		leader         model.NodeID
-		dead           []model.NodeID
+		others         deadNodes
 		election, wait time.Duration
 	}{
-		"the leader lives":        {2, []model.NodeID{3}, time.Hour, 0},
-		"the leader is dead":      {3, []model.NodeID{3}, time.Second, time.Second},
-		"the election has begun":  {model.NoNode, []model.NodeID{3}, time.Second, time.Second},
-		"too few replicas live":   {3, []model.NodeID{2, 3}, time.Hour, electionWaitMax},
-		"the election never ends": {model.NoNode, nil, time.Hour, failoverRoundsMax * electionWaitMax},
+		"the leader lives":        {2, deadNodes{dead: []model.NodeID{3}}, time.Hour, 0},
+		"the leader is dead":      {3, deadNodes{dead: []model.NodeID{3}}, time.Second, time.Second},
+		"the election has begun":  {model.NoNode, deadNodes{dead: []model.NodeID{3}}, time.Second, time.Second},
+		"too few replicas live":   {3, deadNodes{dead: []model.NodeID{2, 3}}, time.Hour, 0},
+		"there is no controller":  {model.NoNode, deadNodes{others: others{outOfTouch: true}}, time.Hour, 0},
+		"the election never ends": {model.NoNode, deadNodes{}, time.Hour, electionWaitMax},
 	} {
-		before, after := ledBy(c.leader), ledBy(1)
+		before, later, after := ledBy(t, c.leader, 1), ledBy(t, c.leader, 2), ledBy(t, 1, 3)
 		synctest.Test(t, func(t *testing.T) {
-			began, elected := time.Now(), time.After(c.election)
-			h := &Handler{Services: Services{Node: 1, Others: deadNodes{dead: c.dead}, Stopping: t.Context()}}
+			elected, current := time.After(c.election), before
+			h := &Handler{Services: Services{Node: 1, Others: c.others, Stopping: t.Context()}}
 			h.AwaitImage = func(ctx context.Context, _ func(*meta.Image) bool) (*meta.Image, error) {
 				select {
 				case <-elected:
 					return after, nil
 				case <-ctx.Done():
-					return before, ctx.Err()
+					return current, ctx.Err()
 				}
 			}
-			got := h.awaitFailover(t.Context(), began, before, replicated)
-			if waited := time.Since(began); waited != c.wait || (got == after) != (c.wait == c.election) {
-				t.Errorf("%s: waited %s, want %s; names the new leader: %v", name, waited, c.wait, got == after)
+			expect := func(want time.Duration) {
+				began := time.Now()
+				got := h.awaitElections(t.Context(), began, current, maps.All(map[partitionID]*meta.Partition{replicated: replicated.in(current)}))
+				if waited := time.Since(began); waited != want || (got == after) != (want == c.election) {
+					t.Errorf("%s: waited %s, want %s; names the new leader: %v", name, waited, want, got == after)
+				}
+			}
+			expect(c.wait)
+			if c.wait == electionWaitMax {
+				expect(0) // nobody waits in vain twice
+				current = later
+				expect(c.wait) // but for the next election
 			}
 		})
+	}
+}
+
+func TestPreviousLeaderIsShownWhileAnElectionCanSucceed(t *testing.T) {
+	led, electing, elected := ledBy(t, 2, 4), ledBy(t, model.NoNode, 5), ledBy(t, 3, 6)
+	synctest.Test(t, func(t *testing.T) {
+		line := timeline.New(1)
+		h := &Handler{Services: Services{Node: 1, Others: deadNodes{}, LastLeader: line.LastLeader}}
+		expect := func(when string, leader model.NodeID, epoch model.LeaderEpoch) {
+			t.Helper()
+			if gotLeader, gotEpoch := h.shownLeader(electing, replicated, replicated.in(electing)); gotLeader != leader || gotEpoch != epoch {
+				t.Errorf("%s: leader %d in epoch %d, want %d in %d", when, gotLeader, gotEpoch, leader, epoch)
+			}
+		}
+		expect("no leader was seen", model.NoNode, 5)
+		line.Apply(time.Now(), meta.Diff(nil, led), led)
+		expect("the timeline is behind", 2, 4)
+		line.Apply(time.Now(), meta.Diff(led, electing), electing)
+		expect("during the election", 2, 4)
+		h.Others = deadNodes{dead: []model.NodeID{2, 3}}
+		expect("too few replicas live", model.NoNode, 5)
+		h.Others = deadNodes{}
+		<-time.After(previousLeaderShownMax + time.Millisecond)
+		expect("the election is stuck", model.NoNode, 5)
+		line.Apply(time.Now(), meta.Diff(electing, elected), elected)
+		expect("the timeline is ahead", 3, 6)
+	})
+}
+
+// While all nodes stop, librdkafka would forget every broker, and the Java client wants the controller among the listed ones.
+func TestMetadataListsABrokerAndNamesAListedController(t *testing.T) {
+	for _, c := range []struct{ fenced, listed []model.NodeID }{
+		{[]model.NodeID{1}, []model.NodeID{2, 3}}, {[]model.NodeID{1, 3}, []model.NodeID{2}}, {[]model.NodeID{1, 2, 3}, []model.NodeID{1}},
+	} {
+		image := new(meta.Image)
+		for id := model.NodeID(1); id <= 3; id++ {
+			b := *threeBrokers(t).Brokers.ByID(id)
+			b.Fenced, b.Endpoints = slices.Contains(c.fenced, id), []meta.Endpoint{{Listener: "L", Host: "h", Port: 1}}
+			var err error
+			image, err = image.After([]meta.Record{&meta.RegisterBrokerRecord{Broker: b}}, image.Index+1)
+			require.NoError(t, err)
+		}
+		h := &Handler{Services: Services{Node: 1, ControllerID: func() model.NodeID { return 2 }}}
+		var listed []model.NodeID
+		for _, b := range h.reachableBrokers(image, &server.ConnInfo{Listener: "L"}) {
+			listed = append(listed, b.node)
+		}
+		if controller := h.controllerID(image); !slices.Equal(listed, c.listed) || !slices.Contains(listed, controller) {
+			t.Errorf("with %v fenced: brokers %v, controller %d", c.fenced, listed, controller)
+		}
 	}
 }

@@ -102,6 +102,15 @@ func codeOf(err error) *kerr.Error {
 	return kerr.KafkaStorageError
 }
 
+// readCode is codeOf for Fetch and OffsetForLeaderEpoch. Kafka sends OFFSET_NOT_AVAILABLE from neither, and KafkaJS crashes on it.
+// NOT_LEADER_OR_FOLLOWER also has the client ask again without moving its position.
+func readCode(err error) *kerr.Error {
+	if code := codeOf(err); code != kerr.OffsetNotAvailable {
+		return code
+	}
+	return kerr.NotLeaderForPartition
+}
+
 // wireCode is codeOf as a number for a response; 0 for nil.
 func wireCode(err error) int16 {
 	if e := codeOf(err); e != nil {

@@ -11,15 +11,17 @@ import (
 
 // Versions of Fetch in which its response has changed.
 const (
-	fetchSinceSessions = 7  // and the top-level error code
-	fetchSinceRack     = 11 // PreferredReadReplica
-	fetchSinceTopicIDs = 13
-	fetchSinceLogStart = 5
-	fetchBrokersTag    = 0
-	fetchDivergingTag  = 0
-	fetchLeaderTag     = 1
-	fetchDivergingSize = 4 + 8 + 1
-	fetchLeaderSize    = 4 + 4 + 1
+	fetchSinceSessions     = 7  // and the top-level error code
+	fetchSinceRack         = 11 // PreferredReadReplica
+	fetchSinceTopicIDs     = 13
+	fetchSinceLogStart     = 5
+	fetchSinceStorageError = 6
+	fetchSinceLeaderHints  = 16
+	fetchBrokersTag        = 0
+	fetchDivergingTag      = 0
+	fetchLeaderTag         = 1
+	fetchDivergingSize     = 4 + 8 + 1
+	fetchLeaderSize        = 4 + 4 + 1
 )
 
 // copiedRecordBytesMax is how many bytes of records a response copies. For so few, that is cheaper than a vectored write.

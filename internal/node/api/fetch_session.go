@@ -282,6 +282,6 @@ func (s *fetchSessions) finish(plan fetchPlan, results []fetchResult) {
 // mustRespond reports whether an incremental response has to include the partition.
 func (r *fetchResult) mustRespond() bool {
 	told := r.partition.lastSent
-	return r.recordBytes() > 0 || r.resp.ErrorCode != 0 || r.diverging ||
+	return r.recordBytes() > 0 || r.resp.ErrorCode != 0 || r.diverging || r.resp.PreferredReadReplica >= 0 ||
 		!told.known || told.highWatermark != r.resp.HighWatermark || told.logStart != r.resp.LogStartOffset
 }

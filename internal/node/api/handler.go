@@ -37,6 +37,7 @@ type Handler struct {
 	produceStates     produceStatePool
 	fetches           sync.Pool // of *fetch
 	refused           refusedBatches
+	overdue           overdueElections
 	timeouts          timeoutPool
 	changes           change.History
 	standaloneCommits standaloneCommits
@@ -45,6 +46,7 @@ type Handler struct {
 	tokenIndex        tokenIndex
 	meter             *quota.Meter
 	throttled         [quota.KeysEnd]atomic.Int64 // nanoseconds
+	autoCreateLogged  atomic.Int64                // the Unix minute in which a failed auto-creation was last logged
 	// warnNoTransactions logs only once that the cluster's metadata version has no transactions.
 	warnNoTransactions sync.Once
 	loggers            *logging.Loggers // nil: the log's level is fixed

@@ -4,6 +4,7 @@ import (
 	"context"
 	"log/slog"
 	"strconv"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -19,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/audit"
+	"github.com/chronik/chronik/internal/node/timeline"
 	"github.com/chronik/chronik/internal/node/validate"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/security/acl"
@@ -41,6 +43,8 @@ type Services struct {
 	// CatchUp returns an image with everything that was committed before the call, or the newest image if ctx ends
 	// first.
 	CatchUp func(ctx context.Context) *meta.Image
+	// LastLeader is timeline.Timeline.LastLeader.
+	LastLeader func(topic model.TopicID, partition model.Partition, since time.Time) (timeline.Leader, bool)
 	Others
 	// Controller takes commands that change the metadata.
 	Controller Controller
@@ -112,6 +116,8 @@ type Others interface {
 	// OutOfTouch reports whether this node is isolated: other leaders may have been elected for its partitions without
 	// its knowledge, and clients may be able to reach a node that knows them.
 	OutOfTouch() bool
+	// ControllerSilent reports whether no active controller has answered for long, also if that is because the others are down.
+	ControllerSilent() bool
 }
 
 // Controller decides on changes of the metadata. Submit returns after the change

@@ -60,7 +60,7 @@ func (h *Handler) leaderEndpoints(conn *server.ConnInfo, leaders []int32) []brok
 // dead one.
 func (h *Handler) controllerID(image *meta.Image) model.NodeID {
 	active, self := h.ControllerID(), h.Node
-	if self != active {
+	if own := image.Brokers.ByID(self); self != active && own != nil && !own.Fenced {
 		return self
 	}
 	var others []model.NodeID
@@ -68,6 +68,9 @@ func (h *Handler) controllerID(image *meta.Image) model.NodeID {
 		if !b.Fenced && b.ID != active {
 			others = append(others, b.ID)
 		}
+	}
+	if b := image.Brokers.ByID(active); len(others) == 0 && b != nil && !b.Fenced {
+		return active
 	}
 	if len(others) == 0 {
 		return self

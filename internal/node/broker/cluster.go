@@ -35,8 +35,6 @@ type cluster interface {
 	serve(ctx context.Context, running *stages) error
 	// applied is called with new metadata after the partitions have applied it.
 	applied(delta meta.Delta, image *meta.Image)
-	// controllerSilent reports whether the node has stopped serving because no active controller answers.
-	controllerSilent() bool
 	// stuckNodes returns the nodes that are fenced because their disks hang, or they apply no metadata. Only the active controller
 	// knows them.
 	stuckNodes() (hung, stale []int32)
@@ -54,7 +52,7 @@ type standalone struct{ *Broker }
 func (standalone) partitionOptions(*partition.Options) {}
 func (standalone) relayNetwork() relay.Network         { return nil }
 func (standalone) applied(meta.Delta, *meta.Image)     {}
-func (standalone) controllerSilent() bool              { return false }
+func (standalone) ControllerSilent() bool              { return false }
 func (standalone) stuckNodes() (hung, stale []int32)   { return nil, nil }
 func (standalone) handOver()                           {}
 func (standalone) close()                              {}

@@ -10,8 +10,8 @@ import (
 // new leaders, or it has turned out to be alive.
 const suspectedFor = time.Second
 
-// controllerSilent is false while the node is stuck. That also puts the node out of touch, and is reported as what it is.
-func (b *clustered) controllerSilent() bool {
+// ControllerSilent implements api.Others. It is false while the node is stuck. That also puts the node out of touch, and is reported as what it is.
+func (b *clustered) ControllerSilent() bool {
 	return b.member.OutOfTouch() && !b.stuck()
 }
 

@@ -93,7 +93,7 @@ func (b *Broker) buildAdmin() error {
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Partitions: b.describePartitions, DiskErr: b.diskErr, Full: b.diskFull, Metrics: m,
 		ConnectionsMax: b.files.admin(),
 		Fitness:        b.fitnessReadiness,
-		OutOfTouch:     b.cluster.controllerSilent,
+		OutOfTouch:     b.cluster.ControllerSilent,
 		Groups:         b.groups,
 		Changes:        b.handler.Changes,
 		Console:        console,

@@ -22,6 +22,13 @@ type Timeline struct {
 	watching int64
 	nodes    map[model.NodeID]nodeinfo.Since
 	marks    map[partitionKey]nodeinfo.Marks // has no zero values
+	previous map[partitionKey]Leader         // of the partitions without a leader
+}
+
+// Leader is a partition's leader in an epoch.
+type Leader struct {
+	Node  model.NodeID
+	Epoch model.LeaderEpoch
 }
 
 type partitionKey struct {
@@ -33,6 +40,7 @@ type partitionKey struct {
 func New(self model.NodeID) *Timeline {
 	return &Timeline{
 		self: self, image: new(meta.Image), nodes: make(map[model.NodeID]nodeinfo.Since), marks: make(map[partitionKey]nodeinfo.Marks),
+		previous: make(map[partitionKey]Leader),
 	}
 }
 
@@ -63,6 +71,7 @@ func (t *Timeline) Apply(at time.Time, delta meta.Delta, image *meta.Image) {
 	for _, topic := range delta.Deleted {
 		for i := range topic.Partitions {
 			delete(t.marks, partitionKey{topic.ID, model.Partition(i)})
+			delete(t.previous, partitionKey{topic.ID, model.Partition(i)})
 		}
 	}
 	for _, topic := range delta.Created {
@@ -92,6 +101,11 @@ func (t *Timeline) markLocked(now nodeinfo.Since, before, topic *meta.Topic, i m
 	}
 	m, short := t.marks[at], inSync(is) < len(is.Replicas)-len(is.Adding)
 	while(is.Leader == model.NoNode, &m.Offline)
+	if is.Leader != model.NoNode {
+		delete(t.previous, at)
+	} else if was.Leader != model.NoNode {
+		t.previous[at] = Leader{was.Leader, was.LeaderEpoch}
+	}
 	while(short, &m.OutOfSync)
 	while(is.Reassigning(), &m.Moving)
 	if !short {
@@ -134,4 +148,18 @@ func (t *Timeline) Partition(topic model.TopicID, partition model.Partition) nod
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.marks[partitionKey{topic, partition}]
+}
+
+// LastLeader returns a partition's leader, or the previous one if it has led at the given time or later.
+func (t *Timeline) LastLeader(topic model.TopicID, partition model.Partition, since time.Time) (Leader, bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if known := t.image.Topics.ByID(topic); known != nil && int(partition) < len(known.Partitions) {
+		if p := &known.Partitions[partition]; p.Leader != model.NoNode {
+			return Leader{p.Leader, p.LeaderEpoch}, true
+		}
+	}
+	at := partitionKey{topic, partition}
+	previous, ok := t.previous[at]
+	return previous, ok && t.marks[at].Offline.Time >= since.UnixMilli()
 }

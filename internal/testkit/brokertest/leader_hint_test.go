@@ -29,7 +29,7 @@ func TestFetchNamesTheLeaderWithoutAReplica(t *testing.T) {
 		resp := raw.Ask(r).(*kmsg.FetchResponse)
 		got := resp.Topics[0].Partitions[0]
 		hint := int32(-1)
-		if version >= 12 {
+		if version >= 16 {
 			hint = leader
 		}
 		if got.ErrorCode != kerr.NotLeaderForPartition.Code || got.CurrentLeader.LeaderID != hint {

@@ -52,7 +52,7 @@ func TestAutoCreationKeepsToPoliciesWithTheNodesDefaults(t *testing.T) {
 	require.NoError(t, policies.Resources(b.Client()).Replace(ctx, "b", map[string]string{"retention.ms.max": "1h"}))
 	ask := kmsg.MetadataRequest{Version: 9, AllowAutoTopicCreation: true, Topics: []kmsg.MetadataRequestTopic{{Topic: new("a")}, {Topic: new("b")}}}
 	topics := b.Raw(t).Ask(&ask).(*kmsg.MetadataResponse).Topics
-	mustBe(t, topics[1].ErrorCode, kerr.PolicyViolation.Code)
+	mustBe(t, topics[1].ErrorCode, kerr.UnknownTopicOrPartition.Code) // Kafka names no other cause
 	if b.Image().Topics.ByName("a") == nil || b.Image().Topics.ByName("b") != nil {
 		t.Errorf("%+v", topics)
 	}

@@ -1,0 +1,63 @@
+package api
+
+import (
+	"slices"
+
+	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/node/server"
+)
+
+// Logs have many more batches without records than Kafka's: for a producer's last batches, an emptied segment or leader epoch, and
+// offsets that a restore, a repair or a possible loss has left out. Clients mishandle them. kafka-go panics at two in a row and goes
+// back to offset 1 after a response with nothing else, and KafkaJS does not get past such a response.
+//
+// So a consumer gets none, except the last one before the end of what it may read, without which it would never reach that end.
+// For example, a log has records at offsets 0 and 7, and empty batches at 1, 2 to 6, 8 and 9. A fetch at 0 returns 0, 7 and 9. A
+// fetch at 1 returns 7 and 9, however few bytes it asks for.
+
+// isOwnReader reports whether a request comes from one of chronik's programs, of any release. They get the log as it is, since
+// mirrors and backups copy the empty batches too.
+func isOwnReader(req *server.Request) bool {
+	return slices.Contains([]string{"chronik", "chronik-console", "chronik-http", "chronik-mirror"}, req.ClientID)
+}
+
+// takesLastEmptyBatch reports whether the client gets an empty batch at the end of a log. kafka-go's reader must not. It cannot be told
+// from the other clients that fetch up to v10 without a session, so they all stay behind that batch until the next record.
+func (f *fetch) takesLastEmptyBatch() bool {
+	return f.request.Version >= fetchSinceRack || f.request.Version >= fetchSinceSessions && f.request.SessionEpoch != finalSessionEpoch
+}
+
+// removeEmptyBatches removes the batches without records from a read, in place. If that leaves nothing although the log goes on, it
+// returns the offset at which to read again, and otherwise model.NoOffset.
+func (f *fetch) removeEmptyBatches(read *partition.ReadResult) (again model.Offset) {
+	if isOwnReader(f.req) {
+		return model.NoOffset
+	}
+	kept, next := 0, model.NoOffset
+	for rest := read.Batches; len(rest) > 0; {
+		b, after, err := record.Split(rest)
+		if err != nil { // the client reports it
+			b, after = rest, nil
+		} else if b.Count() == 0 {
+			next = b.NextOffset()
+			if next < read.Bound(f.isolation()) || !f.takesLastEmptyBatch() {
+				rest = after
+				continue
+			}
+		}
+		if kept+len(rest) < len(read.Batches) {
+			copy(read.Batches[kept:], b)
+		}
+		kept, rest = kept+len(b), after
+	}
+	read.Batches = read.Batches[:kept]
+	if kept > 0 || next >= read.Bound(f.isolation()) {
+		return model.NoOffset
+	}
+	return next
+}
+
+// hasRecords reports whether the batches that removeEmptyBatches has left have a record.
+func hasRecords(batches []byte) bool { return len(batches) > record.HeaderSize }
