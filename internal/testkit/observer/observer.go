@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
-// Rule names something that Kafka does not send.
+// Rule names something that clients must not get.
 type Rule string
 
 // The rules.
@@ -26,6 +26,10 @@ const (
 	UnknownLastEpoch Rule = "no error for an unknown last epoch"
 	EmptyBatch       Rule = "a batch without records"
 )
+
+// HoldsForKafka reports whether Kafka itself never violates a rule. It keeps a producer's last batch without its records, and redirects
+// by a follower's log start, which is behind the leader's for a moment.
+func (r Rule) HoldsForKafka() bool { return r != EmptyBatch && r != RedirectOutside }
 
 // Finding is a kind of answer that violates a rule.
 type Finding struct {
