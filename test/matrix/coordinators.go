@@ -33,7 +33,7 @@ func coordinatorEvents() []event {
 }
 
 // coordinatorMoves delays each member's OffsetFetch until its node is no longer the coordinator. A client that overlooks the
-// error starts over.
+// error starts over. librdkafka is not delayed: it gets Kafka's own answer, and is stuck after it on Kafka too.
 func coordinatorMoves(t *trial) {
 	t.begin()
 	t.catchUp()
@@ -46,15 +46,14 @@ func coordinatorMoves(t *trial) {
 
 	moved, release := context.WithCancel(t.ctx)
 	defer release()
-	t.network.delay(func(request []byte) {
-		const keyAt = 4
-		if len(request) < keyAt+2 || binary.BigEndian.Uint16(request[keyAt:]) != uint16(kmsg.OffsetFetch) {
-			return
-		}
+	t.network.delay(func(sent []byte) {
+		id := t.clientNamedIn(findOffsetFetch(sent))
 		t.network.mu.Lock()
-		asked[t.clientNamedIn(request)] = true
+		asked[id] = true
 		t.network.mu.Unlock()
-		<-moved.Done()
+		if id != "" && !strings.HasPrefix(id, "librdkafka") {
+			<-moved.Done()
+		}
 	})
 	t.consume()
 	t.expect(consumerStuck, "ask for their offsets", func(c *client) bool {
@@ -62,7 +61,9 @@ func coordinatorMoves(t *trial) {
 		defer t.network.mu.Unlock()
 		return asked[c.id()]
 	})
+	t.pass(time.Second) // librdkafka gets its answer
 	t.moveCoordinators(2, 3, 1)
+	t.pass(2 * time.Second) // Kafka names the new coordinator before the old one resigns
 	release()
 
 	t.send(load{})
@@ -76,7 +77,20 @@ func coordinatorMoves(t *trial) {
 	})
 }
 
-// clientNamedIn returns the longest id of a client that a request contains. Some ids begin with others.
+// findOffsetFetch returns the OffsetFetch among some requests that were sent together, or nil.
+func findOffsetFetch(sent []byte) []byte {
+	const sizeBytes, keyBytes = 4, 2
+	for len(sent) >= sizeBytes+keyBytes {
+		end := min(sizeBytes+int(binary.BigEndian.Uint32(sent)), len(sent))
+		if binary.BigEndian.Uint16(sent[sizeBytes:]) == uint16(kmsg.OffsetFetch) {
+			return sent[:end]
+		}
+		sent = sent[end:]
+	}
+	return nil
+}
+
+// clientNamedIn returns the longest id of a client that a request contains, or "". Some ids begin with others.
 func (t *trial) clientNamedIn(request []byte) (id string) {
 	for _, c := range t.clients {
 		if len(c.id()) > len(id) && bytes.Contains(request, []byte(c.id())) {
