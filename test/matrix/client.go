@@ -125,7 +125,7 @@ func crashLine(log string) string {
 // add records the first fault of each kind.
 func (c *client) add(kind faultKind, detail string) {
 	if !c.has(kind) {
-		c.faults = append(c.faults, fault{kind: kind, detail: detail})
+		c.faults = append(c.faults, fault{Kind: kind, Detail: detail})
 	}
 }
 

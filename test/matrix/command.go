@@ -25,6 +25,7 @@ type options struct {
 	target                    string
 	clientNames, eventNames   string
 	parallel                  int
+	resume                    bool
 
 	tools  *toolchain.Tools
 	report *checks.Report
@@ -42,6 +43,7 @@ func Run(ctx context.Context, args []string) int {
 	set.IntVar(&o.parallel, "parallel", 2, "how many events run side by side")
 	set.StringVar(&o.cache, "cache", ".cache/interop", "directory that keeps what is installed")
 	set.StringVar(&o.logs, "logs", ".cache/matrix", "directory for the logs of each event's steps, nodes and clients")
+	set.BoolVar(&o.resume, "resume", false, "run only the cells that have no result in -logs, which has a JSON file for each event and system")
 	set.StringVar(&o.page, "page", "", "page whose table is replaced, such as docs/applications/clients.md")
 	_ = set.Parse(args) // or it exits
 	began := time.Now()
@@ -147,11 +149,11 @@ func (o *options) runEvent(ctx context.Context, e event, subjects []subject) map
 	if len(subjects) == 0 || onKafka && e.onlyChronik {
 		return nil
 	}
-	results := o.try(ctx, e, subjects, onKafka)
-	failing := slices.DeleteFunc(subjects, func(s subject) bool { return results == nil || len(results[s.id()].faults) == 0 })
+	results := o.results(ctx, e, subjects, onKafka)
+	failing := slices.DeleteFunc(subjects, func(s subject) bool { return results[s.id()] == nil || len(results[s.id()].Faults) == 0 })
 	var again map[string]*result
 	if len(failing) > 0 && !onKafka && !e.onlyChronik {
-		again = o.try(ctx, e, failing, true)
+		again = o.results(ctx, e, failing, true)
 	}
 	cells := map[string]cell{}
 	for id, r := range results {
@@ -160,9 +162,9 @@ func (o *options) runEvent(ctx context.Context, e event, subjects []subject) map
 	for _, s := range failing {
 		c := cells[s.id()]
 		reported := checks.Result{Suite: e.name, Check: s.id() + ": " + c.describe()}
-		for _, f := range c.faults {
+		for _, f := range c.Faults {
 			if c.countsAgainst() {
-				reported.Err = errors.Join(reported.Err, fmt.Errorf("%s: %s", f, f.detail))
+				reported.Err = errors.Join(reported.Err, fmt.Errorf("%s: %s", f, f.Detail))
 			}
 		}
 		o.report.Add(reported)

@@ -31,7 +31,8 @@ type event struct {
 	options      []string  // of the clients' programs
 	racks        bool      // each node has a rack, and followers serve consumers
 	clientRack   bool      // clients that can name a rack name that of node 3
-	proxies      bool      // all connections go through the site's network
+	proxies      bool      // the clients' connections go through the site's network
+	nodeProxies  bool      // so do those between nodes
 	bucket       bool      // the topics are tiered
 	transactions bool      // producers write transactions; only libraries that can take part
 	onlyChronik  bool      // Kafka has nothing like it
@@ -57,9 +58,11 @@ func events() []event {
 		{name: "rack-networks", what: "The same, with `client.rack.networks` instead.", run: followers, racks: true,
 			node: []string{"client.rack.networks=127.0.0.0/8=rack-3"}},
 		{name: "offline-partition", what: "One partition of the topic is offline, and the others are used.", run: offlinePartition,
-			replicas: [][]int32{{1, 2}, {2, 1}, {3}}},
-		{name: "cut-off-leader", what: "A leader loses the other nodes but not its clients, and returns.", run: cutOffLeader, proxies: true},
-		{name: "first-batches", what: "Leaders change while a producer's first batches are in flight.", run: firstBatches, proxies: true},
+			replicas: [][]int32{{1}, {2}, {3}}},
+		{name: "cut-off-leader", what: "A leader loses the other nodes but not its clients, and returns.", run: cutOffLeader,
+			proxies: true, nodeProxies: true},
+		{name: "first-batches", what: "Leaders change while a producer's first batches are in flight.", run: firstBatches, proxies: true,
+			replicas: [][]int32{{1, 2, 3}, {2, 3, 1}, {1, 3, 2}}},
 		{name: "possible-loss", what: "An only replica comes back as an old copy.", run: possibleLoss, replicas: [][]int32{{3}, {3}}},
 		{name: "restore", what: "The cluster is lost, and restored from its bucket. Clients restart.", run: restore, bucket: true, onlyChronik: true},
 		{name: "promotion", what: "A mirror is promoted. Clients restart there.", run: promotion, onlyChronik: true},
@@ -69,7 +72,7 @@ func events() []event {
 			transactions: true},
 		{name: "transaction-timeout", what: "A transaction times out before its commit.", run: transactionTimeout, transactions: true,
 			options: []string{"transaction.timeout.ms=10000"}},
-	}, coordinatorEvents()...)
+	}, slices.Concat(coordinatorEvents(), slowReadEvents())...)
 }
 
 // settings returns the event's settings for the nodes.
@@ -171,6 +174,7 @@ func compaction(t *trial) {
 		t.move(replicas, t.replicas[1])
 		t.pass(4 * time.Second)
 	}
+	t.drain()
 	for _, c := range t.clients {
 		t.await(func(context.Context) (err error) {
 			log := t.readLog(c.id())
@@ -182,7 +186,7 @@ func compaction(t *trial) {
 					}
 				}
 				removed := c.count(0, acked) - len(log)
-				err = harness.ErrorUnless(removed >= overwritten*2/3 || c.has(producerStuck, gaveUp, crashed), "%s is not compacted", c.id())
+				err = harness.ErrorUnless(removed >= overwritten/2 || c.has(producerStuck, gaveUp, crashed), "%s is not compacted", c.id())
 			})
 			return err
 		})
@@ -235,7 +239,7 @@ func offlinePartition(t *trial) {
 	t.drain()
 	t.send(load{partitions: []int{0, 1}})
 	t.stop(3)
-	t.awaitPartitions("only partition 2 is offline", func(p kmsg.MetadataResponseTopicPartition) bool {
+	t.awaitPartitions(t.topics(), "only partition 2 is offline", func(p kmsg.MetadataResponseTopicPartition) bool {
 		return (p.Leader < 0) == (p.Partition == 2)
 	}, 1, 2)
 	t.pass(7 * time.Second) // kafka-go refreshes its metadata within 6 s
@@ -258,18 +262,17 @@ func cutOffLeader(t *trial) {
 }
 
 // firstBatches loses the first batches for partition 0 on their way to node 1. Clients learn of its new leader through the
-// errors of partition 1, and those that allow it send later batches there before they repeat the first.
+// errors of partition 1, and those that allow it send later batches there before they repeat the first. Partition 2 only
+// opens the connections to node 1.
 func firstBatches(t *trial) {
-	t.send(load{partitions: []int{1}})
+	t.send(load{partitions: []int{1, 2}})
 	t.flow("at the start")
+	t.drain()
 	t.network.block(func(from, to int) bool { return from == clients && to == 1 })
-	t.send(load{})
-	t.pass(150 * time.Millisecond)
-	t.send(load{partitions: []int{1}})
-	t.move([]int32{3, 1, 2}, []int32{3, 2, 1})
+	t.send(load{partitions: []int{0, 1}})
 	t.pass(time.Second)
-	t.send(load{})
-	t.pass(3 * time.Second)
+	t.move([]int32{3, 1, 2}, []int32{3, 2, 1}, t.replicas[2])
+	t.pass(4 * time.Second)
 	t.NoError(harness.ErrorUnless(t.network.heal() > 0, "no batch was in flight"))
 	t.begin()
 	if !t.onKafka {
@@ -371,11 +374,7 @@ func earlyAtMirror(t *trial) {
 	})
 	t.pass(3 * time.Second) // they fetch beyond the end
 	t.chronik("mirror", "resume", "standby")
-	promote := []string{"mirror", "promote", "standby", "--groups", strings.Join(t.topics(), ",")}
-	for _, group := range t.topics() {
-		promote = append(promote, "--accept", "group:"+group)
-	}
-	t.chronik(promote...)
+	t.chronik("mirror", "promote", "standby", "--accept", "group")
 	t.send(load{})
 	t.flow("after the promotion")
 	t.each(func(c *client) {

@@ -1,6 +1,8 @@
 package matrix
 
 import (
+	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"net"
@@ -21,7 +23,8 @@ const clients = 0
 type network struct {
 	mu        sync.Mutex
 	listeners []net.Listener
-	pids      map[int]int // by node
+	targets   map[string]string // by the address of each proxy; fixed once the nodes start
+	pids      map[int]int       // by node
 	links     map[*link]bool
 	blocked   func(from, to int) bool // nil: nothing is
 	delays    func(sent []byte)       // if not nil, it is called before a client's bytes are passed on
@@ -30,10 +33,18 @@ type network struct {
 // link is a connection through a proxy.
 type link struct {
 	near, far net.Conn
-	broken    bool // it has lost bytes
+	dialer    func() int // the node that has opened it, or clients; costly the first time
+	broken    bool       // it has lost bytes
 }
 
-func newNetwork() *network { return &network{pids: map[int]int{}, links: map[*link]bool{}} }
+func newNetwork() *network {
+	return &network{targets: map[string]string{}, pids: map[int]int{}, links: map[*link]bool{}}
+}
+
+// dialDirectly connects to a node past its proxy, so that the driver is never blocked with the clients.
+func (n *network) dialDirectly(ctx context.Context, protocol, addr string) (net.Conn, error) {
+	return new(net.Dialer).DialContext(ctx, protocol, cmp.Or(n.targets[addr], addr))
+}
 
 // proxy returns an address that leads to an address of a node. fromNodes says that nodes connect to it, and not clients.
 func (n *network) proxy(node int, target string, fromNodes bool) (string, error) {
@@ -46,6 +57,7 @@ func (n *network) proxy(node int, target string, fromNodes bool) (string, error)
 		return "", err
 	}
 	n.listeners = append(n.listeners, listener)
+	n.targets[listener.Addr().String()] = target
 	go func() {
 		for {
 			near, err := listener.Accept()
@@ -60,36 +72,35 @@ func (n *network) proxy(node int, target string, fromNodes bool) (string, error)
 
 func (n *network) forward(near net.Conn, node int, target string, fromNodes bool) {
 	defer near.Close()
-	from := clients
-	if fromNodes {
-		if from = n.dialer(near); from == clients { // it has hung up already
-			return
-		}
-	}
 	far, err := net.Dial("tcp", target)
 	if err != nil {
 		return
 	}
-	l := &link{near: near, far: far}
+	l := &link{near: near, far: far, dialer: func() int { return clients }}
+	if fromNodes {
+		l.dialer = sync.OnceValue(func() int { return n.dialer(near) })
+	}
 	n.mu.Lock()
 	n.links[l] = true
 	n.mu.Unlock()
-	go n.pass(l, far, near, node, from)
-	n.pass(l, near, far, from, node)
+	go n.pass(l, far, near, func() (int, int) { return node, l.dialer() })
+	n.pass(l, near, far, func() (int, int) { return l.dialer(), node })
 }
 
 // pass copies one direction of a link. Once it has lost bytes it loses all later ones, since TCP leaves no gaps.
-func (n *network) pass(l *link, source, sink net.Conn, from, to int) {
+func (n *network) pass(l *link, source, sink net.Conn, direction func() (from, to int)) {
 	buffer := make([]byte, 32<<10)
 	var discards bool
 	for {
 		size, err := source.Read(buffer)
 		n.mu.Lock()
-		discards = discards || n.blocked != nil && n.blocked(from, to)
-		l.broken = l.broken || discards
-		delays := n.delays
+		blocked, delays := n.blocked, n.delays
 		n.mu.Unlock()
-		if delays != nil && from == clients {
+		if !discards && blocked != nil && blocked(direction()) {
+			discards = true
+			n.breakLink(l)
+		}
+		if delays != nil && source == l.near && l.dialer() == clients {
 			delays(buffer[:size])
 		}
 		if err == nil && !discards {
@@ -102,6 +113,15 @@ func (n *network) pass(l *link, source, sink net.Conn, from, to int) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if !discards { // or the other side does not learn of the end either
+		n.drop(l)
+	}
+}
+
+// breakLink marks a link that has lost bytes, or drops it if the block has ended meanwhile.
+func (n *network) breakLink(l *link) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if l.broken = true; n.blocked == nil {
 		n.drop(l)
 	}
 }
@@ -120,15 +140,19 @@ func (n *network) started(node, pid int) {
 }
 
 // dialer returns the node whose process has the other end of a connection. On loopback, addresses do not tell.
+// A connection that is closed already counts as node 1's.
 func (n *network) dialer(conn net.Conn) int {
 	const localAt, remoteAt, inodeAt = 1, 2, 9
 	port := func(a net.Addr) string { return fmt.Sprintf(":%04X", a.(*net.TCPAddr).Port) }
+	local, remote := port(conn.RemoteAddr()), port(conn.LocalAddr())
 	var socket string
 	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
 		text, _ := os.ReadFile(table) // a machine may lack IPv6
 		for line := range strings.Lines(string(text)) {
-			f := strings.Fields(line)
-			if strings.HasSuffix(f[localAt], port(conn.RemoteAddr())) && strings.HasSuffix(f[remoteAt], port(conn.LocalAddr())) {
+			if !strings.Contains(line, local) {
+				continue
+			}
+			if f := strings.Fields(line); strings.HasSuffix(f[localAt], local) && strings.HasSuffix(f[remoteAt], remote) {
 				socket = "socket:[" + f[inodeAt] + "]"
 			}
 		}
@@ -144,7 +168,7 @@ func (n *network) dialer(conn net.Conn) int {
 			}
 		}
 	}
-	return clients
+	return 1
 }
 
 // block silently loses all bytes that go in the directions for which a function is true.

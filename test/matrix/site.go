@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"github.com/twmb/franz-go/pkg/kversion"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/internal/tools/nodes/kafka"
@@ -32,16 +33,15 @@ type site struct {
 	bootstrap []string // the addresses for clients
 }
 
-// siteSettings make the background work of both systems prompt.
+// siteSettings make the background work of both systems prompt, and give all groups one coordinator.
 func siteSettings() []string {
 	return []string{harness.NoRebalanceDelay, "log.cleaner.backoff.ms=500", "log.retention.check.interval.ms=500",
-		"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000"}
+		"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000", "offsets.topic.num.partitions=1"}
 }
 
 // kafkaSettings make Kafka start sooner, and in less memory.
 func kafkaSettings() []string {
-	return []string{"log.initial.task.delay.ms=1000", "log.cleaner.dedupe.buffer.size=4194304", "offsets.topic.num.partitions=3",
-		"transaction.state.log.num.partitions=1"}
+	return []string{"log.initial.task.delay.ms=1000", "log.cleaner.dedupe.buffer.size=4194304", "transaction.state.log.num.partitions=1"}
 }
 
 // newSite starts three empty nodes, which are closed after the event.
@@ -75,9 +75,15 @@ func (t *trial) newSite(settings ...string) *site {
 	// Up to this version, Fetch names topics.
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 11)
-	s.Client, err = kgo.NewClient(kgo.SeedBrokers(s.bootstrap...), kgo.MaxVersions(versions), kgo.MetadataMinAge(100*time.Millisecond))
+	s.Client, err = kgo.NewClient(kgo.SeedBrokers(s.bootstrap...), kgo.MaxVersions(versions), kgo.MetadataMinAge(100*time.Millisecond),
+		kgo.Dialer(s.network.dialDirectly))
 	t.NoError(err)
 	s.Admin = kadm.NewClient(s.Client)
+	var formatting errgroup.Group
+	for _, n := range nodes.Nodes {
+		formatting.Go(func() error { return n.Format(t.ctx) })
+	}
+	t.NoError(formatting.Wait())
 	t.startAt(s, 1, 2, 3)
 	t.await(func(ctx context.Context) error { return harness.AwaitBrokers(ctx, nodes) })
 	return s
@@ -86,7 +92,7 @@ func (t *trial) newSite(settings ...string) *site {
 // route returns the address by which others reach an address of a node. Only events that disturb the network get proxies, since a proxy
 // accepts connections even while its node is down.
 func (t *trial) route(s *site, node int, addr string, fromNodes bool) string {
-	if !t.event.proxies {
+	if !t.event.proxies || fromNodes && !t.event.nodeProxies {
 		return addr
 	}
 	proxy, err := s.network.proxy(node, addr, fromNodes)
@@ -105,7 +111,6 @@ func (t *trial) kafkaNode(s *site, spec cluster.Spec, advertised string) *cluste
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=INTERNAL"})
 	n, err := cluster.KafkaNode(kafka.JVM(t.tools.Kafka.Java("512m")), spec, spec.DataDir+"-config")
 	t.NoError(err)
-	t.NoError(n.Format(t.ctx))
 	return n
 }
 
@@ -172,13 +177,11 @@ func (t *trial) createTopics() {
 	request := kmsg.NewPtrCreateTopicsRequest()
 	for _, name := range t.topics() {
 		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
-		fewest := cluster.Size
 		for p, replicas := range t.replicas {
 			topic.ReplicaAssignment = append(topic.ReplicaAssignment,
 				kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: replicas})
-			fewest = min(fewest, len(replicas))
 		}
-		for _, setting := range append([]string{fmt.Sprint("min.insync.replicas=", fewest/2+1)}, t.event.topic...) {
+		for _, setting := range append([]string{fmt.Sprint("min.insync.replicas=", len(t.replicas[0])/2+1)}, t.event.topic...) {
 			name, value, _ := strings.Cut(setting, "=")
 			topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
 		}
@@ -199,10 +202,16 @@ func (t *trial) createTopics() {
 	t.awaitInSync()
 }
 
-// awaitPartitions waits until some nodes all report a state of each partition of the clients' topics.
-func (t *trial) awaitPartitions(state string, holds func(kmsg.MetadataResponseTopicPartition) bool, ids ...int) {
+// placeCoordinator makes node 1 the coordinator of all groups, so that a client meets the same in each run and on both systems.
+func (t *trial) placeCoordinator() {
+	t.await(func(ctx context.Context) error { return t.Admin.FindGroupCoordinators(ctx, "any").Error() })
+	t.moveTopics([]string{"__consumer_offsets"}, []int32{1, 2, 3})
+}
+
+// awaitPartitions waits until some nodes all report a state of each partition of some topics.
+func (t *trial) awaitPartitions(topics []string, state string, holds func(kmsg.MetadataResponseTopicPartition) bool, ids ...int) {
 	request := kmsg.NewPtrMetadataRequest()
-	for _, topic := range t.topics() {
+	for _, topic := range topics {
 		request.Topics = append(request.Topics, kmsg.MetadataRequestTopic{Topic: &topic})
 	}
 	for _, id := range ids {
@@ -224,23 +233,25 @@ func (t *trial) awaitPartitions(state string, holds func(kmsg.MetadataResponseTo
 }
 
 func (t *trial) awaitInSync() {
-	t.awaitPartitions("all replicas are in sync", func(p kmsg.MetadataResponseTopicPartition) bool {
+	t.awaitPartitions(t.topics(), "all replicas are in sync", func(p kmsg.MetadataResponseTopicPartition) bool {
 		return p.Leader > 0 && len(p.ISR) == len(p.Replicas)
 	}, 1, 2, 3)
 }
 
 // awaitDeposed waits until the other nodes lead all partitions.
 func (t *trial) awaitDeposed(id int) {
-	t.awaitPartitions("the other nodes lead", func(p kmsg.MetadataResponseTopicPartition) bool {
+	t.awaitPartitions(t.topics(), "the other nodes lead", func(p kmsg.MetadataResponseTopicPartition) bool {
 		return p.Leader > 0 && int(p.Leader) != id
 	}, harness.OtherNodes(id)...)
 }
 
 // move gives the partitions of each topic these replicas, and makes the first of each the leader.
-func (t *trial) move(replicas ...[]int32) {
+func (t *trial) move(replicas ...[]int32) { t.moveTopics(t.topics(), replicas...) }
+
+func (t *trial) moveTopics(topics []string, replicas ...[]int32) {
 	var moves kadm.AlterPartitionAssignmentsReq
 	var all kadm.TopicsSet
-	for _, topic := range t.topics() {
+	for _, topic := range topics {
 		for p, ids := range replicas {
 			moves.Assign(topic, int32(p), ids)
 			all.Add(topic, int32(p))
@@ -250,7 +261,7 @@ func (t *trial) move(replicas ...[]int32) {
 		moved, err := t.Admin.AlterPartitionAssignments(ctx, moves)
 		return errors.Join(err, moved.Error())
 	})
-	t.awaitPartitions(fmt.Sprint("the replicas are ", replicas), func(p kmsg.MetadataResponseTopicPartition) bool {
+	t.awaitPartitions(topics, fmt.Sprint("the replicas are ", replicas), func(p kmsg.MetadataResponseTopicPartition) bool {
 		return slices.Equal(p.Replicas, replicas[p.Partition]) && len(p.ISR) == len(p.Replicas)
 	}, 2)
 	t.await(func(ctx context.Context) error {

@@ -18,11 +18,11 @@ func (c cell) mark() string {
 	switch {
 	case c.countsAgainst():
 		mark = "**✗**"
-	case len(c.faults) > 0:
+	case len(c.Faults) > 0:
 		mark = "K"
 	}
-	if c.failedSends > 0 {
-		mark += fmt.Sprint(" ", c.failedSends)
+	if c.FailedSends > 0 {
+		mark += fmt.Sprint(" ", c.FailedSends)
 	}
 	return mark
 }
@@ -51,7 +51,7 @@ func table(subjects []subject, columns []column) string {
 	for i, column := range columns {
 		var failures []string
 		for _, s := range subjects {
-			if c := column.cells[s.id()]; len(c.faults) > 0 {
+			if c := column.cells[s.id()]; len(c.Faults) > 0 {
 				failures = append(failures, s.id()+": "+c.describe())
 			}
 		}

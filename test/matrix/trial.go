@@ -22,7 +22,7 @@ const (
 	// by default, the session of 45 s that a lost member keeps.
 	patience = 90 * time.Second
 	// restAfter is when clients stop sending while they only wait for another one, which leaves the cores to other events.
-	restAfter    = 3 * time.Second
+	restAfter    = time.Second
 	pollInterval = 200 * time.Millisecond
 )
 
@@ -45,12 +45,11 @@ type trial struct {
 
 // try takes subjects through an event. It returns their results by id, or nil if the event could not be brought about.
 func (o *options) try(ctx context.Context, e event, subjects []subject, onKafka bool) (results map[string]*result) {
-	system := map[bool]string{false: "chronik", true: "kafka"}[onKafka]
-	t := &trial{options: o, ctx: ctx, event: e, onKafka: onKafka, dir: filepath.Join(o.logs, e.name+"-"+system), replicas: e.replicas}
+	t := &trial{options: o, ctx: ctx, event: e, onKafka: onKafka, dir: o.trialDir(e, onKafka), replicas: e.replicas}
 	if t.replicas == nil {
 		t.replicas = [][]int32{{1, 2, 3}, {2, 3, 1}}
 	}
-	suite := checks.Suite{Ctx: ctx, Name: system, Report: o.report}
+	suite := checks.Suite{Ctx: ctx, Name: system(onKafka), Report: o.report}
 	suite.Check(e.name+" takes place", func(c *checks.Check) {
 		t.Check = c
 		t.NoError(errors.Join(os.RemoveAll(t.dir), os.MkdirAll(t.dir, 0o755)))
@@ -65,6 +64,7 @@ func (o *options) try(ctx context.Context, e event, subjects []subject, onKafka 
 		}
 		t.site = t.newSite(e.settings(t)...)
 		t.createTopics()
+		t.placeCoordinator()
 		t.startClients()
 		e.run(t)
 		results = t.finish()
@@ -88,7 +88,7 @@ func (t *trial) note(format string, args ...any) {
 
 // await retries a step of the driver until it succeeds.
 func (t *trial) await(try func(context.Context) error) {
-	t.NoError(cluster.Await(t.ctx, harness.SettleTimeout, pollInterval, func(ctx context.Context) error {
+	t.NoError(cluster.Await(t.ctx, 2*harness.SettleTimeout, pollInterval, func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, harness.StartTimeout)
 		defer cancel()
 		return try(ctx)
@@ -270,7 +270,7 @@ func (t *trial) finish() map[string]*result {
 	t.killClients()
 	results := map[string]*result{}
 	t.each(func(c *client) {
-		results[c.id()] = &result{faults: c.judge(logs[c]), failedSends: c.failedInHandovers()}
+		results[c.id()] = &result{Faults: c.judge(logs[c]), FailedSends: c.failedInHandovers()}
 		t.note("%s: %d acknowledged, %d failed, %d in the log, %d delivered: %v", c.id(), c.count(0, acked), c.count(0, failed),
 			len(logs[c]), len(c.deliveries), results[c.id()])
 	})

@@ -62,16 +62,16 @@ const (
 
 // fault is one failed check of a cell.
 type fault struct {
-	kind    faultKind
-	records int    // how many are affected, for the kinds that count them
-	detail  string // for the person who looks into it
+	Kind    faultKind
+	Records int    // how many are affected, for the kinds that count them
+	Detail  string // for the person who looks into it
 }
 
 func (f fault) String() string {
-	if f.records > 0 {
-		return fmt.Sprintf("%s (%d)", f.kind, f.records)
+	if f.Records > 0 {
+		return fmt.Sprintf("%s (%d)", f.Kind, f.Records)
 	}
-	return string(f.kind)
+	return string(f.Kind)
 }
 
 // deliveriesMax is how often a record may be delivered. Each rebalance or restart may repeat it once, and no event has so many.
@@ -79,7 +79,7 @@ const deliveriesMax = 20
 
 // has reports whether a fault of one of the kinds has shown.
 func (h *history) has(kinds ...faultKind) bool {
-	return slices.ContainsFunc(h.faults, func(f fault) bool { return slices.Contains(kinds, f.kind) })
+	return slices.ContainsFunc(h.faults, func(f fault) bool { return slices.Contains(kinds, f.Kind) })
 }
 
 // delivered returns the values that the consumer has delivered.
@@ -136,13 +136,13 @@ func (h *history) judge(log []record) []fault {
 	switch {
 	case h.has(consumerStuck, gaveUp, crashed):
 	case !h.reachedEnd(log):
-		faults = append(faults, fault{kind: consumerStuck, detail: fmt.Sprintf("it lacks %d records at the end", len(unread))})
+		faults = append(faults, fault{Kind: consumerStuck, Detail: fmt.Sprintf("it lacks %d records at the end", len(unread))})
 	default:
 		count(skipped, unread)
 	}
 	for r, times := range h.deliveries {
 		if times > deliveriesMax {
-			return append(faults, fault{kind: loops, detail: fmt.Sprintf("it has delivered %+v %d times", r, times)})
+			return append(faults, fault{Kind: loops, Detail: fmt.Sprintf("it has delivered %+v %d times", r, times)})
 		}
 	}
 	return faults
@@ -160,16 +160,16 @@ func (h *history) failedInHandovers() (count int) {
 
 // result is how a client has come through an event on one system.
 type result struct {
-	faults      []fault
-	failedSends int // during planned handovers
+	Faults      []fault
+	FailedSends int // during planned handovers
 }
 
 func (r *result) String() string {
-	if len(r.faults) == 0 {
+	if len(r.Faults) == 0 {
 		return "passes"
 	}
 	var texts []string
-	for _, f := range r.faults {
+	for _, f := range r.Faults {
 		texts = append(texts, f.String())
 	}
 	return strings.Join(texts, ", ")
@@ -183,18 +183,18 @@ type cell struct {
 
 // countsAgainst reports whether the cell has a fault for which Kafka has none that is at least as bad.
 func (c cell) countsAgainst() bool {
-	return slices.ContainsFunc(c.faults, func(ours fault) bool {
-		return c.onKafka == nil || !slices.ContainsFunc(c.onKafka.faults, ours.noWorseThan)
+	return slices.ContainsFunc(c.Faults, func(ours fault) bool {
+		return c.onKafka == nil || !slices.ContainsFunc(c.onKafka.Faults, ours.noWorseThan)
 	})
 }
 
 // noWorseThan compares two faults. Wrong records compare only with as many of the same kind. A client that has ended is at least
 // as bad as one that is stuck or loops, and a crash is the worst end.
 func (f fault) noWorseThan(other fault) bool {
-	switch f.kind {
+	switch f.Kind {
 	case producerStuck, consumerStuck, loops, gaveUp:
-		return slices.Contains([]faultKind{f.kind, gaveUp, crashed}, other.kind)
+		return slices.Contains([]faultKind{f.Kind, gaveUp, crashed}, other.Kind)
 	default:
-		return other.kind == f.kind && other.records >= f.records
+		return other.Kind == f.Kind && other.Records >= f.Records
 	}
 }

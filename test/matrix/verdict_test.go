@@ -43,19 +43,19 @@ func TestEachCheckCanFail(t *testing.T) {
 		{"the last is not", none, func(h *history) { delete(h.deliveries, record{0, 2, 2}) }, "consumer stuck"},
 		{"one is repeated", none, func(h *history) { h.deliveries[record{0, 1, 1}] = 3 }, "passes"},
 		{"one is repeated without end", none, func(h *history) { h.deliveries[record{0, 1, 1}] = deliveriesMax + 1 }, "consumer loops"},
-		{"a crash hides no loss", 1, func(h *history) { h.faults = []fault{{kind: crashed}} }, "crashed, lost acknowledged records (1)"},
+		{"a crash hides no loss", 1, func(h *history) { h.faults = []fault{{Kind: crashed}} }, "crashed, lost acknowledged records (1)"},
 	} {
 		h, log := faultless()
 		c.change(h)
 		log = slices.DeleteFunc(log, func(r record) bool { return r.value == c.removed })
-		if got := (&result{faults: h.judge(log)}).String(); got != c.want {
+		if got := (&result{Faults: h.judge(log)}).String(); got != c.want {
 			t.Errorf("%s: %s, want %s", c.name, got, c.want)
 		}
 	}
 }
 
 func TestKafkaMustFailAtLeastAsBadly(t *testing.T) {
-	of := func(kind faultKind, records int) []fault { return []fault{{kind: kind, records: records}} }
+	of := func(kind faultKind, records int) []fault { return []fault{{Kind: kind, Records: records}} }
 	for _, c := range []struct {
 		ours, kafkas []fault
 		against      bool
@@ -72,11 +72,11 @@ func TestKafkaMustFailAtLeastAsBadly(t *testing.T) {
 		{of(lost, 1), of(crashed, 0), true},
 		{append(of(loops, 0), of(skipped, 1)...), of(loops, 0), true},
 	} {
-		if got := (cell{result{faults: c.ours}, &result{faults: c.kafkas}}).countsAgainst(); got != c.against {
+		if got := (cell{result{Faults: c.ours}, &result{Faults: c.kafkas}}).countsAgainst(); got != c.against {
 			t.Errorf("%v, and on Kafka %v: counts against chronik: %v", c.ours, c.kafkas, got)
 		}
 	}
-	if !(cell{result: result{faults: of(crashed, 0)}}).countsAgainst() {
+	if !(cell{result: result{Faults: of(crashed, 0)}}).countsAgainst() {
 		t.Error("a fault is excused without a run on Kafka")
 	}
 }
@@ -94,9 +94,9 @@ func TestAProgramsLinesBecomeItsHistory(t *testing.T) {
 }
 
 func TestTheTableIsReplacedInPlace(t *testing.T) {
-	stuck := result{faults: []fault{{kind: consumerStuck}}}
+	stuck := result{Faults: []fault{{Kind: consumerStuck}}}
 	var columns []column
-	for _, c := range []cell{{result{failedSends: 3}, nil}, {stuck, &stuck}, {stuck, &result{}}} {
+	for _, c := range []cell{{result{FailedSends: 3}, nil}, {stuck, &stuck}, {stuck, &result{}}} {
 		columns = append(columns, column{cells: map[string]cell{"a-1": c}})
 	}
 	path := filepath.Join(t.TempDir(), "page.md")
