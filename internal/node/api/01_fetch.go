@@ -413,11 +413,14 @@ func (f *fetch) setError(out *kmsg.FetchResponseTopicPartition, t *fetchPartitio
 	if code == kerr.KafkaStorageError && f.request.Version < fetchSinceStorageError {
 		code = kerr.NotLeaderForPartition
 	}
-	out.ErrorCode = code.Code
-	var outOfRange *partition.OffsetOutOfRangeError
-	if errors.As(err, &outOfRange) {
+	if outOfRange, ok := errors.AsType[*partition.OffsetOutOfRangeError](err); ok {
 		out.LogStartOffset = int64(outOfRange.Start)
+		// A consumer that was not redirected takes this follower for the leader. It would reset an offset that the leader may have.
+		if outOfRange.Asked >= outOfRange.Start && !f.mayBeRedirected() && t.local.CheckLeader(model.NoLeaderEpoch) != nil {
+			code = kerr.NotLeaderForPartition
+		}
 	}
+	out.ErrorCode = code.Code
 	if code != kerr.NotLeaderForPartition && code != kerr.FencedLeaderEpoch || f.request.Version < fetchSinceLeaderHints {
 		return
 	}

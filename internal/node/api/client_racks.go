@@ -22,8 +22,7 @@ func (h *Handler) clientRack(conn *server.ConnInfo, named string) string {
 // comes back to the leader, and applies auto.offset.reset only if the leader refuses it too.
 func (f *fetch) preferredReplica(t *fetchPartition) (model.NodeID, bool) {
 	h := f.handler
-	if !h.RackAware || f.rack == "" || f.request.Version < fetchSinceRack ||
-		t.local.CheckLeader(model.LeaderEpoch(t.params.CurrentLeaderEpoch)) != nil {
+	if !f.mayBeRedirected() || t.local.CheckLeader(model.LeaderEpoch(t.params.CurrentLeaderEpoch)) != nil {
 		return 0, false
 	}
 	brokers := h.Image().Brokers
@@ -41,8 +40,12 @@ func (f *fetch) preferredReplica(t *fetchPartition) (model.NodeID, bool) {
 	if i < 0 {
 		return 0, false
 	}
-	asked := f.request.Rack != ""
-	return isr[i], asked || mayRedirectUnasked(f.req) && fetchConnOf(f.req).redirects.allow(t.local, f.req.Received)
+	return isr[i], f.request.Rack != "" || fetchConnOf(f.req).redirects.allow(t.local, f.req.Received)
+}
+
+// mayBeRedirected reports whether leaders send a consumer like this one to followers.
+func (f *fetch) mayBeRedirected() bool {
+	return f.handler.RackAware && f.rack != "" && f.request.Version >= fetchSinceRack && (f.request.Rack != "" || mayRedirectUnasked(f.req))
 }
 
 // mayRedirectUnasked reports whether a client that has named no rack may be sent to a follower. These may not:

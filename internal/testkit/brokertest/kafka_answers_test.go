@@ -85,10 +85,11 @@ func TestConsumersGetNoEmptyBatchButTheLast(t *testing.T) {
 // A consumer that a follower refuses asks the leader, and resets its offset only if the leader refuses it too.
 func TestConsumersAreRedirectedOnlyToAFollowerThatHasTheirOffset(t *testing.T) {
 	t.Parallel()
-	c := StartCluster(t, logger(t), []int{1, 2, 3}, "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
+	const selector = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"
+	c := StartCluster(t, logger(t), []int{1, 2, 3}, selector)
 	leader := c.Nodes[0]
 	follower := start(t, t.TempDir(), logger(t), longSessionTimeout, "node.id=4", "raft.addr=127.0.0.1:"+FreePort(t), "broker.rack=near",
-		"peers="+c.layout.peers(4))
+		"peers="+c.layout.peers(4), selector)
 	createAssigned(t, leader.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 4})
 	c.awaitTopic(t, "t", true)
 	produce(t, c, "t", 20)
@@ -97,10 +98,11 @@ func TestConsumersAreRedirectedOnlyToAFollowerThatHasTheirOffset(t *testing.T) {
 	deleted, err := kadm.NewClient(leader.Client()).DeleteRecords(Context(t), before)
 	must(t, err)
 	must(t, deleted.Error())
+	rack := "near"
 	expect := func(node *Broker, offset int64, lastEpoch int32, code *kerr.Error, replica int32) {
 		t.Helper()
 		r := fetchAllOf("t")
-		r.Version, r.Rack = 12, "near"
+		r.Version, r.Rack = 12, rack
 		r.Topics[0].Partitions[0].FetchOffset, r.Topics[0].Partitions[0].LastFetchedEpoch = offset, lastEpoch
 		require.Eventually(t, func() error {
 			if got := fetchAs(t, node, "app", r); got.ErrorCode != codeOf(code) || got.PreferredReadReplica != replica {
@@ -117,6 +119,10 @@ func TestConsumersAreRedirectedOnlyToAFollowerThatHasTheirOffset(t *testing.T) {
 	}
 	expect(follower, 15, 0, nil, -1)
 	expect(follower, 15, 99, kerr.OffsetOutOfRange, -1) // the log does not know that epoch
+
+	rack = "" // so it takes any node that it asks for the leader
+	expect(follower, 21, -1, kerr.NotLeaderForPartition, -1)
+	expect(leader, 21, -1, kerr.OffsetOutOfRange, -1)
 }
 
 // Goal: no Metadata response of any node lacks a leader during a rolling restart. Method: all nodes are asked for all topics without a pause.

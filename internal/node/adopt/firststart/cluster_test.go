@@ -281,7 +281,7 @@ func (c *cluster) serves(id model.NodeID, partition int32) bool {
 		{Partition: partition, CurrentLeaderEpoch: -1, FetchOffset: committedEnd, PartitionMaxBytes: 1 << 20},
 	}}}
 	got := c.ask(id, 11, fetch).(*kmsg.FetchResponse).Topics[0].Partitions[0]
-	retriable := []int16{0, 5, 6, 78} // LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER, OFFSET_NOT_AVAILABLE
+	retriable := []int16{0, 5, 6} // LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER
 	if !slices.Contains(retriable, end.ErrorCode) || !slices.Contains(retriable, got.ErrorCode) ||
 		end.ErrorCode == 0 && end.EndOffset != committedEnd || len(got.AbortedTransactions) > 0 {
 		c.t.Fatalf("node %d answers for partition %d with %+v and %+v", id, partition, end, got)
