@@ -24,7 +24,7 @@ type options struct {
 	server, cache, logs, page string
 	target                    string
 	clientNames, eventNames   string
-	parallel                  int
+	parallel, kafkaRuns       int
 	resume                    bool
 
 	tools  *toolchain.Tools
@@ -41,6 +41,7 @@ func Run(ctx context.Context, args []string) int {
 	set.StringVar(&o.clientNames, "clients", "", "clients to run, by comma, as sarama or sarama-1.45.2 or sarama-1.45.2-idempotent (empty: all)")
 	set.StringVar(&o.eventNames, "events", "", "events to run, by comma (empty: all): "+strings.Join(eventNames(), ", "))
 	set.IntVar(&o.parallel, "parallel", 2, "how many events run side by side")
+	set.IntVar(&o.kafkaRuns, "kafka-runs", 3, "how often a cell that fails is tried on Kafka, until it fails there as badly")
 	set.StringVar(&o.cache, "cache", ".cache/interop", "directory that keeps what is installed")
 	set.StringVar(&o.logs, "logs", ".cache/matrix", "directory for the logs of each event's steps, nodes and clients")
 	set.BoolVar(&o.resume, "resume", false, "run only the cells that have no result in -logs, which has a JSON file for each event and system")
@@ -149,18 +150,26 @@ func (o *options) runEvent(ctx context.Context, e event, subjects []subject) map
 	if len(subjects) == 0 || onKafka && e.onlyChronik {
 		return nil
 	}
-	results := o.results(ctx, e, subjects, onKafka)
-	failing := slices.DeleteFunc(subjects, func(s subject) bool { return results[s.id()] == nil || len(results[s.id()].Faults) == 0 })
-	var again map[string]*result
-	if len(failing) > 0 && !onKafka && !e.onlyChronik {
-		again = o.results(ctx, e, failing, true)
-	}
 	cells := map[string]cell{}
-	for id, r := range results {
-		cells[id] = cell{*r, again[id]}
+	for id, r := range o.results(ctx, setup{e, onKafka, 1}, subjects) {
+		cells[id] = cell{result: *r}
 	}
-	for _, s := range failing {
+	// Many faults of clients are races, which one run on Kafka may miss.
+	for run := 1; run <= o.kafkaRuns && !onKafka && !e.onlyChronik; run++ {
+		open := slices.DeleteFunc(slices.Clone(subjects), func(s subject) bool { return !cells[s.id()].countsAgainst() })
+		again := o.results(ctx, setup{e, true, run}, open)
+		for _, s := range open {
+			c, r := cells[s.id()], again[s.id()]
+			if r != nil && (c.onKafka == nil || len(r.Faults) > 0) {
+				cells[s.id()] = cell{c.result, r}
+			}
+		}
+	}
+	for _, s := range subjects {
 		c := cells[s.id()]
+		if len(c.Faults) == 0 {
+			continue
+		}
 		reported := checks.Result{Suite: e.name, Check: s.id() + ": " + c.describe()}
 		for _, f := range c.Faults {
 			if c.countsAgainst() {

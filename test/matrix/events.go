@@ -139,7 +139,7 @@ func killedLeader(t *trial) {
 	t.move(t.replicas...) // node 1 leads, whatever has happened since the start
 	t.signal((*cluster.Node).Kill, 1)
 	t.awaitDeposed(1)
-	t.flow("without the killed node")
+	t.flowMeanwhile("without the killed node")
 	t.start(1)
 }
 
@@ -175,18 +175,16 @@ func compaction(t *trial) {
 		t.pass(4 * time.Second)
 	}
 	t.drain()
+	t.pass(3 * time.Second)
+	t.send(load{})
+	t.flow("in a new segment") // the cleaner leaves the newest one alone
+	t.drain()
 	for _, c := range t.clients {
 		t.await(func(context.Context) (err error) {
 			log := t.readLog(c.id())
 			c.locked(func() {
-				var overwritten int
-				for _, s := range c.sends {
-					if s.outcome == acked && strings.HasPrefix(s.key, "shared") {
-						overwritten++
-					}
-				}
-				removed := c.count(0, acked) - len(log)
-				err = harness.ErrorUnless(removed >= overwritten/2 || c.has(producerStuck, gaveUp, crashed), "%s is not compacted", c.id())
+				left := slices.DeleteFunc(log, func(r record) bool { return !strings.HasPrefix(c.sends[r.value].key, "shared") })
+				err = harness.ErrorUnless(len(left) <= len(t.replicas) || len(c.faults) > 0, "%s is not compacted", c.id())
 			})
 			return err
 		})
@@ -243,7 +241,7 @@ func offlinePartition(t *trial) {
 		return (p.Leader < 0) == (p.Partition == 2)
 	}, 1, 2)
 	t.pass(7 * time.Second) // kafka-go refreshes its metadata within 6 s
-	t.flow("beside an offline partition")
+	t.flowMeanwhile("beside an offline partition")
 	t.start(3)
 }
 
@@ -255,7 +253,7 @@ func cutOffLeader(t *trial) {
 	t.pass(time.Second)
 	t.network.block(func(from, to int) bool { return to == 1 && from > 1 || from == 1 && to > 1 })
 	t.awaitDeposed(1)
-	t.flow("while the leader is cut off")
+	t.flowMeanwhile("while the leader is cut off")
 	t.network.heal()
 	t.awaitInSync()
 	t.move(t.replicas...)

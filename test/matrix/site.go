@@ -35,7 +35,7 @@ type site struct {
 
 // siteSettings make the background work of both systems prompt, and give all groups one coordinator.
 func siteSettings() []string {
-	return []string{harness.NoRebalanceDelay, "log.cleaner.backoff.ms=500", "log.retention.check.interval.ms=500",
+	return []string{"log.cleaner.backoff.ms=500", "log.retention.check.interval.ms=500",
 		"transaction.abort.timed.out.transaction.cleanup.interval.ms=1000", "offsets.topic.num.partitions=1"}
 }
 

@@ -31,12 +31,11 @@ const (
 type trial struct {
 	*options
 	*checks.Check
-	*site   // the one that the clients use
-	ctx     context.Context
-	event   event
-	onKafka bool
-	dir     string // for the logs
-	steps   io.Writer
+	*site // the one that the clients use
+	ctx   context.Context
+	setup
+	dir   string // for the logs
+	steps io.Writer
 
 	replicas [][]int32
 	sites    []*site
@@ -44,12 +43,13 @@ type trial struct {
 }
 
 // try takes subjects through an event. It returns their results by id, or nil if the event could not be brought about.
-func (o *options) try(ctx context.Context, e event, subjects []subject, onKafka bool) (results map[string]*result) {
-	t := &trial{options: o, ctx: ctx, event: e, onKafka: onKafka, dir: o.trialDir(e, onKafka), replicas: e.replicas}
+func (o *options) try(ctx context.Context, set setup, subjects []subject) (results map[string]*result) {
+	e := set.event
+	t := &trial{options: o, ctx: ctx, setup: set, dir: set.dir(o.logs), replicas: e.replicas}
 	if t.replicas == nil {
 		t.replicas = [][]int32{{1, 2, 3}, {2, 3, 1}}
 	}
-	suite := checks.Suite{Ctx: ctx, Name: system(onKafka), Report: o.report}
+	suite := checks.Suite{Ctx: ctx, Name: set.system(), Report: o.report}
 	suite.Check(e.name+" takes place", func(c *checks.Check) {
 		t.Check = c
 		t.NoError(errors.Join(os.RemoveAll(t.dir), os.MkdirAll(t.dir, 0o755)))
@@ -229,6 +229,20 @@ func (t *trial) flow(when string) {
 	t.expect(consumerStuck, "deliver new records "+when, func(c *client) bool {
 		delivered := c.delivered()
 		return !c.consuming || c.has(producerStuck) || everywhere(c, func(value int) bool { return delivered[value] })
+	})
+}
+
+// flowMeanwhile is flow while a fault lasts. A client that is stuck now gets a fault of another kind, so that it must still recover later.
+func (t *trial) flowMeanwhile(when string) {
+	earlier := map[*client]int{}
+	t.each(func(c *client) { earlier[c] = len(c.faults) })
+	t.flow(when)
+	t.each(func(c *client) {
+		for i := earlier[c]; i < len(c.faults); i++ {
+			if kind, stuck := map[faultKind]faultKind{producerStuck: producerWaits, consumerStuck: consumerWaits}[c.faults[i].Kind]; stuck {
+				c.faults[i].Kind = kind
+			}
+		}
 	})
 }
 

@@ -56,6 +56,8 @@ const (
 	loops         faultKind = "consumer loops"
 	consumerStuck faultKind = "consumer stuck"
 	producerStuck faultKind = "producer stuck"
+	consumerWaits faultKind = "consumer stuck meanwhile"
+	producerWaits faultKind = "producer stuck meanwhile"
 	gaveUp        faultKind = "gave up"
 	crashed       faultKind = "crashed"
 )
@@ -192,7 +194,7 @@ func (c cell) countsAgainst() bool {
 // as bad as one that is stuck or loops, and a crash is the worst end.
 func (f fault) noWorseThan(other fault) bool {
 	switch f.Kind {
-	case producerStuck, consumerStuck, loops, gaveUp:
+	case producerStuck, consumerStuck, producerWaits, consumerWaits, loops, gaveUp:
 		return slices.Contains([]faultKind{f.Kind, gaveUp, crashed}, other.Kind)
 	default:
 		return other.Kind == f.Kind && other.Records >= f.Records
