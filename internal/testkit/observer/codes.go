@@ -57,8 +57,8 @@ func (r row) allows(p place, version, code int16) bool {
 }
 
 // ofReplica has the codes with which ReplicaManager and Partition refuse to read a replica.
-func ofReplica(p place) row {
-	return at(p, kerr.UnknownTopicOrPartition, kerr.NotLeaderForPartition, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch)
+func ofReplica() row {
+	return at(partition, kerr.UnknownTopicOrPartition, kerr.NotLeaderForPartition, kerr.FencedLeaderEpoch, kerr.UnknownLeaderEpoch)
 }
 
 // ofCoordinator has the codes of a coordinator that does not serve: of CoordinatorRuntime and
@@ -118,7 +118,7 @@ var kafkaCodes = map[kmsg.Key][]row{
 	},
 	kmsg.Fetch: {
 		at(top, kerr.FetchSessionIDNotFound, kerr.InvalidFetchSessionEpoch, kerr.FetchSessionTopicIDError), // FetchManager
-		ofReplica(partition),
+		ofReplica(),
 		at(partition, kerr.TopicAuthorizationFailed),                           // KafkaApis
 		at(partition, kerr.KafkaStorageError).since(6),                         // KafkaApis; before, NOT_LEADER_OR_FOLLOWER
 		at(partition, kerr.UnsupportedCompressionType).upTo(9),                 // KafkaApis of 3.9
@@ -127,8 +127,8 @@ var kafkaCodes = map[kmsg.Key][]row{
 		at(partition, kerr.ReplicaNotAvailable),                                // RemotePartitionMetadataStore
 	},
 	kmsg.ListOffsets: {
-		ofReplica(partition),
-		at(partition, kerr.TopicAuthorizationFailed), // KafkaApis
+		ofReplica(),
+		at(partition, kerr.TopicAuthorizationFailed),                                        // KafkaApis
 		at(partition, kerr.InvalidRequest, kerr.UnsupportedVersion, kerr.KafkaStorageError), // ReplicaManager
 		at(partition, kerr.OffsetNotAvailable).since(5),                                     // Partition
 		at(partition, kerr.LeaderNotAvailable).upTo(4),                                      // ReplicaManager, in its place
@@ -145,7 +145,7 @@ var kafkaCodes = map[kmsg.Key][]row{
 		at(partition, kerr.ReplicaNotAvailable).upTo(0),                     // KRaftMetadataCache
 	},
 	kmsg.OffsetForLeaderEpoch: {
-		ofReplica(partition),
+		ofReplica(),
 		at(partition, kerr.TopicAuthorizationFailed), // KafkaApis
 		at(partition, kerr.KafkaStorageError),        // ReplicaManager
 	},
@@ -219,7 +219,7 @@ var kafkaCodes = map[kmsg.Key][]row{
 	),
 	kmsg.ShareFetch: ofShares(acknowledgement,
 		at(top, kerr.ShareSessionLimitReached), // SharePartitionManager
-		ofReplica(partition),
+		ofReplica(),
 		at(partition, kerr.UnknownTopicID, kerr.TopicAuthorizationFailed),                    // KafkaApis
 		at(partition, kerr.KafkaStorageError, kerr.CorruptMessage, kerr.InconsistentTopicID), // ReplicaManager
 		at(partition, kerr.CoordinatorNotAvailable, kerr.GroupIDNotFound),                    // SharePartition

@@ -49,7 +49,8 @@ func (c *Connection) readRequest(frame []byte) {
 	if client != nil {
 		e.client = *client
 	}
-	if e.request.SetVersion(version); e.request.IsFlexible() {
+	e.request.SetVersion(version)
+	if e.request.IsFlexible() {
 		kmsg.SkipTags(&r)
 	}
 	if version > e.request.MaxVersion() || e.request.ReadFrom(r.Src) != nil {
@@ -94,9 +95,10 @@ func (f *frames) add(data []byte, visit func([]byte)) {
 		visit(rest[sizeBytes:end])
 		rest = rest[end:]
 	}
-	if *f = rest; len(rest) == 0 {
-		*f = nil
+	if len(rest) == 0 {
+		rest = nil // or an idle connection would hold its last frame
 	}
+	*f = rest
 }
 
 // Wrap returns a client's new connection, with all that passes it observed.

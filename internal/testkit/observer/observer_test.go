@@ -232,7 +232,8 @@ func TestNoLeaderCountsOnlyIfAReplicaCouldLead(t *testing.T) {
 		{1, false, []int32{1, 3}, false},
 	} {
 		var o Observer
-		if o.ExpectLeaders(c.stopped); c.faults {
+		o.ExpectLeaders(c.stopped)
+		if c.faults {
 			o.ExpectFaults()
 		}
 		if got := rulesOf(&o, described(-1, kerr.LeaderNotAvailable.Code, c.brokers...)); slices.Contains(got, NoLeader) != c.found {
