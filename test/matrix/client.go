@@ -55,6 +55,7 @@ type client struct {
 	mu sync.Mutex
 	history
 	load
+	answers          int // to sends
 	ready, consuming bool
 	rests            bool // it sends nothing for now, whatever the load
 	stopping         bool // the exit of the process is no crash
@@ -167,9 +168,13 @@ func (c *client) take(line string, replies chan<- bool) {
 func (c *client) answer(acknowledged bool, text string) {
 	number, _, _ := strings.Cut(text, " ")
 	value, err := strconv.Atoi(number)
-	switch {
-	case err != nil || value < 0 || value >= len(c.sends):
+	if err != nil || value < 0 || value >= len(c.sends) {
 		c.add(crashed, "it has answered a send that it never got: "+text)
+		return
+	}
+	c.answers++
+	c.sends[value].answer = c.answers
+	switch {
 	case !acknowledged:
 		c.sends[value].outcome = failed
 	case c.transactional:

@@ -61,6 +61,8 @@ func events() []event {
 			replicas: [][]int32{{1}, {2}, {3}}},
 		{name: "cut-off-leader", what: "A leader loses the other nodes but not its clients, and returns.", run: cutOffLeader,
 			proxies: true, nodeProxies: true},
+		{name: "no-controller", what: "All nodes lose each other for 10 s, while consumers start.", run: noController,
+			proxies: true, nodeProxies: true},
 		{name: "first-batches", what: "Leaders change while a producer's first batches are in flight.", run: firstBatches, proxies: true,
 			replicas: [][]int32{{1, 2, 3}, {2, 3, 1}, {1, 3, 2}}},
 		{name: "possible-loss", what: "An only replica comes back as an old copy.", run: possibleLoss, replicas: [][]int32{{3}, {3}}},
@@ -257,6 +259,17 @@ func cutOffLeader(t *trial) {
 	t.network.heal()
 	t.awaitInSync()
 	t.move(t.replicas...)
+}
+
+func noController(t *trial) {
+	t.send(load{})
+	t.flow("at the start")
+	t.network.block(func(from, to int) bool { return from != clients && to != clients && from != to })
+	t.pass(4 * time.Second) // the nodes notice
+	t.consume()
+	t.pass(6 * time.Second)
+	t.NoError(harness.ErrorUnless(t.network.heal() > 0, "no connection was cut"))
+	t.awaitInSync()
 }
 
 // firstBatches loses the first batches for partition 0 on their way to node 1. Clients learn of its new leader through the

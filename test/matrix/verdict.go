@@ -21,6 +21,7 @@ type send struct {
 	partition int
 	key       string
 	outcome   outcome
+	answer    int // its place among the producer's answers
 	terms
 }
 
@@ -115,14 +116,15 @@ func (h *history) judge(log []record) []fault {
 			faults = append(faults, fault{kind, len(values), fmt.Sprint("values ", values[:min(len(values), 20)])})
 		}
 	}
-	stored, newest, delivered := map[int]bool{}, map[string]int{}, h.delivered()
+	stored, newest, delivered := map[int]bool{}, map[string]int{}, h.delivered() // newest has each key's last value
 	for _, r := range log {
-		key := h.sends[r.value].key
-		stored[r.value], newest[key] = true, max(newest[key], r.value)
+		stored[r.value], newest[h.sends[r.value].key] = true, r.value
 	}
 	var missing, kept, unread []int
 	for value, s := range h.sends {
-		overwritten := newest[s.key] > value
+		// A retry can bring an earlier record behind this one, and then it is also answered later.
+		last, exists := newest[s.key]
+		overwritten := exists && (last > value || h.sends[last].answer > s.answer)
 		if s.outcome == acked && !stored[value] && !s.expendable && !overwritten {
 			missing = append(missing, value)
 		}

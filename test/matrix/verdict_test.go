@@ -35,6 +35,7 @@ func TestEachCheckCanFail(t *testing.T) {
 		{"a failed one is", 1, func(h *history) { h.sends[1].outcome = failed }, "passes"},
 		{"one that the event removes is", 1, func(h *history) { h.sends[1].expendable = true }, "passes"},
 		{"an overwritten one is", 1, func(h *history) { h.sends[1].key = "c" }, "passes"},
+		{"one that a retry has overwritten is", 1, func(h *history) { h.sends[1].key, h.sends[0].answer = "a", 1 }, "passes"},
 		{"a key's newest is", 1, func(h *history) { h.sends[1].key = "a" }, "lost acknowledged records (1)"},
 		{"an aborted one is stored", none, func(h *history) { h.sends[1].forbidden = true }, "kept refused or aborted records (1)"},
 		{"an aborted one is delivered", 1, func(h *history) { h.sends[1].forbidden, h.sends[1].outcome = true, failed },
