@@ -31,6 +31,7 @@ func (w *world) check(arguments) bool {
 			w.checkRecords(v)
 			w.checkProducers(v.leader, p, producers[p])
 			w.checkShared(p)
+			w.fetchAstray(v)
 		}
 		w.checkMembers()
 		w.checkOffsets()

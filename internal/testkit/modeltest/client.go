@@ -48,7 +48,7 @@ func ask[Response kmsg.Response](w *world, n *node, version int16, req kmsg.Requ
 		if err != nil {
 			return none, errNotSent
 		}
-		c.conns[n.id], c.to[n.id] = conn, n.process
+		c.conns[n.id], c.to[n.id] = w.observer.Wrap(conn), n.process
 	}
 	req.SetVersion(version)
 	body, err := exchange(c.conns[n.id], req)
@@ -79,7 +79,7 @@ func (w *world) send(n *node, version int16, req kmsg.Request) {
 	req.SetVersion(version)
 	go func() {
 		defer conn.Close()
-		_, _ = exchange(conn, req)
+		_, _ = exchange(w.observer.Wrap(conn), req)
 	}()
 }
 
@@ -107,16 +107,20 @@ func exchange(conn net.Conn, req kmsg.Request) ([]byte, error) {
 
 // operatorOptions returns the options of a real client on the operator's machine.
 func (w *world) operatorOptions(bootstrap ...*node) client.Options {
-	return optionsOn(w.network.Attach(operatorMachine), bootstrap)
+	return w.optionsOn(w.network.Attach(operatorMachine), bootstrap)
 }
 
-func optionsOn(host *inprocess.Host, bootstrap []*node) client.Options {
+func (w *world) optionsOn(host *inprocess.Host, bootstrap []*node) client.Options {
 	return client.Options{
 		Servers: clientAddresses(bootstrap), Timeout: clientTimeout,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) {
 			ctx, cancel := context.WithTimeout(ctx, clientTimeout) // as the default dialer does, so that a silent node is passed over
 			defer cancel()
-			return host.Dial(ctx, address)
+			conn, err := host.Dial(ctx, address)
+			if err != nil {
+				return nil, err
+			}
+			return w.observer.Wrap(conn), nil
 		},
 	}
 }

@@ -36,7 +36,7 @@ func (w *world) command(q mirrorjob.Request) (a mirrorjob.Response, _ error) {
 	}
 	changes := q.Status == nil && q.Verify == nil && q.Update == nil && !onlyPlans(q)
 	err := w.operate(changes, timeout, func(ctx context.Context, host *inprocess.Host) error {
-		cluster, err := client.New(optionsOn(host, nodes))
+		cluster, err := client.New(w.optionsOn(host, nodes))
 		if err != nil {
 			return err
 		}
@@ -161,7 +161,7 @@ func (w *world) runReverse() error {
 func (w *world) reversal(o reverse.Options, c change, dry bool, timeout time.Duration) (account loss.Account, _ error) {
 	o.Mirror, o.Address, o.Save = mirrorName, clientAddresses(c.from.nodes), w.t.TempDir()
 	err := w.operate(!dry, timeout, func(ctx context.Context, host *inprocess.Host) error {
-		o.Promoted, o.Old = optionsOn(host, c.from.nodes), optionsOn(host, c.other.nodes)
+		o.Promoted, o.Old = w.optionsOn(host, c.from.nodes), w.optionsOn(host, c.other.nodes)
 		r, err := reverse.Prepare(ctx, o)
 		if err != nil {
 			return err

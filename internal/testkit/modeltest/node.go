@@ -119,7 +119,7 @@ func configure(id int, cluster arguments, s *store, defaults map[string]any) (*c
 		values["producer.state.max.bytes.per.user"] = states * storage.ProducerStateBytes
 	}
 	if racks := cluster["racks"]; racks > 0 {
-		values["broker.rack"] = id % racks
+		values["broker.rack"], values["replica.selector.class"] = id%racks, "org.apache.kafka.common.replica.RackAwareReplicaSelector"
 	}
 	if cluster["mirrored"]+cluster["staged"]+cluster["sides"] > 0 {
 		values["delete.topic.grace.ms"] = mirroredGrace.Milliseconds()

@@ -59,7 +59,11 @@ func (w *world) roll(a arguments) bool {
 		return nil
 	})
 	w.awaitHealth(faultsOnly)
-	w.underLoad(a, w.markFaulty(a).process.Stop)
+	n := w.markFaulty(a)
+	if w.harmless {
+		w.observer.ExpectLeaders(int32(n.id))
+	}
+	w.underLoad(a, n.process.Stop)
 	return w.stop(a)
 }
 
@@ -105,6 +109,9 @@ const loadWrites = 24
 func (w *world) underLoad(a arguments, begin func()) {
 	if at, found := w.place(a); found && at.Leader >= 0 {
 		w.delayRoute(w.node(int(at.Leader)), w.node(int(at.Leader)+1), a)
+	}
+	for _, n := range w.nodes {
+		w.watchLeaders(n)
 	}
 	begin()
 	p := w.partition(a)

@@ -116,9 +116,10 @@ func (w *world) remembered(b *batch) bool {
 	return !b.forgotten && time.Since(b.sent)+timestampJitter+clientTimeout < kept
 }
 
-// noRoomForProducer reports whether err may come from the scenario's limit on the states of producers.
-func (w *world) noRoomForProducer(err error) bool {
-	return w.cluster["producer-states"] > 0 && errors.Is(err, kerr.PolicyViolation)
+// noRoomForProducer reports whether err may come from the scenario's limit on the states of producers. code is what the
+// request's API has for that.
+func (w *world) noRoomForProducer(err error, code *kerr.Error) bool {
+	return w.cluster["producer-states"] > 0 && errors.Is(err, code)
 }
 
 // lastAcknowledged returns a producer's last acknowledged batch in the partition, or nil, and whether the log may have

@@ -65,7 +65,8 @@ func (p *producer) topicDeleted(t *topic) {
 // handleFatal handles an error that ends a producer's epoch. It is a failure unless the transaction has timed out or
 // has lost a topic, or the node has no room for the producer.
 func (w *world) handleFatal(p *producer, what string, err error) {
-	if t := p.txn; !w.noRoomForProducer(err) && (t == nil || !t.lostTopic && time.Since(t.began) < p.timeout) {
+	noRoom := w.noRoomForProducer(err, kerr.PolicyViolation) || w.noRoomForProducer(err, kerr.UnknownServerError) // Produce, or the others
+	if t := p.txn; !noRoom && (t == nil || !t.lostTopic && time.Since(t.began) < p.timeout) {
 		w.fail(kindProducer, "producer %d of epoch %d (%q) is refused %s: %v", p.id, p.epoch, p.transactionalID, what, err)
 	}
 	p.abandon()

@@ -25,6 +25,12 @@ const (
 	earliestLocal = -4
 )
 
+// Versions of Fetch. The old one is kafka-go's, which gets no batches without records.
+const (
+	fetchVersion    = 13
+	oldFetchVersion = 10
+)
+
 // view is everything that a leader serves of a partition.
 type view struct {
 	leader
@@ -32,6 +38,7 @@ type view struct {
 	start, stable, end int64
 	records            []served // by offset
 	mirrored           bool     // the leader is a mirror's, with leader epochs and a start of its own
+	oldFetch           bool     // it is read with oldFetchVersion
 }
 
 func (v *view) String() string { return fmt.Sprintf("%s at node %d", v.partition, v.id) }
@@ -66,6 +73,7 @@ func (w *world) takeView(l leader, p *partition) (*view, error) {
 		w.fail(kindLost, "%s ends at %d, and all below %d was committed", v, v.end, p.end)
 	}
 	w.learnStart(l, p, v.start, v.end)
+	v.oldFetch = (int64(l.id)+v.end)%2 == 0 // so that the replicas of a log are read in both ways
 	if err := w.fetchAll(v); err != nil {
 		return nil, err
 	}
@@ -121,17 +129,30 @@ func (w *world) fetch(v *view, offset int64, isolation int8) (*kmsg.FetchRespons
 }
 
 func (w *world) fetchUpTo(v *view, offset int64, isolation int8, bytes int32) (*kmsg.FetchResponseTopicPartition, error) {
-	asked := kmsg.NewFetchRequestTopicPartition()
-	asked.Partition, asked.CurrentLeaderEpoch, asked.FetchOffset, asked.PartitionMaxBytes = v.partition.number, v.epoch, offset, bytes
-	req := kmsg.NewPtrFetchRequest()
-	req.IsolationLevel = isolation
-	req.Topics = []kmsg.FetchRequestTopic{{TopicID: v.partition.topic.id, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
-	resp, err := ask[*kmsg.FetchResponse](w, v.node, 13, req)
+	req, asked := v.fetchRequest(offset)
+	req.IsolationLevel, asked.PartitionMaxBytes = isolation, bytes
+	version := int16(fetchVersion)
+	if v.oldFetch {
+		version = oldFetchVersion
+	}
+	resp, err := ask[*kmsg.FetchResponse](w, v.node, version, req)
 	if err != nil {
 		return nil, err
 	}
 	answer := &resp.Topics[0].Partitions[0]
+	if v.oldFetch && resp.ThrottleMillis > 0 && answer.ErrorCode == 0 && len(answer.RecordBatches) == 0 {
+		return nil, fmt.Errorf("%s: a fetch from %d waits for the object store", v, offset)
+	}
 	return answer, kerr.ErrorForCode(answer.ErrorCode)
+}
+
+// fetchRequest returns a request for a view's partition, and its entry for that partition.
+func (v *view) fetchRequest(offset int64) (*kmsg.FetchRequest, *kmsg.FetchRequestTopicPartition) {
+	asked := kmsg.NewFetchRequestTopicPartition()
+	asked.Partition, asked.CurrentLeaderEpoch, asked.FetchOffset = v.partition.number, v.epoch, offset
+	req, t := kmsg.NewPtrFetchRequest(), v.partition.topic
+	req.Topics = []kmsg.FetchRequestTopic{{Topic: t.name, TopicID: t.id, Partitions: []kmsg.FetchRequestTopicPartition{asked}}}
+	return req, &req.Topics[0].Partitions[0]
 }
 
 // fetchRange adds the records of [from, to) to a view. It filters aborted records as consumers do.
@@ -155,6 +176,9 @@ func (w *world) fetchRange(v *view, from, to int64, isolation int8) error {
 				abortedFrom = slices.DeleteFunc(abortedFrom, covers)
 			}
 			from = max(from, int64(b.NextOffset()))
+		}
+		if from == asked && v.oldFetch && from < answer.HighWatermark {
+			return nil // the rest has no records, which checkRecords confirms
 		}
 		if from == asked {
 			return fmt.Errorf("%s: a fetch from %d gets nothing, although offsets go up to %d", v, from, to)

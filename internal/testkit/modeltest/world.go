@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
+	"github.com/chronik/chronik/internal/testkit/observer"
 )
 
 // Kind says which guarantee a Failure violates.
@@ -62,6 +63,7 @@ const (
 	kindRoutine      Kind = "routine"       // after routine events, a mirror is incomplete, unhealthy, or needs an operator
 	kindSpread       Kind = "spread"        // the trouble of one partition or node holds others back, or a full bucket stays full
 	kindKafkasFiles  Kind = "kafkas-files"  // a file has changed that an adoption keeps for the way back
+	kindAnswer       Kind = "answer"        // a client gets an answer that Kafka does not give
 )
 
 // Failure is a violated guarantee.
@@ -133,6 +135,7 @@ type world struct {
 	undeleted bool      // a topic was undeleted since the last check
 	processes sync.WaitGroup
 	client    *requester
+	observer  observer.Observer // of all clients' connections
 
 	stalls       *stalls     // nil: the scenario has no slow disk
 	harmsDisks   bool        // the scenario may damage or replace a disk
@@ -234,6 +237,9 @@ func (w *world) begin(s Scenario) {
 	if w.registry != nil {
 		w.provideRecordSchemas()
 	}
+	if w.harmless {
+		w.observer.ExpectLeaders(observer.NoNode)
+	}
 }
 
 // startSite starts a cluster whose node ids follow base, and makes it the one that clients use. Unless adoption is
@@ -282,6 +288,7 @@ func (w *world) end() {
 		w.endStaged()
 	}
 	w.client.host.Detach(false)
+	w.checkAnswers()
 	w.processes.Wait()
 	time.Sleep(time.Minute) // for goroutines that end with a timeout
 }

@@ -94,7 +94,8 @@ func (w *world) produce(l leader, b *batch, acks int16) error {
 	w.tracef("    %s at node %d: %d records from %s, producer %v: offset %d, %v",
 		p, l.id, len(b.entries), b.entries[0].id, b.producer, base, err)
 	w.checkVerdict(l, b, err)
-	if !isAny(err, errNotSent, kerr.NotEnoughReplicas, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch) && !w.noRoomForProducer(err) {
+	if !isAny(err, errNotSent, kerr.NotEnoughReplicas, kerr.OutOfOrderSequenceNumber, kerr.InvalidProducerEpoch) &&
+		!w.noRoomForProducer(err, kerr.PolicyViolation) {
 		b.attempts++
 	}
 	if err == nil && acks == 1 && w.harmless {
@@ -105,9 +106,7 @@ func (w *world) produce(l leader, b *batch, acks int16) error {
 		if len(b.bytes) >= largeBatchKiB<<10 {
 			l.process.watch.seeLargeBatch(p)
 		}
-		if base != unknown { // as for a retry of a batch that is not among its producer's last five
-			w.locate(b, base, fmt.Sprint("the answer of node ", l.id))
-		}
+		w.locate(b, base, fmt.Sprint("the answer of node ", l.id))
 	}
 	return err
 }
