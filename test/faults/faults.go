@@ -213,6 +213,9 @@ func (s *injector) rollingRestart(ctx context.Context, b activeFault, imp *impac
 	var codes []int
 	back := 0
 	for _, n := range s.victims(b, plan.Nodes) {
+		if s.harmless {
+			s.observer.ExpectLeaders(int32(n.ID))
+		}
 		ending, err := n.Signal(syscall.SIGTERM)
 		if err != nil {
 			return err

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/test/faults/plan"
 
 	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/testkit/observer"
 )
 
 // impact is the effect that an injected fault had.
@@ -49,6 +50,7 @@ type injector struct {
 	store    *store      // nil unless the run is tiered
 	probe    *load.Probe // nil unless the target is chronik
 	harmless bool        // as the plan
+	observer *observer.Observer
 	// judging is held while a fault's effect on availability is measured. No other fault begins meanwhile.
 	judging sync.Mutex
 	// active counts the running faults, apart from the store's.

@@ -76,6 +76,8 @@ func (r *report) add(res *result) {
 	if res.probed != (load.ProbeCounts{}) {
 		fmt.Fprintf(r.out, "   probe: %d records acknowledged with acks=all, %d with acks=1\n", res.probed.ByAll, res.probed.ByLeader)
 	}
+	fmt.Fprintf(r.out, "   observer: %d responses to %d client ids checked, %d packets missed\n",
+		res.answers.responses, res.answers.clients, res.answers.missedPackets)
 	if res.store != nil {
 		fmt.Fprintf(r.out, "   tiered storage: the final read got %d offsets from the store\n", res.remoteOnly)
 	}

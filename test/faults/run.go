@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/testkit/observer"
 	"github.com/chronik/chronik/test/faults/admin"
 	"github.com/chronik/chronik/test/faults/checker"
 	"github.com/chronik/chronik/test/faults/cluster"
@@ -56,7 +57,9 @@ type result struct {
 	// mirrored counts the records that the cluster has mirrored.
 	mirrored int64
 	// probed counts the probe's records that were acknowledged.
-	probed load.ProbeCounts
+	probed   load.ProbeCounts
+	observer observer.Observer
+	answers  answers
 }
 
 // ok reports whether all guarantees held.
@@ -119,13 +122,17 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 		return nil, err
 	}
 	defer a.Close()
-	if err := formCluster(ctx, c, a, res.store != nil); err != nil {
+	stopObserving, err := e.observe(c, res)
+	if err != nil {
 		return nil, err
 	}
 	o := load.Options{Bootstrap: c.Bootstrap(), Topic: topic, Partitions: partitions, Group: "faults-group",
 		ExtraGroup: history.ExtraGroupOf(p.Seed), History: h, Schemas: e.target.HasRegistry(),
 		Seed: p.Seed, Java: e.java, Python: e.python, Logs: res.dir}
-	if err := injectUnderLoad(ctx, e, c, a, o, res); err != nil {
+	if err = formCluster(ctx, e.target, c, a, res.store != nil); err == nil {
+		err = injectUnderLoad(ctx, e, c, a, o, res)
+	}
+	if err = errors.Join(err, stopObserving()); err != nil {
 		return nil, err
 	}
 	if e.target.SyncsFirst() {
@@ -143,7 +150,7 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 }
 
 // formCluster starts the nodes, creates the topics, and waits until all replicas are in sync.
-func formCluster(ctx context.Context, c *cluster.Cluster, a *admin.Admin, tiered bool) error {
+func formCluster(ctx context.Context, target cluster.Target, c *cluster.Cluster, a *admin.Admin, tiered bool) error {
 	ctx, cancel := context.WithTimeout(ctx, startMax)
 	defer cancel()
 	if err := c.Start(ctx); err != nil {
@@ -156,9 +163,11 @@ func formCluster(ctx context.Context, c *cluster.Cluster, a *admin.Admin, tiered
 	if err := a.SetForGroup(ctx, string(history.Share), "share.auto.offset.reset", "earliest"); err != nil {
 		return err
 	}
-	// Released records then wait, so that leaders change and logs are cut under wide windows.
-	if err := a.SetForGroup(ctx, string(history.Share), "share.retry.backoff.ms", "100"); err != nil {
-		return err
+	// Released records then wait, so that leaders change and logs are cut under wide windows. Kafka has no such setting.
+	if _, ours := target.(cluster.Chronik); ours {
+		if err := a.SetForGroup(ctx, string(history.Share), "share.retry.backoff.ms", "100"); err != nil {
+			return err
+		}
 	}
 	create := func(name string, partitions int32, settings map[string]string) error {
 		if tiered {
@@ -187,7 +196,7 @@ func formCluster(ctx context.Context, c *cluster.Cluster, a *admin.Admin, tiered
 // injectUnderLoad is the main part of a run, from the first record to the final read.
 func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a *admin.Admin, o load.Options, res *result) error {
 	s := newInjector(e.target, c, a)
-	s.store = res.store
+	s.store, s.observer = res.store, &res.observer
 	if err := s.prepareProbe(ctx, o, res.plan); err != nil {
 		return err
 	}
@@ -198,6 +207,9 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	checkMirrors, err := e.mirror(ctx, c, res)
 	if err != nil {
 		return errors.Join(err, clients.Stop(ctx))
+	}
+	if s.harmless {
+		s.observer.ExpectLeaders(observer.NoNode)
 	}
 	began := time.Now()
 	w := watchLeaders(ctx, a)
@@ -239,13 +251,16 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 		return err
 	}
 	s.checkProbed(ctx, res)
+	s.observer.ExpectFaults()
 	if e.target.StopsClean() {
+		stopSkimming := load.StartSkimming(ctx, o) // the last answers must still name a broker
 		if err := c.StopAll(); err != nil {
 			res.problem("%v", err)
 		}
+		err = stopSkimming()
 	}
 	s.checkExits(res)
-	return nil
+	return err
 }
 
 // writeFindings writes the anomalies and problems to verdict.txt, next to the history.

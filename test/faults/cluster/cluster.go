@@ -62,7 +62,8 @@ func New(o Options) (*Cluster, error) {
 	for id := 1; id <= o.Nodes; id++ {
 		settings := slices.Clone(o.Settings)
 		if o.Racks {
-			settings = append(settings, fmt.Sprint("broker.rack=rack-", id))
+			settings = append(settings, fmt.Sprint("broker.rack=rack-", id),
+				"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
 		}
 		specs = append(specs, launcher.Spec{
 			ID: id, Place: c.place(id), Port: clientPort, ClusterPort: peerPort, Settings: settings,

@@ -161,6 +161,7 @@ func Start(ctx context.Context, o Options) (*Load, error) {
 	for _, of := range []Options{o, source} {
 		l.others.start(func() error { return observe(reading, of) })
 	}
+	l.others.start(func() error { return skim(reading, o) })
 	return l, nil
 }
 

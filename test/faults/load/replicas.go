@@ -77,7 +77,7 @@ func (o Options) fetchFrom(ctx context.Context, broker *kgo.Broker, partition in
 	t.Topic, p.Partition, p.FetchOffset, p.PartitionMaxBytes = o.Topic, partition, offset, replicaFetchBytes
 	t.Partitions = append(t.Partitions, p)
 	r.Topics = append(r.Topics, t)
-	answer, err := broker.RetriableRequest(ctx, versioned{r})
+	answer, err := broker.RetriableRequest(ctx, versioned{r, lastFetchByName})
 	if err != nil {
 		return fetched{}, err
 	}
@@ -99,8 +99,14 @@ func (o Options) fetchFrom(ctx context.Context, broker *kgo.Broker, partition in
 	return result, got.Err
 }
 
-// versioned limits a fetch to the last version that addresses topics by name.
-type versioned struct{ *kmsg.FetchRequest }
+// Versions of Fetch: kafka-go's, and the last that addresses topics by name.
+const kafkaGosFetch, lastFetchByName = 10, 12
+
+// versioned limits a fetch to a version.
+type versioned struct {
+	*kmsg.FetchRequest
+	max int16
+}
 
 // MaxVersion implements kmsg.Request.
-func (versioned) MaxVersion() int16 { return 12 }
+func (v versioned) MaxVersion() int16 { return v.max }
