@@ -53,6 +53,7 @@ func storeOutage(t *trial) {
 		})
 		return err
 	})
+	t.drain()
 	for _, id := range t.IDs() { // which empties their caches
 		t.stop(id)
 		t.start(id)

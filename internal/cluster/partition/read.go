@@ -169,7 +169,7 @@ func (p *Partition) prepareRead(r Read) (result ReadResult, bound model.Offset, 
 		return ReadResult{}, r.From, err
 	}
 	result = ReadResult{Offsets: p.Offsets()}
-	if r.From < result.Start {
+	if r.From < result.Start || r.Epoch != model.NoLeaderEpoch && r.LastEpoch > r.Epoch { // no record has a future epoch
 		return result, r.From, p.outOfRange(r.From)
 	}
 	// An empty log may have no epochs to compare with.

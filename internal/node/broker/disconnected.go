@@ -21,9 +21,10 @@ func (b *clustered) OutOfTouch() bool {
 	if !b.member.OutOfTouch() {
 		return false
 	}
-	for other := range b.quorum.Image().Brokers.All() {
+	image := b.quorum.Image()
+	for other := range image.Brokers.All() {
 		if other.ID != b.config.NodeID && !other.Fenced && !b.network.Refused(other.ID) {
-			return true
+			return b.stuck() || !b.outage.General(image)
 		}
 	}
 	return false
