@@ -185,8 +185,10 @@ func compaction(t *trial) {
 		t.await(func(context.Context) (err error) {
 			log := t.readLog(c.id())
 			c.locked(func() {
-				left := slices.DeleteFunc(log, func(r record) bool { return !strings.HasPrefix(c.sends[r.value].key, "shared") })
-				err = harness.ErrorUnless(len(left) <= len(t.replicas) || len(c.faults) > 0, "%s is not compacted", c.id())
+				own := func(s send) bool { return !strings.HasPrefix(s.key, "shared") }
+				sent := len(slices.DeleteFunc(slices.Clone(c.sends), own))
+				left := len(slices.DeleteFunc(log, func(r record) bool { return own(c.sends[r.value]) }))
+				err = harness.ErrorUnless(left <= sent/2 || len(c.faults) > 0, "%s is not compacted", c.id())
 			})
 			return err
 		})

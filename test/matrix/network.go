@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/chronik/chronik/internal/tools/nodes"
 	"github.com/chronik/chronik/test/interop/harness"
@@ -21,6 +22,13 @@ const clients = 0
 // network is a set of proxies on loopback, through which the clients and the nodes reach each node. Unlike network namespaces it
 // needs no root, and several can exist at once.
 type network struct {
+	// sockets is the last result of socketOwners, which is costly, and serves all connections that were accepted before it.
+	sockets struct {
+		sync.Mutex
+		read   time.Time
+		owners map[string]int
+	}
+
 	mu        sync.Mutex
 	listeners []net.Listener
 	targets   map[string]string // by the address of each proxy; fixed once the nodes start
@@ -78,7 +86,8 @@ func (n *network) forward(near net.Conn, node int, target string, fromNodes bool
 	}
 	l := &link{near: near, far: far, dialer: func() int { return clients }}
 	if fromNodes {
-		l.dialer = sync.OnceValue(func() int { return n.dialer(near) })
+		accepted := time.Now()
+		l.dialer = sync.OnceValue(func() int { return n.dialer(near, accepted) })
 	}
 	n.mu.Lock()
 	n.links[l] = true
@@ -139,36 +148,45 @@ func (n *network) started(node, pid int) {
 	n.pids[node] = pid
 }
 
-// dialer returns the node whose process has the other end of a connection. On loopback, addresses do not tell.
-// A connection that is closed already counts as node 1's.
-func (n *network) dialer(conn net.Conn) int {
-	const localAt, remoteAt, inodeAt = 1, 2, 9
-	port := func(a net.Addr) string { return fmt.Sprintf(":%04X", a.(*net.TCPAddr).Port) }
-	local, remote := port(conn.RemoteAddr()), port(conn.LocalAddr())
-	var socket string
-	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
-		text, _ := os.ReadFile(table) // a machine may lack IPv6
-		for line := range strings.Lines(string(text)) {
-			if !strings.Contains(line, local) {
-				continue
-			}
-			if f := strings.Fields(line); strings.HasSuffix(f[localAt], local) && strings.HasSuffix(f[remoteAt], remote) {
-				socket = "socket:[" + f[inodeAt] + "]"
-			}
-		}
+// dialer returns the node whose process has the other end of a connection that was accepted at some time. On loopback, addresses do not
+// tell. A connection that is closed already counts as node 1's.
+func (n *network) dialer(conn net.Conn, accepted time.Time) int {
+	n.sockets.Lock()
+	defer n.sockets.Unlock()
+	if n.sockets.read.Before(accepted) {
+		n.sockets.read = time.Now()
+		n.sockets.owners = n.socketOwners()
 	}
+	ports := fmt.Sprintf("%04X %04X", conn.RemoteAddr().(*net.TCPAddr).Port, conn.LocalAddr().(*net.TCPAddr).Port)
+	return cmp.Or(n.sockets.owners[ports], 1)
+}
+
+// socketOwners returns the node of each TCP socket that one has, by its local and remote port as /proc writes them.
+func (n *network) socketOwners() map[string]int {
 	n.mu.Lock()
 	pids := maps.Clone(n.pids)
 	n.mu.Unlock()
+	byName, byPorts := map[string]int{}, map[string]int{}
 	for node, pid := range pids {
 		files, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", pid)) // the pattern is valid
 		for _, file := range files {
-			if name, err := os.Readlink(file); err == nil && name == socket {
-				return node
+			if name, err := os.Readlink(file); err == nil {
+				byName[name] = node
 			}
 		}
 	}
-	return 1
+	const localAt, remoteAt, inodeAt = 1, 2, 9
+	port := func(addr string) string { return addr[strings.Index(addr, ":")+1:] }
+	for _, table := range []string{"/proc/net/tcp", "/proc/net/tcp6"} {
+		text, _ := os.ReadFile(table) // a machine may lack IPv6
+		for line := range strings.Lines(string(text)) {
+			f := strings.Fields(line)
+			if node, owned := byName["socket:["+f[inodeAt]+"]"]; owned {
+				byPorts[port(f[localAt])+" "+port(f[remoteAt])] = node
+			}
+		}
+	}
+	return byPorts
 }
 
 // block silently loses all bytes that go in the directions for which a function is true.
