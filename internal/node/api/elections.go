@@ -24,8 +24,8 @@ const (
 	electionWaitMax = 1500 * time.Millisecond
 	// electionRecheck is how often a waiting response looks at suspected nodes again, which change without a new image.
 	electionRecheck = 300 * time.Millisecond
-	// previousLeaderShownMax is how long Metadata names the previous leader during an election. Kafka names a dead one as long.
-	previousLeaderShownMax = 9 * time.Second
+	// electionHiddenMax is how long Metadata names a leader during an election. Kafka names a dead one as long.
+	electionHiddenMax = 9 * time.Second
 )
 
 // partitionID names a partition in any image.
@@ -133,24 +133,32 @@ func (h *Handler) expectsLeader(image *meta.Image, p *meta.Partition) bool {
 	if p.Leader != model.NoNode && !h.Suspected(p.Leader) {
 		return false
 	}
-	live := 0
-	for _, node := range p.ISR {
-		if b := image.Brokers.ByID(node); b != nil && !b.Fenced && p.Trusts(node) && !h.Suspected(node) {
-			live++
-		}
-	}
-	return live >= isr.ElectionAnswers(len(p.ISR))
+	return len(h.electable(image, p)) >= isr.ElectionAnswers(len(p.ISR))
 }
 
-// shownLeader returns the leader that clients are told of, and its epoch. During an election that is the previous one.
+// electable returns the replicas that can take part in an election.
+func (h *Handler) electable(image *meta.Image, p *meta.Partition) []model.NodeID {
+	return slices.DeleteFunc(slices.Clone(p.ISR), func(node model.NodeID) bool {
+		b := image.Brokers.ByID(node)
+		return b == nil || b.Fenced || !p.Trusts(node) || h.Suspected(node)
+	})
+}
+
+// shownLeader returns the leader that clients are told of, and its epoch. During an election that is the previous one. If that has
+// stopped, or the topic has just been undeleted, it is a candidate. Either answers NOT_LEADER_OR_FOLLOWER, which all clients retry.
 func (h *Handler) shownLeader(image *meta.Image, id partitionID, p *meta.Partition) (model.NodeID, model.LeaderEpoch) {
-	if p.Leader == model.NoNode && h.expectsLeader(image, p) {
-		last, ok := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-previousLeaderShownMax))
-		if b := image.Brokers.ByID(last.Node); ok && b != nil && !b.Fenced && slices.Contains(p.Replicas, last.Node) {
-			return last.Node, last.Epoch
-		}
+	if p.Leader != model.NoNode {
+		return p.Leader, p.LeaderEpoch
 	}
-	return p.Leader, p.LeaderEpoch
+	last, recent := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-electionHiddenMax))
+	candidates := h.electable(image, p)
+	switch b := image.Brokers.ByID(last.Node); {
+	case !recent || len(candidates) < isr.ElectionAnswers(len(p.ISR)):
+		return model.NoNode, p.LeaderEpoch
+	case b != nil && !b.Fenced && slices.Contains(p.Replicas, last.Node):
+		return last.Node, last.Epoch
+	}
+	return candidates[0], p.LeaderEpoch
 }
 
 // probeLeaders probes the leaders other than this node, so that one that has just died is suspected.

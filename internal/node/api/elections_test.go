@@ -88,7 +88,7 @@ func TestPreviousLeaderIsShownWhileAnElectionCanSucceed(t *testing.T) {
 				t.Errorf("%s: leader %d in epoch %d, want %d in %d", when, gotLeader, gotEpoch, leader, epoch)
 			}
 		}
-		expect("no leader was seen", model.NoNode, 5)
+		expect("no leader was seen", 1, 5)
 		line.Apply(time.Now(), meta.Diff(nil, led), led)
 		expect("the timeline is behind", 2, 4)
 		line.Apply(time.Now(), meta.Diff(led, electing), electing)
@@ -96,7 +96,7 @@ func TestPreviousLeaderIsShownWhileAnElectionCanSucceed(t *testing.T) {
 		h.Others = deadNodes{dead: []model.NodeID{2, 3}}
 		expect("too few replicas live", model.NoNode, 5)
 		h.Others = deadNodes{}
-		<-time.After(previousLeaderShownMax + time.Millisecond)
+		<-time.After(electionHiddenMax + time.Millisecond)
 		expect("the election is stuck", model.NoNode, 5)
 		line.Apply(time.Now(), meta.Diff(electing, elected), elected)
 		expect("the timeline is ahead", 3, 6)

@@ -150,8 +150,9 @@ func (t *Timeline) Partition(topic model.TopicID, partition model.Partition) nod
 	return t.marks[partitionKey{topic, partition}]
 }
 
-// LastLeader returns a partition's leader, or the previous one if it has led at the given time or later.
-func (t *Timeline) LastLeader(topic model.TopicID, partition model.Partition, since time.Time) (Leader, bool) {
+// LastLeader returns a partition's leader, or else the previous one, or model.NoNode if it has seen none. recent is false if the
+// partition has had no leader since before the given time.
+func (t *Timeline) LastLeader(topic model.TopicID, partition model.Partition, since time.Time) (last Leader, recent bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if known := t.image.Topics.ByID(topic); known != nil && int(partition) < len(known.Partitions) {
@@ -160,6 +161,10 @@ func (t *Timeline) LastLeader(topic model.TopicID, partition model.Partition, si
 		}
 	}
 	at := partitionKey{topic, partition}
-	previous, ok := t.previous[at]
-	return previous, ok && t.marks[at].Offline.Time >= since.UnixMilli()
+	last, known := t.previous[at]
+	if !known {
+		last.Node = model.NoNode
+	}
+	offline := t.marks[at].Offline.Time
+	return last, offline == 0 || offline >= since.UnixMilli()
 }
