@@ -1,6 +1,7 @@
 package record
 
 import (
+	"bytes"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -196,6 +197,16 @@ func (b Batch) SetCreateTime(ts model.Timestamp) {
 	b.setAttributes(b.Attributes() &^ attrLogAppendTime)
 	binary.BigEndian.PutUint64(b[posMaxTimestamp:], uint64(ts))
 	b.sealCRC()
+}
+
+// WithoutProducer returns a copy that has no producer id, epoch or sequence numbers. The records' bytes are the same.
+func (b Batch) WithoutProducer() Batch {
+	c := Batch(bytes.Clone(b))
+	for i := posProducerID; i < posCount; i++ {
+		c[i] = 0xff // each is -1
+	}
+	c.sealCRC()
+	return c
 }
 
 func (b Batch) setAttributes(a Attributes) {

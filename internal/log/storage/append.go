@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"errors"
 	"fmt"
 	"math"
 	"slices"
@@ -33,7 +34,11 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 		return appended, err
 	}
 	if b := record.Batch(batches); a.Origin == FromClient {
-		if *original, err = l.proveRetry(b, *original, b.ProducerID() < a.AmbiguousBelow, c); err != nil {
+		switch *original, err = l.proveRetry(b, *original, b.ProducerID() < a.AmbiguousBelow, c); {
+		case errors.Is(err, errNewRecords):
+			appended, _, err = l.appendIfNew(b.WithoutProducer(), a, c)
+			return appended, err
+		case err != nil:
 			return Appended{}, fmt.Errorf("append to %s: %w", l.tp, err)
 		}
 	}

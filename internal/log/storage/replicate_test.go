@@ -146,11 +146,12 @@ func TestARetryOfDeletedRecordsIsRecognizedByAFollower(t *testing.T) {
 	follower := newFixture(t, vfs.NewMem(), compacted())
 	follower.startOverFrom(leader)
 	follower.copyFrom(leader)
-	for _, b := range []*fixture{follower.crashed(), leader.reopen(true)} {
+	follower = follower.crashed()
+	for _, b := range []*fixture{follower, leader.reopen(true)} {
 		b.expectRetry("before the window", batch(1), model.NoOffset)
 		b.expectRetry("within it", batch(5), 5)
-		b.expectRetry("later records with its numbers", sentAt(5, testNow+1, "new"), model.NoOffset)
 	}
+	follower.expectRetry("later records with its numbers", sentAt(5, testNow+1, "new"), model.NoOffset)
 }
 
 func TestTheRemovalOfATombstoneIsRecorded(t *testing.T) {

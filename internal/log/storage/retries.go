@@ -16,6 +16,9 @@ import (
 // records. So a batch counts as a retry only if the log has the same records. Otherwise it is out of order, and the client reports
 // an error, or sends the records again with a new epoch.
 //
+// But Kafka acknowledges any batch with the numbers of one of the producer's last five, and KafkaJS never gets past a refusal there.
+// So such records are stored, without their producer: its state stays what it would be in Kafka.
+//
 // Kafka refuses a retry from before the producer's last five batches. Here it is looked up: a leader that is cut off may have
 // replicated a batch without answering, and Java's producer sends that again after a timeout, many batches later. If it were
 // refused, the producer would repeat it until its delivery.timeout.ms.
@@ -26,7 +29,11 @@ const (
 	retrySearchStep     = 32 << 10
 )
 
-// proveRetry returns where the log has the records of b, whose sequence numbers its producer has used, or ErrOutOfOrderSequence.
+// errNewRecords says that a batch has the sequence numbers of one of its producer's last five, and other records.
+var errNewRecords = errors.New("new records with used sequence numbers")
+
+// proveRetry returns where the log has the records of b, whose sequence numbers its producer has used. If it does not have them, the
+// error is errNewRecords or ErrOutOfOrderSequence.
 //
 // Sarama and KafkaJS give a retry new timestamps. So those are compared only where more proof is needed: for an ambiguous producer
 // id, and before the producer's last five batches. It holds no lock, since it may read from the disk.
@@ -40,6 +47,9 @@ func (l *Log) proveRetry(b record.Batch, original originalBatch, ambiguous bool,
 	case logged != nil && logged.Count() > 0:
 		original = originalBatch{logged.BaseOffset(), logged.NextOffset(), logged.MaxTimestamp()}
 		same, err = hasRecordsOf(b, logged, ambiguous || !recent, c.limits())
+		if err == nil && !same && recent && !ambiguous && !b.Attributes().Transactional() {
+			return original, errNewRecords
+		}
 	case recent: // retention or compaction has removed the records
 		same, err = hasTimestamp(b, original.timestamp, c.limits())
 	}

@@ -42,7 +42,6 @@ func TestNoBatchIsAcknowledgedForItsSequenceNumbersAlone(t *testing.T) {
 	for range 2 {
 		b.expectRetry("a recent retry", sentAt(18, 1, "a", "b"), 18)
 		b.expectRetry("a recent retry with new timestamps", sentAt(18, 2, "a", "b"), 18)
-		b.expectRetry("new records with recent numbers", sentAt(18, 1, "a", "new"), model.NoOffset)
 		b.expectRetry("a part of a recent batch", sentAt(18, 1, "a"), model.NoOffset)
 		b.expectRetry("an old retry", sentAt(2, 1, "a", "b"), 2)
 		b.expectRetry("equal records that were sent later with old numbers", sentAt(2, 2, "a", "b"), model.NoOffset)
@@ -50,6 +49,25 @@ func TestNoBatchIsAcknowledgedForItsSequenceNumbersAlone(t *testing.T) {
 		b.expectRetry("parts of two old batches", sentAt(1, 1, "b", "a"), model.NoOffset)
 		b.sync()
 		b = b.reopen(true)
+	}
+}
+
+// Kafka acknowledges such a batch and drops it. Here it is stored, and the producer goes on as it would there.
+func TestNewRecordsWithRecentSequenceNumbersAreStored(t *testing.T) {
+	c := smallSegments()
+	c.ProducerIDExpiration = never
+	b := newFixture(t, vfs.NewMem(), c)
+	b.mustAppend(sentAt(0, 1, "a"), Append{})
+	b.mustAppend(sentAt(1, 1, "b"), Append{})
+	if got := b.mustAppend(sentAt(0, 1, "new"), Append{}); got.Duplicate || got.BaseOffset != 2 {
+		t.Errorf("got %+v", got)
+	}
+	b.sync()
+	b = b.reopen(false)
+	b.expectRetry("the first batch", sentAt(0, 1, "a"), 0)
+	b.mustAppend(sentAt(2, 1, "c"), Append{})
+	if got := b.all(); len(got) != 4 || !strings.Contains(got[2], "new") {
+		t.Errorf("the log has %q", got)
 	}
 }
 
