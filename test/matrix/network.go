@@ -130,7 +130,8 @@ func (n *network) pass(l *link, source, sink net.Conn, direction func() (from, t
 func (n *network) breakLink(l *link) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if l.broken = true; n.blocked == nil {
+	l.broken = true
+	if n.blocked == nil {
 		n.drop(l)
 	}
 }

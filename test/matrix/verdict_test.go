@@ -94,6 +94,22 @@ func TestAProgramsLinesBecomeItsHistory(t *testing.T) {
 	}
 }
 
+// The manual's table has a row for each client and each event.
+func TestTheManualHasTheTable(t *testing.T) {
+	page, err := os.ReadFile("../../docs/applications/clients.md")
+	require.NoError(t, err)
+	for _, s := range allSubjects() {
+		if !strings.Contains(string(page), "| "+s.id()+" |") {
+			t.Errorf("the table lacks %s: run make matrix ARGS=\"-page docs/applications/clients.md\"", s.id())
+		}
+	}
+	for _, e := range events() {
+		if !strings.Contains(string(page), "| `"+e.name+"` |") {
+			t.Errorf("the table lacks %s: run make matrix ARGS=\"-page docs/applications/clients.md\"", e.name)
+		}
+	}
+}
+
 func TestTheTableIsReplacedInPlace(t *testing.T) {
 	stuck := result{Faults: []fault{{Kind: consumerStuck}}}
 	var columns []column
