@@ -173,7 +173,7 @@ func (p *Partition) prepareRead(r Read) (result ReadResult, bound model.Offset, 
 		return result, r.From, p.outOfRange(r.From)
 	}
 	// An empty log may have no epochs to compare with.
-	if r.LastEpoch != model.NoLeaderEpoch && (result.Start < result.End || r.From > result.End) {
+	if r.LastEpoch >= 0 && (result.Start < result.End || r.From > result.End) {
 		switch end, err := p.Lookup().consumerEpochEnd(r.LastEpoch); {
 		case err != nil:
 			return result, r.From, err

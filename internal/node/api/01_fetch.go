@@ -360,6 +360,10 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 		Epoch: model.LeaderEpoch(p.CurrentLeaderEpoch), LastEpoch: model.LeaderEpoch(p.LastFetchedEpoch),
 		Grow: f.growBuffer,
 	}
+	epoch := from.State().LeaderEpoch
+	if t.empty.end > asked.From && t.empty.epoch == epoch {
+		asked.From, asked.LastEpoch = t.empty.end, model.NoLeaderEpoch
+	}
 	if t.atTail {
 		if read, found := from.ReadTail(asked, f.tailBuffer); found && f.removeEmptyBatches(&read) == model.NoOffset {
 			return read, nil, nil
@@ -387,6 +391,7 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 		if again == model.NoOffset {
 			break
 		}
+		t.empty = emptyRun{again, epoch}
 		asked.From, asked.LastEpoch, asked.Buffer = again, model.NoLeaderEpoch, read.Batches
 	}
 	f.releaseUnused(len(read.Batches))

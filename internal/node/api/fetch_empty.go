@@ -23,10 +23,20 @@ func isOwnReader(req *server.Request) bool {
 	return slices.Contains([]string{"chronik", "chronik-console", "chronik-http", "chronik-mirror"}, req.ClientID)
 }
 
-// takesLastEmptyBatch reports whether the client gets an empty batch at the end of a log. kafka-go's reader must not. It cannot be told
-// from the other clients that fetch up to v10 without a session, so they all stay behind that batch until the next record.
+// kafkaGoFetchVersion is the version with which kafka-go's reader fetches, without a session.
+const kafkaGoFetchVersion = 10
+
+// takesLastEmptyBatch reports whether the client gets an empty batch at the end of a log. kafka-go's reader must not, and stays
+// behind that batch until the next record. So does any client that fetches as it does.
 func (f *fetch) takesLastEmptyBatch() bool {
-	return f.request.Version >= fetchSinceRack || f.request.Version >= fetchSinceSessions && f.request.SessionEpoch != finalSessionEpoch
+	return f.request.Version != kafkaGoFetchVersion || f.request.SessionEpoch != finalSessionEpoch
+}
+
+// emptyRun says that a log has no records from a fetch's offset up to end. A fetch that waits goes on from there, since the object
+// store's cache may not hold all objects of the run at once.
+type emptyRun struct {
+	end   model.Offset
+	epoch model.LeaderEpoch // another leader may have records there
 }
 
 // removeEmptyBatches removes the batches without records from a read, in place. If that leaves nothing although the log goes on, it

@@ -74,7 +74,7 @@ func TestConsumersGetNoEmptyBatchButTheLast(t *testing.T) {
 		want    string
 	}{
 		{11, -1, 0, 1 << 20, "[0 3 5e]"}, {11, -1, 1, 1, "[3]"}, {11, -1, 4, 1, "[5e]"}, {10, 0, 4, 1 << 20, "[5e]"},
-		{10, -1, 0, 1 << 20, "[0 3]"}, {10, -1, 1, 1, "[3]"}, {10, -1, 4, 1, "[]"}, {4, 0, 0, 1 << 20, "[0 3]"},
+		{10, -1, 0, 1 << 20, "[0 3]"}, {10, -1, 1, 1, "[3]"}, {10, -1, 4, 1, "[]"}, {4, 0, 0, 1 << 20, "[0 3 5e]"},
 	} {
 		if got := fetch("app", c.version, c.session, c.offset, c.bytes); got != c.want {
 			t.Errorf("%+v: got %s", c, got)

@@ -204,7 +204,7 @@ func TestEachRuleTellsAnAnswerFromTheNearestHarmlessOne(t *testing.T) {
 
 		"last batch":     {EmptyBatch, fetched(10, 10, with("re")), fetched(11, 10, with("re"))},
 		"session":        {EmptyBatch, fetched(10, 10, with("e")), fetched(10, 10, with("e"), inSession)},
-		"emptied marker": {EmptyBatch, fetched(4, 10, with("mr")), fetched(11, 10, with("mr"))},
+		"emptied marker": {EmptyBatch, fetched(10, 10, with("mr")), fetched(11, 10, with("mr"))},
 		"before records": {EmptyBatch, fetched(13, 10, with("er")), fetched(13, 10, with("et"))},
 		"two in a row":   {EmptyBatch, fetched(13, 10, with("ree")), fetched(13, 10, with("rme"))},
 		"own reader":     {EmptyBatch, fetched(13, 10, with("ee"), by("chronik-app")), fetched(13, 10, with("ee"), by("chronik-mirror"))},

@@ -137,10 +137,10 @@ func outOfRange(req *kmsg.FetchRequest, asked *kmsg.FetchRequestTopicPartition, 
 	return ""
 }
 
-// likeKafkaGo reports whether a fetch may be kafka-go's, which uses up to v10 and no sessions.
+// likeKafkaGo reports whether a fetch may be kafka-go's, which uses v10 and no sessions.
 func likeKafkaGo(req *kmsg.FetchRequest) bool {
-	const sessionsSince, noSession = 7, -1
-	return req.Version < sessionsSince || req.Version <= 10 && req.SessionEpoch == noSession
+	const version, noSession = 10, -1
+	return req.Version == version && req.SessionEpoch == noSession
 }
 
 // checkBatches checks for batches without records. kafka-go may get none, since it panics or rewinds on them. Others may get markers
