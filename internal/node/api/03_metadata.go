@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,8 +31,8 @@ import (
 // is ready in the same response, where Kafka says LEADER_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION.
 
 func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest) (kmsg.Response, error) {
-	if h.OutOfTouch() {
-		return nil, fmt.Errorf("%w: this node is isolated from the others, and its metadata may be stale", server.ErrReset)
+	if err := c.turnAwayIfIsolated(); err != nil {
+		return nil, err
 	}
 	failed := h.autoCreate(ctx, c, r)
 	c = c.withFreshImage(ctx, len(r.Topics), func(c call, i int) bool {
@@ -83,6 +84,17 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 		}
 	}
 	return resp, nil
+}
+
+// turnAwayIfIsolated returns an error, which resets the connection, if this node is isolated. The client then asks another.
+//
+// librdkafka gets Kafka's stale answer instead. It moves on by itself, and if all nodes reset its request, as when they are all cut
+// off from each other, a new consumer does not join its group for minutes.
+func (c call) turnAwayIfIsolated() error {
+	if name := c.Software().Name; strings.Contains(name, "rdkafka") || strings.HasPrefix(name, "confluent-kafka") || !c.h.OutOfTouch() {
+		return nil
+	}
+	return fmt.Errorf("%w: this node is isolated from the others, and its metadata may be stale", server.ErrReset)
 }
 
 // metadataView has what is needed to describe the topics of one Metadata request.

@@ -27,9 +27,12 @@ import (
 // "group:topicId:partition", which need CLUSTER_ACTION (KIP-932).
 // In a cluster whose metadata.version has no transactions yet,
 // TRANSACTIONAL_ID_AUTHORIZATION_FAILED says so.
-// Divergence: all share keys of a group have one coordinator.
+// Divergence: all share keys of a group have one coordinator. An isolated node resets the connection, as for Metadata.
 
 func (h *Handler) findCoordinator(ctx context.Context, c call, r *kmsg.FindCoordinatorRequest) (kmsg.Response, error) {
+	if err := c.turnAwayIfIsolated(); err != nil {
+		return nil, err
+	}
 	resp := kmsg.NewPtrFindCoordinatorResponse()
 	keys := r.CoordinatorKeys
 	if r.Version < 4 {

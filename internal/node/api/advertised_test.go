@@ -121,4 +121,9 @@ func TestIsolatedNodeGivesNoMetadata(t *testing.T) {
 	if !errors.Is(err, server.ErrReset) {
 		t.Errorf("%+v, %v", resp, err)
 	}
+	// Sarama and KafkaJS would ask it for their coordinator for as long as it is cut off.
+	resp, err = h.findCoordinator(t.Context(), h.newCall(&server.Request{Conn: &server.ConnInfo{}}), kmsg.NewPtrFindCoordinatorRequest())
+	if !errors.Is(err, server.ErrReset) {
+		t.Errorf("%+v, %v", resp, err)
+	}
 }
