@@ -136,7 +136,7 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 	{Name: "group.consumer.session.timeout.ms", Type: Int, Default: "45000", Lenient: true, rule: atLeast(1)},
 	{Name: "group.coordinator.rebalance.protocols", Type: List, Default: "classic,consumer,streams", Lenient: true, rule: groupProtocols(),
 		Doc: "The rebalance protocols that groups may use. Classic groups and share groups are always enabled."},
-	{Name: "group.initial.rebalance.delay.ms", Type: Int, Default: "0",
+	{Name: "group.initial.rebalance.delay.ms", Type: Int, Default: "300",
 		Doc: "How long an empty classic group waits for more members after its first has joined, before it assigns partitions."},
 	{Name: "group.max.session.timeout.ms", Type: Int, Default: "1800000", rule: atLeast(1),
 		Doc: "The maximum session timeout that a member of a classic group may request."},
