@@ -14,7 +14,7 @@ import (
 
 // harmless reports whether an operation is ordinary work of clients or operators.
 func (o *operation) harmless() bool {
-	return slices.Contains(strings.Fields(`check wait write trickle write-idempotent raise-epoch resend write-txn offsets-txn end-txn
+	return slices.Contains(strings.Fields(`check wait write trickle write-idempotent raise-epoch resend reuse-sequence write-txn offsets-txn end-txn
 		fence read commit leave consume-shared retry-shared delete-records configure create add-partition delete-topic undelete backup
 		reassign cordon cancel move-dir elect tune policy serve roll elect-under-load move-under-load
 		register delete-schemas set-level trickle-levels read-schemas evolve write-invalid registry-elect registry-reassign`), o.name)

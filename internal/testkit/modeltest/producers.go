@@ -221,21 +221,42 @@ func (w *world) raiseEpoch(a arguments) bool {
 // resend sends an acknowledged batch again. It must not be appended, which locate and the next check
 // would notice.
 func (w *world) resend(a arguments) bool {
-	p := w.partition(a)
-	if p == nil {
-		return false
-	}
-	sent := slices.DeleteFunc(slices.Clone(p.batches), func(b *batch) bool { return b.producer == nil || !b.acknowledged })
-	if len(sent) == 0 {
-		return false
-	}
-	b := sent[len(sent)-1-a["back"]%len(sent)]
-	return w.atLeader(p, func(l leader) error {
+	b := w.acknowledgedBatch(a)
+	return b != nil && w.atLeader(b.partition, func(l leader) error {
 		if !w.remembered(b) {
 			return errTooOld
 		}
 		return w.produce(l, b, -1)
 	}) == nil
+}
+
+// reuseSequence sends new records with the sequence numbers of an acknowledged batch, once. If they are acknowledged, they must be
+// in the log like those of a producer that is not idempotent.
+func (w *world) reuseSequence(a arguments) bool {
+	used := w.acknowledgedBatch(a)
+	return used != nil && used.txn == nil && w.atLeader(used.partition, func(l leader) error {
+		if !w.remembered(used) {
+			return errTooOld
+		}
+		b := w.newBatch(used.partition, arguments{"records": len(used.entries)}, used.producer, nil)
+		b.producer = nil
+		err := w.produce(l, b, -1)
+		b.refused = b.attempts == 0
+		return err
+	}) == nil
+}
+
+// acknowledgedBatch chooses one of a partition's latest idempotent batches, or returns nil.
+func (w *world) acknowledgedBatch(a arguments) *batch {
+	p := w.partition(a)
+	if p == nil {
+		return nil
+	}
+	sent := slices.DeleteFunc(slices.Clone(p.batches), func(b *batch) bool { return b.producer == nil || !b.acknowledged })
+	if len(sent) == 0 {
+		return nil
+	}
+	return sent[len(sent)-1-a["back"]%len(sent)]
 }
 
 // producerState is a producer's entry in a DescribeProducers response.
