@@ -68,8 +68,7 @@ func events() []event {
 		{name: "possible-loss", what: "An only replica comes back as an old copy.", run: possibleLoss, replicas: [][]int32{{3}, {3}}},
 		{name: "restore", what: "The cluster is lost, and restored from its bucket. Clients restart.", run: restore, bucket: true, onlyChronik: true},
 		{name: "promotion", what: "A mirror is promoted. Clients restart there.", run: promotion, onlyChronik: true},
-		{name: "early-at-mirror", what: "Clients come before the promotion: writes fail, and consumers that are ahead wait.", run: earlyAtMirror,
-			onlyChronik: true},
+		{name: "early-at-mirror", what: "Clients come before the promotion: writes fail, and consumers that are ahead wait.", run: earlyAtMirror},
 		{name: "transactions-dropped", what: "Transactions go through dropped connections.", run: droppedConnections, proxies: true,
 			transactions: true},
 		{name: "transaction-timeout", what: "A transaction times out before its commit.", run: transactionTimeout, transactions: true,
@@ -357,19 +356,28 @@ func promotion(t *trial) {
 	t.begin()
 }
 
+// earlyAtMirror has the nearest situation on Kafka: offsets beyond the end, and a topic that refuses all records for good.
 func earlyAtMirror(t *trial) {
+	const refusal = "message.timestamp.before.max.ms"
 	t.begin()
-	source, standby := t.mirror()
-	t.site = standby
-	t.chronik("mirror", "pause", "standby")
-	t.site = source
-	t.flow("while the mirror is paused")
+	standby, ahead := t.site, int64(1000)
+	if !t.onKafka {
+		var source *site
+		source, standby = t.mirror()
+		t.site, ahead = standby, 0
+		t.chronik("mirror", "pause", "standby")
+		t.site = source
+		t.flow("while the mirror is paused")
+	}
 	t.catchUp()
 	t.leave()
 	t.killClients()
 	ends := t.offsets(t.Admin.ListEndOffsets)
 	t.site = standby
-	t.commit(func(topic string, p int32) int64 { return ends[topic][p].Offset })
+	t.commit(func(topic string, p int32) int64 { return ends[topic][p].Offset + ahead })
+	if t.onKafka {
+		t.configure(refusal, "0")
+	}
 	before := map[*client]map[record]int{}
 	t.each(func(c *client) { before[c] = maps.Clone(c.deliveries) })
 
@@ -386,8 +394,12 @@ func earlyAtMirror(t *trial) {
 		return err
 	})
 	t.pass(3 * time.Second) // they fetch beyond the end
-	t.chronik("mirror", "resume", "standby")
-	t.chronik("mirror", "promote", "standby", "--accept", "group")
+	if t.onKafka {
+		t.configure(refusal, "3600000")
+	} else {
+		t.chronik("mirror", "resume", "standby")
+		t.chronik("mirror", "promote", "standby", "--accept", "group")
+	}
 	t.send(load{})
 	t.flow("after the promotion")
 	t.each(func(c *client) {
