@@ -59,8 +59,17 @@ func (l *partitionLog) AppendMarker(m partition.Marker, now model.Timestamp) (en
 	return pending.EndOffset, pending.Duplicate, nil
 }
 
-// WaitCommitted implements Log.
+// commitWaitMax is how long a request waits for its records to be committed, as by Kafka's offsets.commit.timeout.ms. A leader that
+// is cut off commits nothing, and Sarama looks for another coordinator only after an answer.
+const commitWaitMax = 5 * time.Second
+
+// WaitCommitted implements Log. It gives up after commitWaitMax.
 func (l *partitionLog) WaitCommitted(ctx context.Context, end model.Offset) error {
+	if l.partition.Offsets().HighWatermark < end { // most heartbeats need no timer
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, commitWaitMax)
+		defer cancel()
+	}
 	if err := l.partition.WaitCommitted(ctx, end); err != nil {
 		return translateError(err)
 	}
