@@ -1,4 +1,5 @@
-// Package nodetest has the tests of bootstrap, restorepoint, restore, full disks and cold reads that need whole nodes. It has no code.
+// Package nodetest has the tests of bootstrap, restorepoint, restore, full disks, cold reads and cut-off nodes that need whole nodes.
+// It has no code.
 //
 // They are not in those packages, which also have internal tests: Go would compile everything between such a package and the
 // broker once more for each of them.
