@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -26,12 +27,13 @@ import (
 // Versions: v4 may forbid creation; v7 leader epochs; v8–v10 authorized
 // operations; v9 flexible; v10 topic ids, v12 asking by them (KIP-516); v13
 // top-level error (KIP-1102).
-// Divergence: a node that is isolated from the others resets the connection, where Kafka answers with stale metadata.
-// The Java client would keep asking such a node, and stay with leaders that have been replaced. An auto-created topic
-// is ready in the same response, where Kafka says LEADER_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION.
+// Divergence: a node that is isolated from the others resets the connection of a request that names topics, where Kafka answers
+// with stale metadata. The Java client would keep asking such a node, and stay with leaders that have been replaced. An
+// auto-created topic is ready in the same response, where Kafka says LEADER_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION.
 
 func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest) (kmsg.Response, error) {
-	if err := c.turnAwayIfIsolated(); err != nil {
+	// A client begins with a request that names no topic, and may know no other node yet.
+	if err := c.turnAwayIfIsolated(); err != nil && (len(r.Topics) > 0 || isOwnReader(c.Request)) {
 		return nil, err
 	}
 	failed := h.autoCreate(ctx, c, r)
@@ -51,7 +53,7 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 		return nil, err
 	}
 	v := metadataView{call: c, request: r, serving: map[model.NodeID]bool{}}
-	for _, b := range h.reachableBrokers(c.image, c.Conn) {
+	for _, b := range h.reachableBrokers(c.image, c.Conn, c.Software()) {
 		v.serving[b.node] = true
 		out := kmsg.NewMetadataResponseBroker()
 		out.NodeID, out.Host, out.Port, out.Rack = int32(b.node), b.endpoint.Host, int32(b.endpoint.Port), b.rack
@@ -88,13 +90,18 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 
 // turnAwayIfIsolated returns an error, which resets the connection, if this node is isolated. The client then asks another.
 //
-// librdkafka gets Kafka's stale answer instead. It moves on by itself, and if all nodes reset its request, as when they are all cut
-// off from each other, a new consumer does not join its group for minutes.
+// Two libraries get Kafka's stale answer instead. If all nodes reset their requests, as when they are all cut off from each other,
+// a new librdkafka consumer does not join its group for minutes, and kafka-python 3 raises the error from poll.
 func (c call) turnAwayIfIsolated() error {
-	if name := c.Software().Name; strings.Contains(name, "rdkafka") || strings.HasPrefix(name, "confluent-kafka") || !c.h.OutOfTouch() {
+	if client := c.Software(); isLibrdkafka(client) || client.Name == "kafka-python" || !c.h.OutOfTouch() {
 		return nil
 	}
 	return fmt.Errorf("%w: this node is isolated from the others, and its metadata may be stale", server.ErrReset)
+}
+
+// isLibrdkafka reports whether a client is librdkafka, or a library that is built on it.
+func isLibrdkafka(client server.Software) bool {
+	return strings.Contains(client.Name, "rdkafka") || strings.HasPrefix(client.Name, "confluent-kafka")
 }
 
 // metadataView has what is needed to describe the topics of one Metadata request.
@@ -128,11 +135,17 @@ func (c call) requestedTopics(r *kmsg.MetadataRequest) (topics []*meta.Topic) {
 
 // reachableBrokers lists the unfenced brokers that serve the listener of conn, by id. If there is none, as while all nodes stop, it
 // lists this node: after an empty list librdkafka forgets all brokers, also its bootstrap list.
-func (h *Handler) reachableBrokers(image *meta.Image, conn *server.ConnInfo) []brokerAddress {
+//
+// librdkafka also gets the brokers that have fallen silent within silentBrokerShown, as from Kafka. It can keep a broker that has
+// left the list as a group's coordinator, and its transactions then hang. Other clients gain from avoiding such a broker at once.
+func (h *Handler) reachableBrokers(image *meta.Image, conn *server.ConnInfo, client server.Software) []brokerAddress {
+	stillShown := func(b *meta.Broker) bool {
+		return isLibrdkafka(client) && !b.Leaving && time.Since(time.UnixMilli(h.FencedSince(b.ID).Time)) < silentBrokerShown
+	}
 	var all, self []brokerAddress
 	for b := range image.Brokers.All() {
 		switch endpoint, ok := h.endpoint(image, b, conn); {
-		case ok && !b.Fenced:
+		case ok && (!b.Fenced || stillShown(b)):
 			all = append(all, brokerAddress{node: b.ID, endpoint: endpoint, rack: rackOf(b)})
 		case ok && b.ID == h.Node:
 			self = []brokerAddress{{node: b.ID, endpoint: endpoint, rack: rackOf(b)}}

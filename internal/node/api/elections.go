@@ -24,8 +24,8 @@ const (
 	electionWaitMax = 1500 * time.Millisecond
 	// electionRecheck is how often a waiting response looks at suspected nodes again, which change without a new image.
 	electionRecheck = 300 * time.Millisecond
-	// electionHiddenMax is how long Metadata names a leader during an election. Kafka names a dead one as long.
-	electionHiddenMax = 9 * time.Second
+	// silentBrokerShown is how long Kafka's Metadata goes on naming a broker that has fallen silent. An election is hidden as long.
+	silentBrokerShown = 9 * time.Second
 )
 
 // partitionID names a partition in any image.
@@ -150,7 +150,7 @@ func (h *Handler) shownLeader(image *meta.Image, id partitionID, p *meta.Partiti
 	if p.Leader != model.NoNode {
 		return p.Leader, p.LeaderEpoch
 	}
-	last, recent := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-electionHiddenMax))
+	last, recent := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-silentBrokerShown))
 	candidates := h.electable(image, p)
 	switch b := image.Brokers.ByID(last.Node); {
 	case !recent || len(candidates) < isr.ElectionAnswers(len(p.ISR)):

@@ -96,7 +96,7 @@ func TestPreviousLeaderIsShownWhileAnElectionCanSucceed(t *testing.T) {
 		h.Others = deadNodes{dead: []model.NodeID{2, 3}}
 		expect("too few replicas live", model.NoNode, 5)
 		h.Others = deadNodes{}
-		<-time.After(electionHiddenMax + time.Millisecond)
+		<-time.After(silentBrokerShown + time.Millisecond)
 		expect("the election is stuck", model.NoNode, 5)
 		line.Apply(time.Now(), meta.Diff(electing, elected), elected)
 		expect("the timeline is ahead", 3, 6)
@@ -118,7 +118,7 @@ func TestMetadataListsABrokerAndNamesAListedController(t *testing.T) {
 		}
 		h := &Handler{Services: Services{Node: 1, ControllerID: func() model.NodeID { return 2 }}}
 		var listed []model.NodeID
-		for _, b := range h.reachableBrokers(image, &server.ConnInfo{Listener: "L"}) {
+		for _, b := range h.reachableBrokers(image, &server.ConnInfo{Listener: "L"}, server.Software{}) {
 			listed = append(listed, b.node)
 		}
 		if controller := h.controllerID(image); !slices.Equal(listed, c.listed) || !slices.Contains(listed, controller) {

@@ -1,0 +1,112 @@
+package nodetest_test
+
+import (
+	"context"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
+)
+
+// cutOff cuts a node off from the other nodes, but not from clients, or repairs that.
+func cutOff(cluster *virtual.Cluster, node int, cut bool) {
+	cluster.SetCut(node, node%3+1, cut)
+	cluster.SetCut(node, (node+1)%3+1, cut)
+}
+
+// brokersListed asks a node for Metadata once, as the given client library, and counts the brokers in the answer.
+func brokersListed(t *testing.T, node *virtual.Node, library string, topics []kmsg.MetadataRequestTopic) (int, error) {
+	client := node.Client(kgo.SoftwareNameAndVersion(library, "1"))
+	defer client.Close()
+	response, err := (&kmsg.MetadataRequest{Topics: topics}).RequestWith(t.Context(), client.SeedBrokers()[0])
+	if err != nil {
+		return 0, err
+	}
+	return len(response.Brokers), nil
+}
+
+func TestWhomACutOffNodeTurnsAway(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cluster := virtual.StartCluster(t, logger(t), nil)
+		brokertest.EnsureTopic(t, kadm.NewClient(cluster.Client()), "t", 1, 3)
+		cutOff(cluster, 3, true)
+		defer cutOff(cluster, 3, false)
+		named := []kmsg.MetadataRequestTopic{{Topic: new("t")}}
+		require.Until(t, "Java's client is turned away", func() bool {
+			_, err := brokersListed(t, cluster.Nodes[2], "apache-kafka-java", named)
+			return err != nil
+		})
+		for library, topics := range map[string][]kmsg.MetadataRequestTopic{
+			"librdkafka": named, "confluent-kafka-python": named, "kafka-python": named, "sarama": nil, "aiokafka": {},
+		} {
+			if _, err := brokersListed(t, cluster.Nodes[2], library, topics); err != nil {
+				t.Errorf("%s: %v", library, err)
+			}
+		}
+	})
+}
+
+// librdkafka's transactions can hang once a broker has left the list, which with Kafka does not happen in a short pause.
+func TestLibrdkafkaSeesASilentBrokerForAsLongAsWithKafka(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cluster := virtual.StartCluster(t, logger(t), nil)
+		listed := func(library string) int {
+			n, _ := brokersListed(t, cluster.Nodes[0], library, nil)
+			return n
+		}
+		cutOff(cluster, 3, true)
+		require.Until(t, "the node is fenced", func() bool { return listed("apache-kafka-java") == 2 })
+		fenced := time.Now()
+		require.Until(t, "librdkafka is told", func() bool { return listed("librdkafka") == 2 })
+		if virtualTime := time.Since(fenced); virtualTime < 8*time.Second || virtualTime > 10*time.Second {
+			t.Errorf("librdkafka is told after %v", virtualTime)
+		}
+
+		cutOff(cluster, 3, false)
+		require.Until(t, "the node is back", func() bool { return listed("apache-kafka-java") == 3 })
+		cluster.Stop(3)
+		require.Until(t, "the node is fenced", func() bool { return listed("apache-kafka-java") == 2 })
+		if n := listed("librdkafka"); n != 2 {
+			t.Errorf("after a graceful stop, librdkafka sees %d brokers", n)
+		}
+	})
+}
+
+// Sarama looks for another coordinator only after an answer, so one that can commit nothing must not stay silent.
+func TestACutOffCoordinatorAnswersACommit(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cluster := virtual.StartCluster(t, logger(t), nil)
+		client := cluster.Client(kgo.RequestTimeoutOverhead(time.Minute))
+		admin := kadm.NewClient(client)
+		brokertest.EnsureTopic(t, admin, "t", 1, 3)
+		var offsets kadm.Offsets
+		offsets.AddOffset("t", 0, 0, -1)
+		require.Eventually(t, func() error { return admin.CommitAllOffsets(t.Context(), "g", offsets) })
+		coordinator := int(admin.FindGroupCoordinators(t.Context(), "g")["g"].NodeID)
+
+		cutOff(cluster, coordinator, true)
+		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+		defer cancel()
+		commit := kmsg.NewPtrOffsetCommitRequest()
+		commit.Group = "g"
+		commit.Topics = []kmsg.OffsetCommitRequestTopic{{
+			Topic: "t", TopicID: cluster.Nodes[0].Image().Topics.ByName("t").ID, Partitions: []kmsg.OffsetCommitRequestTopicPartition{{Offset: 1}},
+		}}
+		// The first commit ends with the node's lease. The second comes after that.
+		for range 2 {
+			response, err := commit.RequestWith(ctx, client.Broker(coordinator))
+			require.NoError(t, err)
+			if code := response.Topics[0].Partitions[0].ErrorCode; code != kerr.NotCoordinator.Code && code != kerr.CoordinatorNotAvailable.Code {
+				t.Errorf("got %v", kerr.ErrorForCode(code))
+			}
+		}
+		cutOff(cluster, coordinator, false)
+	})
+}
