@@ -110,3 +110,26 @@ func TestACutOffCoordinatorAnswersACommit(t *testing.T) {
 		cutOff(cluster, coordinator, false)
 	})
 }
+
+// A librdkafka transaction can hang after three answers without a coordinator, which Kafka does not give in a short outage.
+func TestLibrdkafkaFindsACoordinatorThroughoutAShortOutage(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cluster := virtual.StartCluster(t, logger(t), nil)
+		client := cluster.Client(kgo.SoftwareNameAndVersion("librdkafka", "1"))
+		require.Eventually(t, func() error { return kadm.NewClient(client).FindGroupCoordinators(t.Context(), "g").Error() })
+		ticker := time.NewTicker(50 * time.Millisecond)
+		defer ticker.Stop()
+		for _, cut := range []bool{true, false} {
+			cutOff(cluster, 1, cut)
+			cutOff(cluster, 2, cut)
+			for range 100 {
+				<-ticker.C
+				for _, node := range client.SeedBrokers() {
+					response, err := (&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}}).RequestWith(t.Context(), node)
+					require.NoError(t, err)
+					require.NoError(t, kerr.ErrorForCode(response.Coordinators[0].ErrorCode))
+				}
+			}
+		}
+	})
+}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -95,8 +96,15 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 	if p := id.in(image); p != nil {
 		leader = p.Leader
 	}
+	// Kafka goes on naming a coordinator that has fallen silent, and a librdkafka transaction can hang for good after three answers
+	// without one. So this node stands in for as long, and answers NOT_COORDINATOR.
+	if leader == model.NoNode {
+		if _, recent := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-silentBrokerShown)); recent {
+			leader = h.Node
+		}
+	}
 	broker := image.Brokers.ByID(leader)
-	if broker == nil || leader == h.Node && h.OutOfTouch() {
+	if broker == nil {
 		return 0, meta.Endpoint{}, errNoCoordinator()
 	}
 	endpoint, ok := h.endpoint(image, broker, c.Conn)
