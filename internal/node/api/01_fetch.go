@@ -166,6 +166,8 @@ type fetch struct {
 	idled       time.Duration            // from its arrival until that wait last ended
 	onWritten   func()                   // finish, allocated once like growBuffer
 
+	emptyRuns map[*fetchPartition]emptyRun // nil in most fetches
+
 	resp           kmsg.FetchResponse
 	respPartitions []kmsg.FetchResponseTopicPartition // of all topics in resp
 	lent           fileRecords                        // for each of respPartitions
@@ -361,8 +363,8 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 		Grow: f.growBuffer,
 	}
 	epoch := from.State().LeaderEpoch
-	if t.empty.end > asked.From && t.empty.epoch == epoch {
-		asked.From, asked.LastEpoch = t.empty.end, model.NoLeaderEpoch
+	if run, found := f.emptyRuns[t]; found && run.epoch == epoch {
+		asked.From, asked.LastEpoch = run.end, model.NoLeaderEpoch
 	}
 	if t.atTail {
 		if read, found := from.ReadTail(asked, f.tailBuffer); found && f.removeEmptyBatches(&read) == model.NoOffset {
@@ -391,7 +393,10 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 		if again == model.NoOffset {
 			break
 		}
-		t.empty = emptyRun{again, epoch}
+		if f.emptyRuns == nil {
+			f.emptyRuns = make(map[*fetchPartition]emptyRun)
+		}
+		f.emptyRuns[t] = emptyRun{again, epoch}
 		asked.From, asked.LastEpoch, asked.Buffer = again, model.NoLeaderEpoch, read.Batches
 	}
 	f.releaseUnused(len(read.Batches))

@@ -117,7 +117,13 @@ func TestAdvertisedControllerID(t *testing.T) {
 // believe it, and stay with a leader that others have replaced.
 func TestIsolatedNodeGivesNoMetadata(t *testing.T) {
 	h := New(Services{Node: 1, Image: func() *meta.Image { return threeBrokers(t) }, Others: others{outOfTouch: true}})
-	resp, err := h.metadata(t.Context(), h.newCall(&server.Request{Conn: &server.ConnInfo{}}), kmsg.NewPtrMetadataRequest())
+	named := &kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{{Topic: new("t")}}}
+	resp, err := h.metadata(t.Context(), h.newCall(&server.Request{Conn: &server.ConnInfo{}}), named)
+	if !errors.Is(err, server.ErrReset) {
+		t.Errorf("%+v, %v", resp, err)
+	}
+	// chronik's own programs would report it as the cluster's state.
+	resp, err = h.metadata(t.Context(), h.newCall(&server.Request{ClientID: "chronik", Conn: &server.ConnInfo{}}), kmsg.NewPtrMetadataRequest())
 	if !errors.Is(err, server.ErrReset) {
 		t.Errorf("%+v, %v", resp, err)
 	}

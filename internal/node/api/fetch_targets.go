@@ -14,7 +14,6 @@ type fetchTarget struct {
 	counts *topicCounts // nil where there is no such topic
 	local  *partition.Partition
 	err    error
-	empty  emptyRun // found by the current request
 }
 
 // refusedBytesMax bounds the memory that a session may use for partitions that fail. Any client can name any number of
