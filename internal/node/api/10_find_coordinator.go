@@ -97,8 +97,8 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 		leader = p.Leader
 	}
 	// Kafka goes on naming a coordinator that has fallen silent, and a librdkafka transaction can hang for good after three answers
-	// without one. So this node stands in for as long, and answers NOT_COORDINATOR.
-	if leader == model.NoNode {
+	// without one. So for librdkafka this node stands in for as long, and answers NOT_COORDINATOR.
+	if leader == model.NoNode && isLibrdkafka(c.Software()) {
 		if _, recent := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-silentBrokerShown)); recent {
 			leader = h.Node
 		}
