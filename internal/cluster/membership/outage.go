@@ -26,8 +26,8 @@ func (m *Member) PingAnswer() []byte {
 }
 
 // Outage tells a node that hears no controller whether it is isolated, or whether the whole cluster lacks one, as during a long
-// election or after a pause of all nodes. Only an isolated node may turn its clients away: if all nodes did, librdkafka would take
-// them all for dead, and some of its consumers never recover from that.
+// election or after a pause of all nodes. Only an isolated node may turn its clients away: otherwise no node could tell
+// them more, and Kafka answers in that situation.
 type Outage struct {
 	Node    model.NodeID
 	Network Network

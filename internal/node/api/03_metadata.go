@@ -32,9 +32,12 @@ import (
 // auto-created topic is ready in the same response, where Kafka says LEADER_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION.
 
 func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest) (kmsg.Response, error) {
-	// A client begins with a request that names no topic, and may know no other node yet.
-	if err := c.turnAwayIfIsolated(); err != nil && (len(r.Topics) > 0 || isOwnReader(c.Request)) {
-		return nil, err
+	// A request that names no topic is answered: clients begin with one, and may know no other node yet. chronik's own programs
+	// would report the stale answer as the cluster's state.
+	if len(r.Topics) > 0 || isOwnReader(c.Request) {
+		if err := c.turnAwayIfIsolated(); err != nil {
+			return nil, err
+		}
 	}
 	failed := h.autoCreate(ctx, c, r)
 	c = c.withFreshImage(ctx, len(r.Topics), func(c call, i int) bool {
@@ -136,8 +139,8 @@ func (c call) requestedTopics(r *kmsg.MetadataRequest) (topics []*meta.Topic) {
 // reachableBrokers lists the unfenced brokers that serve the listener of conn, by id. If there is none, as while all nodes stop, it
 // lists this node: after an empty list librdkafka forgets all brokers, also its bootstrap list.
 //
-// librdkafka also gets the brokers that have fallen silent within silentBrokerShown, as from Kafka. It can keep a broker that has
-// left the list as a group's coordinator, and its transactions then hang. Other clients gain from avoiding such a broker at once.
+// librdkafka also gets the brokers that have fallen silent within silentBrokerShown, as from Kafka. librdkafka can go on using
+// a group's coordinator that has left the list, and its transactions then hang. Other clients gain from avoiding such a broker at once.
 func (h *Handler) reachableBrokers(image *meta.Image, conn *server.ConnInfo, client server.Software) []brokerAddress {
 	stillShown := func(b *meta.Broker) bool {
 		return isLibrdkafka(client) && !b.Leaving && time.Since(time.UnixMilli(h.FencedSince(b.ID).Time)) < silentBrokerShown

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -99,7 +98,7 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 	// Kafka goes on naming a coordinator that has fallen silent, and a librdkafka transaction can hang for good after three answers
 	// without one. So for librdkafka this node stands in for as long, and answers NOT_COORDINATOR.
 	if leader == model.NoNode && isLibrdkafka(c.Software()) {
-		if _, recent := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-silentBrokerShown)); recent {
+		if _, recent := h.recentLeader(id); recent {
 			leader = h.Node
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/node/timeline"
 )
 
 // Kafka changes a partition's leader in one step. Here every election passes through "no leader", which clients must not see:
@@ -144,13 +145,18 @@ func (h *Handler) electable(image *meta.Image, p *meta.Partition) []model.NodeID
 	})
 }
 
+// recentLeader returns a partition's last leader, and whether the partition has had a leader within silentBrokerShown.
+func (h *Handler) recentLeader(id partitionID) (last timeline.Leader, recent bool) {
+	return h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-silentBrokerShown))
+}
+
 // shownLeader returns the leader that clients are told of, and its epoch. During an election that is the previous one. If that has
 // stopped, or the topic has just been undeleted, it is a candidate. Either answers NOT_LEADER_OR_FOLLOWER, which all clients retry.
 func (h *Handler) shownLeader(image *meta.Image, id partitionID, p *meta.Partition) (model.NodeID, model.LeaderEpoch) {
 	if p.Leader != model.NoNode {
 		return p.Leader, p.LeaderEpoch
 	}
-	last, recent := h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-silentBrokerShown))
+	last, recent := h.recentLeader(id)
 	candidates := h.electable(image, p)
 	switch b := image.Brokers.ByID(last.Node); {
 	case !recent || len(candidates) < isr.ElectionAnswers(len(p.ISR)):
