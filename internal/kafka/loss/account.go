@@ -13,15 +13,11 @@ import (
 // Account lists what a command loses. It is nil if it is unknown, as when an older node has run the command.
 type Account []Entry
 
-// The kinds of entry that Of returns. Commands add others, such as "transaction" and "schema".
-const (
-	KindTopic     = "topic"     // a whole topic, by its name
-	KindPartition = "partition" // records of a partition, named TOPIC-N
-	KindRetention = "retention" // records that a setting deletes, by the topic's name
-	KindGroup     = "group"     // a group's positions, by its id
-	KindACL       = "acl"
-	KindQuota     = "quota"
-)
+// KindRetention is the kind of Entry for records that a setting deletes, by the topic's name. The Inventory has most other kinds.
+const KindRetention = "retention"
+
+// All is the name of an Entry that stands for any item of its kind.
+const All = "all"
 
 // When says when a loss takes effect.
 type When string
@@ -43,6 +39,8 @@ type Entry struct {
 	When   When   `json:"when,omitempty"`
 	// Expected is set if the command's question covers the loss. Otherwise it is an exception.
 	Expected bool `json:"expected,omitempty"`
+	// Notice is set if an Expected loss needs no question either, since the other cluster keeps what this one will lack.
+	Notice bool `json:"notice,omitempty"`
 	// Offsets counts the offsets that are lost, or that a group skips or repeats. It is nil if the loss has no such measure.
 	Offsets *Number `json:"offsets,omitempty"`
 	// Records says which offsets an entry of KindPartition is about.
@@ -120,6 +118,11 @@ func WithLater(next, inAnHour Account) Account {
 // Exceptions returns the entries that are not Expected.
 func (a Account) Exceptions() Account {
 	return slices.DeleteFunc(slices.Clone(a), func(e Entry) bool { return e.Expected })
+}
+
+// NeedsQuestion reports whether the operator has to be asked: the account has an Expected loss that is more than a Notice.
+func (a Account) NeedsQuestion() bool {
+	return slices.ContainsFunc(a, func(e Entry) bool { return e.Expected && !e.Notice })
 }
 
 // rights returns the rights that end, and those that begin: an ACL that comes back after it was revoked is a loss too.

@@ -269,7 +269,7 @@ func (p *promotion) requireConsent(parts ...loss.Account) error {
 	if err != nil && p.schemasErr != nil && p.request.Accept.Require(p.schemasLeftOut) != nil {
 		return fmt.Errorf("%w; %w", p.schemasErr, err) // it has the remedy
 	}
-	p.request.DryRun = err == nil && p.request.Ask && len(p.result.Exceptions) < len(a)
+	p.request.DryRun = err == nil && p.request.Ask && a.NeedsQuestion()
 	p.request.Ask = false // only the plan asks, since nothing has changed until then
 	return err
 }

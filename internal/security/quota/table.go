@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"iter"
 	"net/netip"
+	"strings"
 )
 
 // Key is what a quota limits.
@@ -53,6 +54,19 @@ type Name struct {
 
 // Entity is what quotas are set for: a user, a client id, both, or an IP address.
 type Entity struct{ User, Client, IP Name }
+
+// String returns the parts as the command line shows them, such as "user=ann,default-client-id".
+func (e Entity) String() string {
+	var parts []string
+	for i, name := range [...]Name{e.User, e.Client, e.IP} {
+		if of := [...]string{"user", "client-id", "ip"}[i]; name.Kind == Named {
+			parts = append(parts, of+"="+name.Text)
+		} else if name.Kind == Default {
+			parts = append(parts, "default-"+of)
+		}
+	}
+	return strings.Join(parts, ",")
+}
 
 // Limit is one quota, in units a second.
 type Limit struct {

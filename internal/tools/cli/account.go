@@ -27,20 +27,36 @@ func (e *Env) ConfirmLoss(a loss.Account, question string, notes ...string) erro
 	return e.ConfirmList(append(accountLines(a), notes...), question)
 }
 
+// noticesShown is how many names one line has.
+const noticesShown = 20
+
 // accountLines returns a line for each entry. The expected losses of a topic's partitions share a line, since a failover has one
-// for every partition.
+// for every partition. So do notices with the same reason.
 func accountLines(a loss.Account) (lines []string) {
 	for len(a) > 0 {
 		e := a[0]
 		n := 1
+		for ; n < len(a) && e.Notice && a[n].Notice && e.Side == a[n].Side && e.Reason == a[n].Reason; n++ {
+			switch {
+			case e.Name == loss.All:
+				e.Kind += ", " + a[n].Kind
+			case n < noticesShown:
+				e.Name += "; " + a[n].Name
+			case n == noticesShown:
+				e.Name += "; and more, which --format json lists"
+			}
+		}
 		for ; n < len(a) && alike(e, a[n]); n++ {
 			e.Offsets = new(e.Offsets.Plus(*a[n].Offsets))
 		}
 		a = a[n:]
-		if n > 1 {
+		if n > 1 && !e.Notice {
 			e.Kind, e.Name, e.Records = fmt.Sprint(n, " partitions of topic"), e.Records.Topic, nil
 		}
 		line := fmt.Sprintf("%s %s: %s", e.Kind, e.Name, e.Detail())
+		if e.Notice && e.Name == loss.All {
+			line = e.Kind + ": " + e.Detail()
+		}
 		if e.Side != "" {
 			line = e.Side + ", " + line
 		}
