@@ -43,7 +43,9 @@ type Entry struct {
 	Notice bool `json:"notice,omitempty"`
 	// Offsets counts the offsets that are lost, or that a group skips or repeats. It is nil if the loss has no such measure.
 	Offsets *Number `json:"offsets,omitempty"`
-	// Records says which offsets an entry of KindPartition is about.
+	// Committed counts the records among them that a read_committed consumer could read. It is nil if they were not counted.
+	Committed *int64 `json:"committed,omitempty"`
+	// Records says which offsets an entry of KindPartition, or a transaction's, is about.
 	Records *Records `json:"records,omitempty"`
 }
 

@@ -48,6 +48,9 @@ func accountLines(a loss.Account) (lines []string) {
 		}
 		for ; n < len(a) && alike(e, a[n]); n++ {
 			e.Offsets = new(e.Offsets.Plus(*a[n].Offsets))
+			if e.Committed != nil {
+				e.Committed = new(*e.Committed + *a[n].Committed)
+			}
 		}
 		a = a[n:]
 		if n > 1 && !e.Notice {
@@ -60,7 +63,9 @@ func accountLines(a loss.Account) (lines []string) {
 		if e.Side != "" {
 			line = e.Side + ", " + line
 		}
-		if e.Offsets != nil {
+		if e.Committed != nil {
+			line += fmt.Sprint("; committed records: ", *e.Committed)
+		} else if e.Offsets != nil {
 			line += "; offsets: " + e.Offsets.String()
 		}
 		lines = append(lines, line)
@@ -70,6 +75,7 @@ func accountLines(a loss.Account) (lines []string) {
 
 // alike reports whether two entries are expected losses of one topic's records, for the same reason.
 func alike(a, b loss.Entry) bool {
-	counted := a.Records != nil && b.Records != nil && a.Offsets != nil && b.Offsets != nil
-	return counted && a.Expected && b.Expected && a.Records.Topic == b.Records.Topic && a.Side == b.Side && a.Reason == b.Reason
+	counted := a.Records != nil && b.Records != nil && a.Offsets != nil && b.Offsets != nil && (a.Committed == nil) == (b.Committed == nil)
+	return counted && a.Kind == loss.KindPartition && a.Expected && b.Expected &&
+		a.Records.Topic == b.Records.Topic && a.Side == b.Side && a.Reason == b.Reason
 }
