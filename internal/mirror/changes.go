@@ -23,7 +23,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/check"
 	"github.com/chronik/chronik/internal/mirror/failover"
-	"github.com/chronik/chronik/internal/mirror/follow"
+	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/reverse/steps"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/mirror/source"
@@ -165,7 +165,8 @@ func (s *Service) update(ctx context.Context, m *site.Mirror, j *job) error {
 		err = noteSafeguards(ctx, m, j.Login, command.SetLogin)
 	}
 	if err == nil {
-		err = m.Note(ctx, follow.Disown(m.Meta(), slices.AppendSeq(j.Update.Unset, maps.Keys(j.Update.Set)))...)
+		named := slices.Concat(note.Released.Of(m.Meta()), j.Update.Unset, slices.Collect(maps.Keys(j.Update.Set)))
+		err = m.Note(ctx, note.Released.Set(slices.Compact(slices.Sorted(slices.Values(named)))))
 	}
 	samePatterns := j.Update.Topics == nil && j.Update.ExcludedTopics == nil
 	if err != nil || next.Spec.Paused || samePatterns {

@@ -5,9 +5,13 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -16,12 +20,109 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
-// Invariant: a reversal changes neither a topic's log starts nor a setting that decides which records it keeps, and where.
-// If following the source would, the topic keeps its own history (note.OwnHistory): those settings stay as they are, it applies
-// its retention itself, and it follows the source's log start only as far as users have erased records there.
+// Each side keeps its own settings. The old side of a first reversal is the primary, and that of the next is the standby again.
+//
+//   - Neither takes a value that is only the other's override.
+//   - A reversal weakens none of the sideSettings of a topic, and does not move its log starts. If following the source would, the topic
+//     gets note.OwnHistory: it applies its retention itself, and follows the source's log start only as far as users have erased records.
+//   - The primary also takes no weaker value later, so all topics that it had get the note. Otherwise the standby is a mirror like any other.
+//
+// This side's operator ends that for a setting with --set or --unset.
+
+var (
+	// durabilitySettings decide whether an acknowledged record survives a failure.
+	durabilitySettings = []string{"min.insync.replicas", "unclean.leader.election.enable", "flush.messages", "flush.ms"}
+	// sideSettings also decide which records a topic keeps, and how soon the others go. Those for tiering count too.
+	sideSettings = slices.Concat(durabilitySettings, retentionSettings, []string{"segment.ms", "segment.bytes", "min.cleanable.dirty.ratio"})
+)
+
+// side has what decides which of the source's settings a topic takes.
+type side struct {
+	// overrides are this mirror's, and foreign those that the source had while it was the standby.
+	overrides, foreign map[string]string
+	// primary and had say that this cluster is the primary, and had the topic before the reversal.
+	primary, had bool
+	// guarded has the settings that the source may only strengthen, and released those that the operator has set or unset.
+	guarded, released []string
+}
+
+// sideOf returns the side of a topic, which is nil if it is yet to be created.
+func sideOf(image *meta.Image, mirror *meta.Mirror, t *meta.Topic) side {
+	s := side{
+		overrides: withLimits(mirror.Spec.Settings), foreign: withLimits(note.SourceSettings.Of(mirror)),
+		primary: IsPrimary(mirror), released: note.Released.Of(mirror),
+	}
+	if t != nil {
+		s.guarded = note.OwnHistory.Of(mirror, t.ID)
+		s.had = s.guarded != nil || s.primary && image.IncarnationOf(t) == 0 // release 0.6 has not noted all
+	}
+	return s
+}
+
+// IsPrimary reports whether a reversal has made a mirror, other than by giving a standby its mirror back.
+func IsPrimary(mirror *meta.Mirror) bool { return madeByReversal(mirror) && !note.Standby.Of(mirror) }
+
+// settings is settingsFor without the values that the side does not take. kept names those settings.
+func (s side) settings(atSource site.Settings, local settings.Layers) (wanted, skipped map[string]string, kept []string) {
+	wanted, skipped = settingsFor(atSource, local, s.overrides)
+	if s.foreign == nil { // no reversal has made the mirror
+		return wanted, skipped, nil
+	}
+	offered := maps.Clone(wanted)
+	for _, theirs := range atSource {
+		name := theirs.Name
+		inherited := theirs.Source != kmsg.ConfigSourceDynamicTopicConfig && s.overrides[name] == "" && wanted[name] == theirs.Value
+		if s.primary && inherited && !slices.Contains(s.released, name) && !stronger(name, theirs.Value, valueWith(local, nil, name)) {
+			delete(wanted, name)
+		}
+	}
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(offered)), maps.Keys(local.Topic))))) {
+		if _, known := settings.LookupTopic(name); !known || slices.Contains(s.released, name) {
+			continue
+		}
+		if s.keeps(name, local, wanted) {
+			keepCurrent(wanted, local, name)
+		}
+		if ours, theirs := valueWith(local, wanted, name), valueWith(local, offered, name); ours != theirs {
+			kept = append(kept, name)
+			skipped[name] = fmt.Sprintf("since the reversal this cluster keeps its own %s in force, and not %s; "+
+				"chronik mirror update with --set or --unset ends that, and may delete records", ours, theirs)
+		}
+	}
+	return wanted, skipped, kept
+}
+
+// keeps reports whether a topic's setting stays as it is, instead of becoming what is wanted.
+func (s side) keeps(name string, local settings.Layers, wanted map[string]string) bool {
+	ours, theirs := valueWith(local, local.Topic, name), valueWith(local, wanted, name)
+	_, isSet := wanted[name]
+	overridden := s.overrides[name] != ""
+	switch {
+	case !overridden && s.foreign[name] != "" && theirs == valueWith(local, s.foreign, name):
+		return s.had || !slices.Contains(retentionSettings, name) || !stronger(name, theirs, ours) // a new copy keeps what the source does
+	case isSet && ours == theirs:
+		return s.primary && s.had // the source's topic was a copy, so it has this cluster's defaults as its own
+	case isSet && stronger(name, theirs, ours) && !stronger(name, ours, theirs):
+		return false
+	case !isTiering(name) && !slices.Contains(sideSettings, name):
+		return false
+	}
+	return slices.Contains(s.guarded, name) || s.primary && (s.had || !overridden && slices.Contains(durabilitySettings, name))
+}
+
+// stronger reports whether the value a of a setting accepts or preserves records that b does not. Of two cleanup policies, each may be.
+func stronger(name, a, b string) bool {
+	switch name {
+	case "unclean.leader.election.enable":
+		return a == "false" && b == "true"
+	case "flush.messages", "flush.ms": // the highest value stands for an fsync of every batch
+		return loss.LimitOf(a)%math.MaxInt64 < loss.LimitOf(b)%math.MaxInt64
+	}
+	return (name == "max.message.bytes" || slices.Contains(sideSettings, name)) && loss.KeepsLess(name, b, a)
+}
 
 // KeepHistory decides which of the topics that a reversal holds keep their own history, and records that. What the source does
-// not tell counts as different. If its logs start beyond the points, the copies go on after the gaps.
+// not tell counts as weaker. If its logs start beyond the points, the copies go on after the gaps.
 func KeepHistory(ctx context.Context, m *site.Mirror, topics []*meta.Topic, points map[string][]model.Offset) error {
 	erased, err := client.Erasures(ctx, m.Source)
 	if err != nil {
@@ -29,16 +130,19 @@ func KeepHistory(ctx context.Context, m *site.Mirror, topics []*meta.Topic, poin
 	}
 	atSource, failed := m.KeptSettings(ctx, site.Names(topics))
 	starts, unknown := m.Offsets(ctx, site.Partitions(topics), site.Start)
-	image, spec := m.Image(), m.Meta().Spec
-	var notes []note.Change
+	image := m.Image()
+	s := sideOf(image, m.Meta(), nil)
+	s.had, s.released = true, nil
+	notes := []note.Change{note.Released.Remove()}
 	var changes []controller.MirroredLogChange
 	var keeping []*meta.Topic
 	for _, t := range topics {
-		own := ownSettings(atSource[t.Name], image.TopicLayers(t, m.Node, m.Static), spec.Settings)
+		s.guarded = slices.AppendSeq(slices.Clone(sideSettings), maps.Keys(atSource[t.Name].Values())) // with those for tiering
+		_, _, own := s.settings(atSource[t.Name], image.TopicLayers(t, m.Node, m.Static))
 		if failed[t.Name] != nil {
-			own = append(own, retentionSettings...)
+			own = sideSettings
 		}
-		differs := len(own) > 0 || spec.OwnRetention() || unknown != nil
+		differs := s.primary || len(own) > 0 || m.Meta().Spec.OwnRetention() || unknown != nil
 		gaps := make([]model.Offset, len(t.Partitions))
 		for p := range model.Partition(len(t.Partitions)) {
 			start := starts[model.TopicPartition{Topic: t.Name, Partition: p}]
@@ -64,10 +168,9 @@ func KeepHistory(ctx context.Context, m *site.Mirror, topics []*meta.Topic, poin
 
 // WholeHistory returns the notes by which topics keep their own history with all its settings. It is for topics that cannot be
 // compared with the source, which has deleted them, but may undelete them.
-func WholeHistory(m *site.Mirror, topics []*meta.Topic) (notes []note.Change) {
+func WholeHistory(topics []*meta.Topic) (notes []note.Change) {
 	for _, t := range topics {
-		own := historySettings(m.Image().TopicLayers(t, m.Node, m.Static).Topic)
-		notes = append(notes, note.OwnHistory.Set(t.ID, own), note.HistoryByName.Set(t.Name, true))
+		notes = append(notes, note.OwnHistory.Set(t.ID, sideSettings), note.HistoryByName.Set(t.Name, true))
 	}
 	return notes
 }
@@ -98,31 +201,6 @@ func alignHistories(ctx context.Context, m *site.Mirror) error {
 		}
 	}
 	return noteAll(ctx, m, notes)
-}
-
-// historySettings returns the settings for retention and compaction, and those for tiering that a topic has.
-func historySettings(ofTopic map[string]string) []string {
-	// These decide how soon retention and compaction reach a record.
-	pace := []string{"segment.ms", "segment.bytes", "min.cleanable.dirty.ratio"}
-	tiering := slices.DeleteFunc(slices.Sorted(maps.Keys(ofTopic)), func(name string) bool { return !isTiering(name) })
-	return slices.Concat(retentionSettings, pace, tiering)
-}
-
-// ownSettings returns the settings for retention, compaction and tiering whose values following the source would change.
-func ownSettings(atSource site.Settings, local settings.Layers, overrides map[string]string) []string {
-	following, _ := settingsFor(atSource, local, overrides)
-	return slices.DeleteFunc(historySettings(following), func(name string) bool {
-		return valueWith(local, local.Topic, name) == valueWith(local, following, name)
-	})
-}
-
-// Disown returns the changes after which settings follow the source, or the mirror's overrides, in all topics. The operator has
-// just set or unset them.
-func Disown(mirror *meta.Mirror, names []string) (notes []note.Change) {
-	for topic, own := range note.OwnHistory.All(mirror) {
-		notes = append(notes, note.OwnHistory.Set(topic, slices.DeleteFunc(own, func(name string) bool { return slices.Contains(names, name) })))
-	}
-	return notes
 }
 
 // copyErasures records what users have erased at the source in the topics that keep their own history. Their leaders then delete

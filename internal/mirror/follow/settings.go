@@ -69,13 +69,19 @@ func settingsFor(atSource site.Settings, local settings.Layers, overrides map[st
 			wanted[name] = value
 		}
 	}
-	if overrides["retention.ms"] != "" || overrides["retention.bytes"] != "" {
-		// The source's other limit would delete records that the copy's retention keeps.
-		wanted["retention.ms"] = "-1"
-		wanted["retention.bytes"] = "-1"
-	}
-	maps.Copy(wanted, overrides)
+	maps.Copy(wanted, withLimits(overrides))
 	return wanted, skipped
+}
+
+// withLimits returns overrides with both limits of retention, if they have one. The source's other limit would delete records
+// that the copy's retention keeps.
+func withLimits(overrides map[string]string) map[string]string {
+	if overrides["retention.ms"] == "" && overrides["retention.bytes"] == "" {
+		return overrides
+	}
+	all := map[string]string{"retention.ms": "-1", "retention.bytes": "-1"}
+	maps.Copy(all, overrides)
+	return all
 }
 
 // keepCurrent makes a wanted setting what the topic has now: its own value, or none.
@@ -83,16 +89,6 @@ func keepCurrent(wanted map[string]string, local settings.Layers, name string) {
 	delete(wanted, name)
 	if value, ok := local.Topic[name]; ok {
 		wanted[name] = value
-	}
-}
-
-// keepInherited removes the wanted settings that a reversed topic inherits with the same value. The source's topic was a copy,
-// so it has them as its own even if they were only this cluster's defaults.
-func keepInherited(wanted map[string]string, local settings.Layers, overrides map[string]string) {
-	for _, name := range slices.Concat(retentionSettings, produceSettings, []string{"segment.bytes"}) {
-		if local.Topic[name] == "" && overrides[name] == "" && valueWith(local, nil, name) == valueWith(local, wanted, name) {
-			delete(wanted, name)
-		}
 	}
 }
 
@@ -166,7 +162,7 @@ func settingSkipReason(s site.Setting, local settings.Layers) string {
 // read gets unlimited retention, so that it deletes no record which the source still has.
 func addInitialSettings(ctx context.Context, m *site.Mirror, topics []controller.MirrorTopic) {
 	image := m.Image()
-	overrides := m.Meta().Spec.Settings
+	side := sideOf(image, m.Meta(), nil)
 	var names []string
 	for _, t := range topics {
 		names = append(names, t.Name)
@@ -183,7 +179,8 @@ func addInitialSettings(ctx context.Context, m *site.Mirror, topics []controller
 			atSource[t.Name] = []site.Setting{{Name: "retention.ms", Value: "-1"}, {Name: "retention.bytes", Value: "-1"}}
 		}
 		layers.ReplicationFactor = int(t.ReplicationFactor)
-		wanted, _ := Preview(atSource[t.Name], layers, overrides)
+		wanted, skipped, _ := side.settings(atSource[t.Name], layers)
+		dropUnfitTiering(wanted, skipped, side.overrides)
 		t.Configs = make(map[string]*string, len(wanted))
 		for name, value := range wanted {
 			t.Configs[name] = &value
@@ -199,7 +196,6 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 	skipped, failure = hiddenLimits(ctx, m, atSource)
 	image := m.Image()
 	overrides := m.Meta().Spec.Settings
-	reversed := madeByReversal(m.Meta())
 	policies := controller.NewPolicyCheck(image, m.Static)
 	var command controller.AlterConfigs
 	for _, name := range names {
@@ -208,21 +204,14 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 			continue
 		}
 		layers := image.TopicLayers(t, m.Node, m.Static)
-		wanted, reasons := settingsFor(atSource[name], layers, overrides)
+		wanted, reasons, _ := sideOf(image, m.Meta(), t).settings(atSource[name], layers)
 		if failed[name] != nil {
-			maps.Copy(wanted, layers.Topic)
-			maps.Copy(wanted, overrides)
-		}
-		if reversed {
-			keepInherited(wanted, layers, overrides)
-		}
-		for _, own := range note.OwnHistory.Of(m.Meta(), t.ID) {
-			delete(reasons, own)
-			if kept, other := valueWith(layers, layers.Topic, own), valueWith(layers, wanted, own); kept != other {
-				reasons[own] = fmt.Sprintf("the reversal has kept this cluster's %s in force, and not %s; "+
-					"chronik mirror update with --set or --unset ends that, and may delete records", kept, other)
+			for setting := range layers.Topic {
+				if overrides[setting] == "" {
+					keepCurrent(wanted, layers, setting)
+					delete(reasons, setting)
+				}
 			}
-			keepCurrent(wanted, layers, own)
 		}
 		violates := failed[name] == nil && fitToPolicies(policies, t, layers, wanted, reasons, overrides)
 		fitToStore(wanted, reasons, storeUseOf(t, layers), layers, overrides)
@@ -268,9 +257,14 @@ func (f *Follower) ConfirmCompaction(ctx context.Context, m *site.Mirror, topics
 	}
 	atSource, _ := m.Settings(ctx, slices.Sorted(maps.Keys(local)), "cleanup.policy", "min.compaction.lag.ms", "delete.retention.ms")
 	for _, t := range topics {
+		if atSource[t.Name] == nil {
+			continue
+		}
+		layers := local[t.Name]
+		wanted, _, _ := sideOf(image, mirror, t).settings(atSource[t.Name], layers)
 		for _, s := range atSource[t.Name] {
-			layers, own := local[t.Name], mirror.Spec.Settings[s.Name] != "" || slices.Contains(note.OwnHistory.Of(mirror, t.ID), s.Name)
-			if !own && s.Value != "" && settingSkipReason(s, layers) == "" && loss.KeepsLess(s.Name, valueWith(layers, layers.Topic, s.Name), s.Value) {
+			told := s.Value != "" && mirror.Spec.Settings[s.Name] == "" && settingSkipReason(s, layers) == ""
+			if told && loss.KeepsLess(s.Name, valueWith(layers, layers.Topic, s.Name), valueWith(layers, wanted, s.Name)) {
 				return f.runStep(ctx, m, f.settings, copySettings)
 			}
 		}

@@ -2,6 +2,8 @@ package follow
 
 import (
 	"fmt"
+	"maps"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -46,25 +48,80 @@ func TestTheSourcesOtherLimitDoesNotShortenAnOwnRetention(t *testing.T) {
 	}
 }
 
-func TestAReversalChangesNoSettingThatDecidesTheHistory(t *testing.T) {
-	f := func(local settings.Layers, name, theirs string, overrides map[string]string, want string) {
+// values parses settings such as "a=1 b=2".
+func values(text string) map[string]string {
+	all := map[string]string{}
+	for pair := range strings.FieldsSeq(text) {
+		name, value, _ := strings.Cut(pair, "=")
+		all[name] = value
+	}
+	return all
+}
+
+func TestEachSideKeepsItsOwnSettings(t *testing.T) {
+	// ours and theirs are the topics' own settings. A ~ marks one that the source's topic inherits.
+	f := func(s side, foreign, ours, theirs, want, wantKept string) {
 		t.Helper()
-		atSource := []site.Setting{{Name: name, Value: theirs, Source: kmsg.ConfigSourceDynamicTopicConfig}}
-		if got := fmt.Sprint(ownSettings(atSource, local, overrides)); got != want {
-			t.Errorf("%s=%s: got %s, want %s", name, theirs, got, want)
+		var atSource site.Settings
+		for name, value := range values(theirs) {
+			one := site.Setting{Name: name, Value: value, Source: kmsg.ConfigSourceDynamicTopicConfig}
+			if name[0] == '~' {
+				one.Name, one.Source = name[1:], kmsg.ConfigSourceStaticBrokerConfig
+			}
+			atSource = append(atSource, one)
+		}
+		s.foreign = withLimits(values(foreign))
+		local := settings.Layers{Topic: values(ours), ReplicationFactor: 3, Static: values("log.retention.ms=100 remote.storage.url=s3://east")}
+		wanted, skipped, kept := s.settings(atSource, local)
+		if !maps.Equal(wanted, values(want)) || strings.Join(kept, " ") != wantKept || len(skipped) != len(kept) {
+			t.Errorf("got %v, kept %v, and named %v", wanted, kept, skipped)
 		}
 	}
-	hour := map[string]string{"retention.ms": "3600000"}
-	byDefault := settings.Layers{Static: map[string]string{"log.retention.hours": "1", "remote.storage.url": "s3://east"}}
-	f(byDefault, "retention.ms", "3600000", nil, "[]")
-	f(byDefault, "retention.ms", "5", nil, "[retention.ms]")
-	f(byDefault, "retention.ms", "-1", nil, "[retention.ms]")
-	f(byDefault, "cleanup.policy", "compact", nil, "[cleanup.policy]")
-	f(byDefault, "local.retention.ms", "5", nil, "[local.retention.ms]")
-	f(byDefault, "segment.ms", "500", nil, "[segment.ms]")
-	f(byDefault, "max.message.bytes", "5000", nil, "[]")
-	f(settings.Layers{Topic: hour}, "retention.ms", "-1", hour, "[]")
-	f(settings.Layers{Topic: hour}, "retention.ms", "3600000", map[string]string{"retention.ms": "5"}, "[retention.ms]")
+	old, created, standby := side{primary: true, had: true}, side{primary: true}, side{had: true, guarded: []string{"retention.ms"}}
+
+	// Nothing gets weaker.
+	for _, weaker := range strings.Fields("min.insync.replicas=1 unclean.leader.election.enable=true flush.ms=1000 flush.messages=5 " +
+		"retention.ms=5 retention.bytes=5 cleanup.policy=compact cleanup.policy=compact,delete segment.ms=5 local.retention.ms=5") {
+		name, _, _ := strings.Cut(weaker, "=")
+		f(old, "", "", weaker, "", name)
+	}
+	f(old, "", "min.insync.replicas=2", "", "min.insync.replicas=2", "")
+	f(old, "", "min.insync.replicas=3", "", "min.insync.replicas=3", "min.insync.replicas")
+	f(standby, "", "retention.ms=500", "retention.ms=5", "retention.ms=500", "retention.ms")
+
+	// What users have changed on purpose arrives, but no override does.
+	for _, change := range strings.Fields("min.insync.replicas=3 retention.ms=500 max.message.bytes=5000000 max.message.bytes=500 " +
+		"value.schema.validation=id compression.type=zstd") {
+		name, _, _ := strings.Cut(change, "=")
+		f(old, "", "", change, change, "")
+		f(old, change, "", change, "", name)
+	}
+	f(old, "", "flush.ms=1000 unclean.leader.election.enable=true", "flush.ms=0 unclean.leader.election.enable=false",
+		"flush.ms=0 unclean.leader.election.enable=false", "")
+	f(old, "max.message.bytes=500", "", "max.message.bytes=900", "max.message.bytes=900", "")
+	f(old, "", "value.schema.validation=id", "", "", "")
+	f(old, "retention.ms=5", "retention.bytes=9", "retention.ms=5 retention.bytes=-1", "retention.bytes=9", "retention.bytes retention.ms")
+	f(standby, "", "retention.ms=500", "retention.ms=900", "retention.ms=900", "")
+	f(standby, "", "min.insync.replicas=3", "min.insync.replicas=1 ~retention.ms=100", "min.insync.replicas=1 retention.ms=100", "")
+
+	// Defaults stay inherited.
+	f(old, "", "", "retention.ms=100 cleanup.policy=delete compression.type=producer", "", "")
+	f(old, "", "", "~compression.type=zstd", "", "compression.type")
+	f(created, "", "", "~retention.ms=5 ~cleanup.policy=delete", "", "retention.ms")
+
+	// A topic that was created at the standby gets what its applications need, and this cluster's durability.
+	const needed = "cleanup.policy=compact retention.ms=5"
+	f(created, "", "", needed+" min.insync.replicas=1", needed, "min.insync.replicas")
+	f(created, "", "", "cleanup.policy=delete min.insync.replicas=2", "cleanup.policy=delete min.insync.replicas=2", "")
+	f(created, "", "", "~retention.ms=500 ~max.message.bytes=5000000", "retention.ms=500 max.message.bytes=5000000", "")
+	f(created, "retention.ms=5", "", "retention.ms=5", "", "retention.ms")
+	f(created, "retention.ms=-1", "", "retention.ms=-1", "retention.ms=-1", "")
+
+	// This side's operator has the last word.
+	old.released = []string{"min.insync.replicas"}
+	f(old, "min.insync.replicas=1", "", "min.insync.replicas=1", "min.insync.replicas=1", "")
+	created.overrides = values("min.insync.replicas=1")
+	f(created, "", "", "min.insync.replicas=3", "min.insync.replicas=1", "")
 }
 
 func TestSmallerSegmentsComeAlongWithARetentionBySize(t *testing.T) {
@@ -73,21 +130,6 @@ func TestSmallerSegmentsComeAlongWithARetentionBySize(t *testing.T) {
 		if wanted, _ := settingsFor(theirs, settings.Layers{}, nil); wanted["segment.bytes"] != want {
 			t.Errorf("with retention.bytes=%s the topic gets %v", limit, wanted)
 		}
-	}
-}
-
-func TestAReversedTopicInheritsWhatItDidBefore(t *testing.T) {
-	local := settings.Layers{
-		Static: map[string]string{"log.retention.ms": "8000", "log.segment.bytes": "1048576", "message.max.bytes": "5000"},
-		Topic:  map[string]string{"cleanup.policy": "delete"},
-	}
-	wanted := map[string]string{
-		"retention.ms": "8000", "segment.bytes": "1048576", "max.message.bytes": "5000",
-		"cleanup.policy": "delete", "retention.bytes": "-1", "compression.type": "zstd",
-	}
-	keepInherited(wanted, local, map[string]string{"retention.bytes": "-1"})
-	if got := fmt.Sprint(wanted); got != "map[cleanup.policy:delete compression.type:zstd retention.bytes:-1]" {
-		t.Errorf("the topic's own settings are %s", got)
 	}
 }
 

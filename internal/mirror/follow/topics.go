@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -100,7 +101,10 @@ func (f *Follower) syncTopics(force bool) func(context.Context, *site.Mirror) (l
 // that cannot be mirrored.
 func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.MirrorTopic, skipped leftOut) {
 	image := m.Image()
-	mirror := m.Meta()
+	mirror, replicasMin := m.Meta(), 0
+	if IsPrimary(mirror) { // a standby may have fewer nodes
+		replicasMin, _ = strconv.Atoi(m.Static["default.replication.factor"])
+	}
 	for _, name := range slices.Sorted(maps.Keys(d.Topics)) {
 		atSource := d.Topics[name]
 		local := image.Topics.ByName(name)
@@ -124,7 +128,7 @@ func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.Mir
 			skipped = append(skipped, leftOutTopic(name, "the source cannot describe it: "+atSource.Err.Error()))
 			continue
 		}
-		factor := cmp.Or(int(mirror.Spec.ReplicationFactor), min(atSource.Replicas, image.Brokers.Len()), -1)
+		factor := cmp.Or(int(mirror.Spec.ReplicationFactor), min(max(atSource.Replicas, replicasMin), image.Brokers.Len()), -1)
 		wanted = append(wanted, controller.MirrorTopic{
 			Name: name, ID: atSource.ID, Partitions: int32(atSource.Partitions), ReplicationFactor: int16(factor),
 			SourceEpoch: atSource.Epoch, OwnID: site.WasReturned(mirror, name) || isDeletedOriginal(image, mirror, atSource.ID),

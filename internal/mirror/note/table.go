@@ -85,13 +85,19 @@ var (
 	// ReversalHasCut says that a reversal has truncated records here, which a repeated one cannot see. The old side writes it first.
 	ReversalHasCut = Single[bool]{"reversal-has-cut", flag}
 	// OwnHistory marks a reversed topic that deletes records by its own retention, and otherwise only those that a user has erased
-	// at the source. It has the settings that do not follow the source. Each reversal replaces it, and it goes when the topic is purged.
+	// at the source. It has the settings that the reversal has kept. Each reversal replaces it, and it goes when the topic is purged.
 	OwnHistory = Keyed[model.TopicID, []string]{"history/", topicID, names}
 	// HistoryByName tells partitions that the topic of a name has OwnHistory or, while there is none, a soft-deleted one. The
 	// follower derives it.
 	HistoryByName = Keyed[string, bool]{meta.OwnHistoryKey, text[string](), flag}
-	// SourceSettings has the overrides of the mirror that a reversal has replaced by this one. The next reversal gives them back.
+	// Replaced has the mirror that a reversal has replaced by this one. The next reversal gives it back.
+	Replaced = Single[*mirrorjob.Replaced]{"replaced", jsonOf[*mirrorjob.Replaced]()}
+	// SourceSettings has that mirror's overrides. Release 0.6 knows only these.
 	SourceSettings = Single[map[string]string]{"source-settings", jsonOf[map[string]string]()}
+	// Standby says that the reversal has given a standby its mirror back.
+	Standby = Single[bool]{"standby", flag}
+	// Released has the settings that an update has set or unset. Each reversal removes it.
+	Released = Single[[]string]{"released", words}
 	// SchemasOpposite says that a reversal, and not the operator, has turned the copying of schemas off. Each reversal replaces it.
 	SchemasOpposite = Single[bool]{"schemas-opposite", flag}
 

@@ -155,7 +155,7 @@ func (r *Reversal) planTopics(topics []kadm.TopicDetail) error {
 // planSpec decides whether this cluster's mirror ends, and what the old side's mirror copies.
 func (r *Reversal) planSpec() error {
 	plan := r.Plan.Follow
-	h := handover{here: r.promoted.status.Spec, settings: r.promoted.facts.Settings, taken: plan.topics(), excluded: r.options.ExcludedTopics, last: true}
+	h := handover{here: r.promoted.status.Spec, facts: r.promoted.facts, taken: plan.topics(), excluded: r.options.ExcludedTopics, last: true}
 	if r.old.status != nil {
 		h.there = &r.old.status.Spec
 	}
@@ -175,6 +175,9 @@ func (r *Reversal) planSpec() error {
 		return fmt.Errorf("no topic can be reversed: %s", strings.Join(reasons[:min(len(reasons), shown)], "; "))
 	}
 	plan.Last, plan.spec = h.last, h.spec()
+	if int(plan.spec.ReplicationFactor) > len(r.old.metadata.Brokers) { // it has lost nodes since
+		plan.spec.ReplicationFactor = 0
+	}
 	selected := selection(plan.spec.Topics, plan.spec.ExcludedTopics)
 	if i := slices.IndexFunc(plan.New, func(name string) bool { return !selected(name) }); i >= 0 {
 		return fmt.Errorf("topic %s matches the excluded topics %q, so the old side would not copy it; "+
@@ -216,6 +219,8 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 		Step: mirrorjob.StepFollow, Topics: plan.New, Points: c.points, Restarts: c.restarts, Offsets: c.offsets, Cuts: c.cut,
 		SchemasOpposite: plan.spec.NoSchemas && !r.promoted.status.Spec.NoSchemas, Shared: plan.shared,
 		Adoptions: plan.retired, Settings: r.promoted.status.Spec.Settings,
+		Replaced: &mirrorjob.Replaced{Spec: r.promoted.status.Spec, Primary: r.promoted.facts.Primary},
+		Standby:  r.promoted.facts.Replaced != nil && !r.promoted.facts.Replaced.Primary,
 	}
 	if err := r.old.run(ctx, follow); err != nil {
 		return nil, fmt.Errorf("truncate the old side's logs: %w", err)

@@ -83,14 +83,14 @@ func TestARoundTripLeavesDefaultsInheritedAndNoTopicUncopied(t *testing.T) {
 		t.Errorf("staying: %+v", plan.Staying)
 	}
 	s.east.CreateTopic(s, "own", 1) // made while east was the standby
-	s.alter(s.west, "retention.bytes", "1000000")
+	s.alter(s.west, "retention.ms", "-1")
 	s.promote(s.east, false) // it copies the settings
 	_, _, err = s.reverse(s.east, reverse.Options{})
 	require.NoError(t, err)
 	s.expect(s.west, "late", "0l")
 	image := s.east.Image()
 	overrides := image.TopicLayers(image.Topics.ByName("orders"), 0, nil).Topic
-	if got := fmt.Sprint(overrides, s.mirrorStatus(s.west).Spec.ExcludedTopics); got != "map[retention.bytes:1000000] [own]" {
+	if got := fmt.Sprint(overrides, s.mirrorStatus(s.west).Spec.ExcludedTopics); got != "map[retention.ms:-1] [own]" {
 		t.Errorf("east's overrides, and west's exclusions: %s", got)
 	}
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
@@ -112,8 +113,8 @@ type handover struct {
 	// here is the spec of the promoted cluster's mirror, and there that of the old side's, or nil if it has none yet.
 	here  model.MirrorSpec
 	there *model.MirrorSpec
-	// settings has the overrides that the old side's mirror had when it was reversed and deleted.
-	settings map[string]string
+	// facts has the mirror that the old side had, if that was reversed and deleted.
+	facts mirrorjob.ReverseResult
 	// taken has the topics to reverse. staying has the other topics that match here's patterns.
 	taken, staying []string
 	// excluded has the patterns of --exclude-topics.
@@ -124,10 +125,15 @@ type handover struct {
 
 // spec returns the spec of the old side's mirror, without the source's address if the mirror is new.
 func (h handover) spec() model.MirrorSpec {
-	// The old side's topics keep their own replication factor, and get no overrides of this cluster. Schemas come from the built-in registry.
+	// A first reversal passes on only what is about the link. Release 0.6 has passed on SkipGaps too, and has stored only the overrides.
+	own := model.MirrorSpec{Rate: h.here.Rate, IntervalMs: h.here.IntervalMs, SkipGaps: h.here.SkipGaps && h.facts.Primary, Settings: h.facts.Settings}
+	if h.facts.Replaced != nil {
+		own = h.facts.Replaced.Spec
+	}
+	// What is copied goes with the direction. Schemas come from the built-in registry.
 	s := model.MirrorSpec{
-		Groups: h.here.Groups, ExcludedGroups: h.here.ExcludedGroups, SkipGaps: h.here.SkipGaps, Rate: h.here.Rate,
-		IntervalMs: h.here.IntervalMs, Rights: h.here.Rights, Settings: h.settings, NoACLs: true, NoQuotas: true, NoSchemas: true,
+		Rate: own.Rate, IntervalMs: own.IntervalMs, SkipGaps: own.SkipGaps, Settings: own.Settings, ReplicationFactor: own.ReplicationFactor,
+		Groups: h.here.Groups, ExcludedGroups: h.here.ExcludedGroups, Rights: h.here.Rights, NoACLs: true, NoQuotas: true, NoSchemas: true,
 	}
 	unwanted := h.staying
 	if h.there != nil {

@@ -28,8 +28,11 @@ type Reverse struct {
 	Restarts []Restart      `json:"restarts,omitempty"`
 	Offsets  []OffsetChange `json:"offsets,omitempty"`
 	Cuts     bool           `json:"cuts,omitempty"`
-	// Settings has the overrides of the promoted cluster's mirror, which the old side keeps until it is reversed in turn.
+	// Replaced is the promoted cluster's mirror, which the old side keeps until it is reversed in turn. Settings repeats its overrides.
+	// Standby says that the old side gets a standby's mirror back.
+	Replaced *Replaced         `json:"replaced,omitempty"`
 	Settings map[string]string `json:"settings,omitempty"`
+	Standby  bool              `json:"standby,omitempty"`
 	// SchemasOpposite says that the mirror copies no schemas only because the promoted cluster's still does.
 	SchemasOpposite bool `json:"schemas_opposite,omitempty"`
 
@@ -48,6 +51,13 @@ type Reverse struct {
 	Unfence bool                      `json:"unfence,omitempty"`
 	Adopt   []Adoption                `json:"adopt,omitempty"`
 	Follow  map[string][]model.Offset `json:"follow,omitempty"`
+}
+
+// Replaced is a mirror that a reversal has replaced by one in the opposite direction.
+type Replaced struct {
+	Spec model.MirrorSpec `json:"spec"`
+	// Primary is set if a reversal had made it, other than by giving a standby its mirror back.
+	Primary bool `json:"primary,omitempty"`
 }
 
 // ReverseStep names a step of a reversal.
@@ -102,8 +112,10 @@ type ReverseResult struct {
 	Deleted []string `json:"deleted,omitempty"`
 	// FormerIDs has the source's id of each such topic, also if its name is in use again. Earlier releases have not recorded it.
 	FormerIDs map[string]model.TopicID `json:"former_ids,omitempty"`
-	// Settings has Reverse.Settings of the reversal that has made this cluster a mirror.
+	// Replaced and Settings are those of the reversal that has made this cluster a mirror. Primary is as in Replaced.
+	Replaced *Replaced         `json:"replaced,omitempty"`
 	Settings map[string]string `json:"settings,omitempty"`
+	Primary  bool              `json:"primary,omitempty"`
 
 	// Offsets is the result of StepOffsets.
 	Offsets []GroupOffset `json:"offsets,omitempty"`

@@ -119,7 +119,9 @@ func truncateAndFollow(ctx context.Context, m *site.Mirror, step mirrorjob.Rever
 	}
 	overrides := map[string]string{}
 	maps.Copy(overrides, step.Settings)
-	notes := []note.Change{note.SchemasOpposite.Set(step.SchemasOpposite), note.SourceSettings.Set(overrides)}
+	notes := []note.Change{
+		note.SchemasOpposite.Set(step.SchemasOpposite), note.SourceSettings.Set(overrides), note.Replaced.Set(step.Replaced), note.Standby.Set(step.Standby),
+	}
 	if !m.Meta().AnyPromoted() {
 		notes = append(notes, note.FormerTopics.Set(m.OtherTopics()))
 	}
@@ -223,7 +225,7 @@ func retire(ctx context.Context, m *site.Mirror, deleted []mirrorjob.Adoption) e
 		return err
 	}
 	held := named(m, names, model.MirrorHeld)
-	return m.Change(ctx, meta.EventFollow, held, follow.WholeHistory(m, held)...)
+	return m.Change(ctx, meta.EventFollow, held, follow.WholeHistory(held)...)
 }
 
 // resetOffsets applies the step's changes to the groups' offsets, and lowers all others to the common points. The offsets

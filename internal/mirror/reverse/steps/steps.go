@@ -100,6 +100,7 @@ func named(m *site.Mirror, names []string, phases ...model.MirrorPhase) (topics 
 func describe(m *site.Mirror) *mirrorjob.ReverseResult {
 	r := &mirrorjob.ReverseResult{
 		SourceIDs: map[string]model.TopicID{}, FormerIDs: map[string]model.TopicID{}, Settings: note.SourceSettings.Of(m.Meta()),
+		Replaced: note.Replaced.Of(m.Meta()), Primary: follow.IsPrimary(m.Meta()),
 	}
 	image, former := m.Image(), note.FormerTopics.Of(m.Meta())
 	r.Own, r.OwnKnown = site.OwnTopics(image, m.Meta())

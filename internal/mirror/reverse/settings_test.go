@@ -1,0 +1,114 @@
+package reverse_test
+
+import (
+	"fmt"
+	"log/slog"
+	"maps"
+	"slices"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/note"
+	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// turn promotes a side, and makes the other one its mirror.
+func (s *sites) turn(to *brokertest.Broker, meanwhile func()) {
+	s.Helper()
+	s.promote(to, true)
+	meanwhile()
+	_, _, err := s.reverse(to, reverse.Options{})
+	require.NoError(s, err)
+}
+
+func (s *sites) awaitSettings(b *brokertest.Broker, topic, want string) {
+	s.Helper()
+	require.Until(s, topic+" has "+want, func() bool {
+		return fmt.Sprint(b.Image().Configs.Of(meta.Resource{Type: meta.TopicResource, Name: topic})) == want
+	})
+}
+
+func TestAStandbyOfOneNodeDoesNotWeakenAPrimaryOfThree(t *testing.T) {
+	t.Parallel()
+	few := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
+	east := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, few...)
+	s := &sites{T: t, ctx: brokertest.Context(t), east: east.Nodes[0], west: brokertest.Start(t, t.TempDir(), append(few, "log.retention.ms=3600000")...)}
+	_, err := kadm.NewClient(s.east.Client()).CreateTopic(s.ctx, 1, 3, map[string]*string{"min.insync.replicas": new("2")}, "orders")
+	require.NoError(t, err)
+	s.write(s.east.Client(), "orders", "a")
+	s.west.Mirror("m", s.east, model.MirrorSpec{ReplicationFactor: 1, SkipGaps: true, Rate: 1 << 30, Settings: map[string]string{
+		"min.insync.replicas": "1", "unclean.leader.election.enable": "true", "flush.ms": "1000", "compression.type": "zstd",
+	}})
+	own := func(b *brokertest.Broker) string {
+		spec := s.mirrorStatus(b).Spec
+		return fmt.Sprint(spec.ReplicationFactor, spec.SkipGaps, spec.Rate, spec.Settings)
+	}
+	standby := own(s.west)
+	for round := range 2 {
+		created := fmt.Sprint("created-", round)
+		s.turn(s.west, func() {
+			s.alter(s.west, "max.message.bytes", "5000000")
+			_, err := kadm.NewClient(s.west.Client()).CreateTopic(s.ctx, 1, 1,
+				map[string]*string{"min.insync.replicas": new("1"), "cleanup.policy": new("compact")}, created)
+			require.NoError(t, err)
+			_, err = kadm.NewClient(s.west.Client()).CreatePartitions(s.ctx, 1, "orders")
+			require.NoError(t, err)
+		})
+		if got := own(s.east); got != "0 false 1073741824 map[]" {
+			t.Errorf("the primary's mirror has %s", got)
+		}
+		s.turn(s.east, func() {})
+		s.awaitSettings(s.east, "orders", "map[max.message.bytes:5000000 min.insync.replicas:2]")
+		s.awaitSettings(s.east, created, "map[cleanup.policy:compact]")
+		for _, name := range []string{"orders", created} {
+			for _, p := range s.east.Image().Topics.ByName(name).Partitions {
+				if len(p.Replicas) != 3 {
+					t.Errorf("%s has the replicas %v", name, p.Replicas)
+				}
+			}
+		}
+		if got := own(s.west); got != standby {
+			t.Errorf("the standby's mirror has %s, and had %s", got, standby)
+		}
+	}
+}
+
+func TestThePrimaryTakesNoShorterRetentionButTheStandbyDoes(t *testing.T) {
+	s := unequal(t, nil)
+	s.turn(s.west, func() {})
+	s.alter(s.west, "retention.ms", "1")
+	s.awaitStart(s.west, 3)
+	s.alter(s.west, "retention.ms", "604800000")
+	s.promote(s.east, false)
+	s.expect(s.east, "orders", "0a 1b 2c")
+	_, _, err := s.reverse(s.east, reverse.Options{})
+	require.NoError(t, err)
+	s.alter(s.east, "retention.ms", "3600000")
+	require.Until(t, "west follows", func() bool { return s.retention(s.west) == "3600000" })
+}
+
+func TestAFailBackDoesNotUndoWhatUsersHaveRaisedAtTheStandby(t *testing.T) {
+	s := unequal(t, map[string]string{"retention.ms": "3600000"})
+	s.turn(s.west, func() { s.alter(s.west, "retention.ms", "-1") })
+	s.turn(s.east, func() {})
+	s.promote(s.west, false) // it copies the settings
+	if got := s.retention(s.east) + s.retention(s.west); got != "-1-1" {
+		t.Errorf("east and west have %s", got)
+	}
+}
+
+// A controller of release 0.6 leaves the settings in note.OwnHistory alone, and knows no other rule.
+func TestAReversalNotesWhatTheEarlierReleaseHasToKeep(t *testing.T) {
+	s := unequal(t, map[string]string{"retention.ms": "3600000", "unclean.leader.election.enable": "true"})
+	s.turn(s.west, func() {})
+	mirror := s.east.Image().Mirrors.ByName("m")
+	got := fmt.Sprint(slices.Collect(maps.Values(maps.Collect(note.OwnHistory.All(mirror)))), mirror.OwnRetention("orders"), len(note.SourceSettings.Of(mirror)))
+	if got != "[[retention.ms unclean.leader.election.enable]] true 2" {
+		t.Error(got)
+	}
+}
