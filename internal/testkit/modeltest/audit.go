@@ -145,6 +145,7 @@ func (w *world) finishAudit(a *audit) {
 		for _, name := range slices.Sorted(maps.Keys(before.topics)) {
 			if c.includes(name) && (c.was == c.is || w.sides == nil || !w.sides.excluded[name]) {
 				w.compareRetention(c, name)
+				w.compareDurability(c, name)
 				w.compareRecords(c, name)
 			}
 		}

@@ -39,6 +39,7 @@ type heldTopic struct {
 type retention struct {
 	millis, bytes     int64
 	deletes, compacts bool
+	durability        durability
 }
 
 // heldLog has the records that consumers get under read_committed, or will get when the open transactions have ended.
@@ -155,6 +156,7 @@ func (w *world) readRetention(n *node, name string) (r retention, _ error) {
 	if err != nil {
 		return r, err
 	}
+	r.durability = durabilityOf(values)
 	r.deletes, r.compacts = strings.Contains(values["cleanup.policy"], "delete"), strings.Contains(values["cleanup.policy"], "compact")
 	if r.millis, err = strconv.ParseInt(values["retention.ms"], 10, 64); err == nil {
 		r.bytes, err = strconv.ParseInt(values["retention.bytes"], 10, 64)

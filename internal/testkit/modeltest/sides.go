@@ -148,7 +148,7 @@ func (w *world) createOn(s *site, name string, partitions int32, replicas int16,
 // createSideTopic creates a topic or, if it exists, replaces its settings. With side=1 that happens at a former source.
 func (w *world) createSideTopic(a arguments) bool {
 	s, name, settings := w.side(a), sideTopic(a), map[string]*string{"segment.ms": new("100")}
-	for setting, value := range retentionSettings(a) {
+	for setting, value := range w.addDurability(retentionSettings(a), a) {
 		settings[setting] = &value
 	}
 	w.sides.compacted = w.sides.compacted || s == w.site && a["policy"] > policyDelete
@@ -160,7 +160,7 @@ func (w *world) createSideTopic(a arguments) bool {
 		return true
 	}
 	var changes []kadm.AlterConfig
-	for _, setting := range []string{"retention.ms", "retention.bytes", "cleanup.policy"} {
+	for _, setting := range []string{"retention.ms", "retention.bytes", "cleanup.policy", "min.insync.replicas", "unclean.leader.election.enable"} {
 		change := kadm.AlterConfig{Op: kadm.DeleteConfig, Name: setting}
 		if settings[setting] != nil {
 			change.Op, change.Value = kadm.SetConfig, settings[setting]

@@ -104,7 +104,7 @@ func (w *world) mirrorSides(a arguments) bool {
 		Rights: []model.MirrorRights{model.RightsAll, model.RightsMirrored}[a["narrow"]],
 	}
 	if w.cluster["sides"] == changingSides { // a copy that is to keep more than its source must halt at a gap
-		spec.Settings = retentionSettings(a)
+		spec.Settings = w.addDurability(retentionSettings(a), a)
 	}
 	w.must("create the mirror", func() error {
 		_, err := w.command(mirrorjob.Request{Create: &mirrorjob.Create{Spec: spec}})

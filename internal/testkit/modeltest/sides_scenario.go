@@ -30,7 +30,7 @@ func sidesOperations() []*operation {
 	)
 	return []*operation{
 		row("side-defaults", 30, 1, (*world).setDefaults, with(oneOf("side", 0, 1))...),
-		row("side-topic", 100, 3, (*world).createSideTopic, with(topic, side, oneOf("partitions", 1, 1, 2))...),
+		row("side-topic", 100, 3, (*world).createSideTopic, with(append(durabilityParameters(), topic, side, oneOf("partitions", 1, 1, 2))...)...),
 		row("side-write", 100, 6, (*world).writeToSide, topic, oneOf("records", 3, 1, 8), oneOf("bytes", 0, 0, 600)),
 		row("side-transact", 60, 3, (*world).transactWithSteady, topic, oneOf("end", commit, commit, abort)),
 		row("side-commit", 70, 3, (*world).commitOnSide, topic, group, back),
@@ -41,7 +41,7 @@ func sidesOperations() []*operation {
 		row("side-restart", 30, 1, (*world).restartSide, oneOf("side", 0, 1), node, oneOf("all", 0, 1), oneOf("stop", cleanStop, kill, powerLoss),
 			oneOf("down-ms", 0, 5000)),
 
-		row("side-mirror", 0, 0, (*world).mirrorSides, with(oneOf("rate", 0, 0, 0, 1500), oneOf("narrow", 0, 0, 1))...),
+		row("side-mirror", 0, 0, (*world).mirrorSides, with(append(durabilityParameters(), oneOf("rate", 0, 0, 0, 1500), oneOf("narrow", 0, 0, 1))...)...),
 		row("side-promote", 0, 0, (*world).promoteSides, settle, oneOf("fence", 0, 1)),
 		row("side-failover", 0, 0, (*world).failOverSides, settle, offline, topic, group, oneOf("lost", 0, 0, 2)),
 		row("side-drill", 0, 0, (*world).drillSides, oneOf("records", 0, 2)),
@@ -81,7 +81,7 @@ func generateSides(seed uint64) Scenario {
 		name := names[g.rand.IntN(len(names))]
 		s.steps = append(s.steps, g.step(all[slices.IndexFunc(all, func(o *operation) bool { return o.name == name })]))
 		for key := range g.values { // each step draws the settings anew
-			if key == name+" retention-ms" || key == name+" retention-bytes" || key == name+" policy" {
+			if key == name+" retention-ms" || key == name+" retention-bytes" || key == name+" policy" || key == name+" min-isr" || key == name+" unclean" {
 				delete(g.values, key)
 			}
 		}
