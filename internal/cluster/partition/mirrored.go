@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -184,43 +185,78 @@ func (m Mirror) checkTruncation(offset, tiered model.Offset) error {
 }
 
 // CheckReversal returns ErrUnsafeTruncation unless this partition of a former source can be truncated to offset, and
-// then mirror the promoted cluster from there. stable is the last stable offset that the log then has. Unlike any other
-// truncation, a reversal shortens the remote log, to stable.
+// then mirror the promoted cluster from there. stable is the result of StableAt. Unlike any other truncation, a reversal
+// shortens the remote log, to stable.
 //
 // No transaction that is open at the offset may begin below the log start. Its records may have been deleted before they
 // were copied. The promoted cluster then has no marker for the transaction, which would stay open here for ever.
 func (m Mirror) CheckReversal(ctx context.Context, offset model.Offset) (stable model.Offset, _ error) {
-	o := m.p.Offsets()
-	if err := m.checkTruncation(offset, min(offset, o.LocalStart)); err != nil {
+	if err := m.checkTruncation(offset, 0); err != nil {
 		return 0, err
 	}
-	if o.Start < offset && offset < o.LocalStart {
-		return offset, m.checkNoTransactionFrom(ctx, offset)
-	}
-	stable, err := m.p.log().StableAt(offset)
-	if err == nil && stable < min(offset, o.LocalStart) {
+	stable, err := m.StableAt(ctx, offset)
+	if err == nil && stable < min(offset, m.p.Offsets().Start) {
 		return 0, fmt.Errorf("%w: the transaction of %s from %d on is open at %d, and its first records are deleted, so the other "+
 			"cluster may never end it", ErrUnsafeTruncation, m.p.name, stable, offset)
 	}
 	return stable, err
 }
 
-// checkNoTransactionFrom returns ErrUnsafeTruncation if a transaction may be open at an offset that has left the disk, with the
-// producers' state. Such a transaction has ended since, or its records would not be in the store. So its marker follows.
-func (m Mirror) checkNoTransactionFrom(ctx context.Context, offset model.Offset) error {
-	for next := offset; ; {
-		read, err := m.p.ReadWait(ctx, Read{
-			From: next, MaxBytes: 1 << 20, MinOneBatch: true, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch,
+// StableAt returns the last stable offset that the log had when it ended at offset.
+//
+// Below the local start the producers' state is gone. But a transaction that was open there has ended since, or its records would
+// not be in the store. So its producer has a later batch, and StableAt reads back until it knows where these producers had begun.
+func (m Mirror) StableAt(ctx context.Context, offset model.Offset) (model.Offset, error) {
+	stable, err := m.p.log().StableAt(offset)
+	o := m.p.Offsets() // second, since records may leave the disk meanwhile
+	if offset <= o.Start || offset >= o.LocalStart {
+		return stable, err
+	}
+	began := map[model.ProducerID]bool{} // with the sequence 0, or after a marker
+	err = m.EachBatch(ctx, offset, o.End, func(b record.Batch) error {
+		if _, seen := began[b.ProducerID()]; !seen && b.Attributes().Transactional() {
+			began[b.ProducerID()] = b.BaseSequence() == 0
+		}
+		return nil
+	})
+	for to, window := offset, model.Offset(1000); err == nil && to > o.Start; to, window = to-window, 2*window {
+		if maps.DeleteFunc(began, func(_ model.ProducerID, known bool) bool { return known }); len(began) == 0 {
+			break
+		}
+		open := record.OpenTransactions{}
+		err = m.EachBatch(ctx, to-window, to, func(b record.Batch) error {
+			if known, wanted := began[b.ProducerID()]; wanted {
+				open.Add(b)
+				began[b.ProducerID()] = known || b.Attributes().Control() || b.BaseSequence() == 0
+			}
+			return nil
 		})
+		for _, t := range open {
+			stable = min(stable, max(t.First, o.Start))
+		}
+	}
+	return stable, err
+}
+
+// EachBatch visits the leader's batches with offsets in [from, to), also those in the object store.
+func (m Mirror) EachBatch(ctx context.Context, from, to model.Offset, visit func(record.Batch) error) error {
+	r := Read{From: from, MaxBytes: 1 << 20, MinOneBatch: true, Isolation: ReadLogEnd, Epoch: m.p.State().LeaderEpoch, LastEpoch: model.NoLeaderEpoch}
+	for {
+		if r.From = max(r.From, m.p.Offsets().Start); r.From >= to {
+			return nil
+		}
+		read, err := m.p.ReadWait(ctx, r)
 		if err != nil || len(read.Batches) == 0 {
 			return err
 		}
 		for b, rest, err := record.Split(read.Batches); err == nil; b, rest, err = record.Split(rest) {
-			next = b.NextOffset()
-			if b.Attributes().Control() {
-				return fmt.Errorf("%w: the transaction of %s that ends at %d may be open at %d, which has left the disk",
-					ErrUnsafeTruncation, m.p.name, b.BaseOffset(), offset)
+			if b.BaseOffset() >= to {
+				return nil
 			}
+			if err := visit(b); err != nil {
+				return err
+			}
+			r.From = b.NextOffset()
 		}
 	}
 }

@@ -52,3 +52,34 @@ func (f *CommittedFilter) Admits(b Batch) bool {
 	}
 	return false
 }
+
+// Transaction is what a producer has written to a log since its last marker: so many Records within the offsets [First, End).
+type Transaction struct {
+	First, End model.Offset
+	Records    int64
+}
+
+// OpenTransactions follows the transactions in a log's batches, by their markers alone.
+type OpenTransactions map[model.ProducerID]Transaction
+
+// Add takes the next batch. If that is a marker, it returns the transaction that has ended, which may be empty.
+func (o OpenTransactions) Add(b Batch) (ended Transaction) {
+	t, open := o[b.ProducerID()]
+	if b.Attributes().Control() {
+		delete(o, b.ProducerID())
+		return t
+	}
+	if !open {
+		t.First = b.BaseOffset()
+	}
+	if b.Attributes().Transactional() {
+		o[b.ProducerID()] = Transaction{t.First, b.NextOffset(), t.Records + int64(b.Count())}
+	}
+	return Transaction{}
+}
+
+// Has reports whether a batch that was added belongs to one of the transactions.
+func (o OpenTransactions) Has(b Batch) bool {
+	t, open := o[b.ProducerID()]
+	return open && b.BaseOffset() >= t.First
+}

@@ -98,7 +98,7 @@ func asideRules() [asideKindsEnd]asideRule {
 		AsideMirrored: {
 			suffix: MirroredAsideDir, alarm: nodeinfo.RecordsSetAside,
 			reason: "A mirror has truncated records, and saved them here by topic id and partition. This may be their only copy.",
-			remedy: produceAgain + ", and then remove the directory.",
+			remedy: "chronik log dump --records --committed reads a file. " + produceAgain + ", and then remove the directory.",
 		},
 	}
 }

@@ -190,11 +190,6 @@ func (j *job) begin(ctx context.Context) (p *plan, err error) {
 
 // finish runs the steps of the package comment that follow the plan.
 func (j *job) finish(ctx context.Context, p *plan) error {
-	j.step(ctx, "truncating the logs")
-	if err := j.truncate(ctx, slices.DeleteFunc(slices.Clone(p.topics), func(t *topicPlan) bool { return t.Truncated })); err != nil {
-		return err
-	}
-	j.step(ctx, "ending transactions")
 	commit := map[fetch.ID][]model.ProducerID{}
 	for _, l := range logsOf(p.topics...) {
 		commit[l.log.ID] = nil
@@ -202,6 +197,11 @@ func (j *job) finish(ctx context.Context, p *plan) error {
 			commit[l.log.ID] = l.of.detail().Commit[l.Partition]
 		}
 	}
+	j.step(ctx, "truncating the logs")
+	if err := j.truncate(ctx, slices.DeleteFunc(slices.Clone(p.topics), func(t *topicPlan) bool { return t.Truncated }), commit); err != nil {
+		return err
+	}
+	j.step(ctx, "ending transactions")
 	starts, ends := j.facts(p).Bounds()
 	if err := j.Leaders.EndTransactions(ctx, commit); err != nil {
 		return err
@@ -240,7 +240,7 @@ func (j *job) finish(ctx context.Context, p *plan) error {
 
 // truncate truncates the topics to their planned ends, and records that in the journal. It includes partitions that
 // lose no records: their new leader epoch lets a consumer that has read further at the source detect the truncation.
-func (j *job) truncate(ctx context.Context, topics []*topicPlan) error {
+func (j *job) truncate(ctx context.Context, topics []*topicPlan, commit map[fetch.ID][]model.ProducerID) error {
 	truncateTo, kept := map[fetch.ID]model.Offset{}, map[fetch.ID]fetch.Goal{}
 	for _, l := range logsOf(topics...) {
 		truncateTo[l.log.ID], kept[l.log.ID] = l.End, fetch.Goal{End: l.End, SourceEpoch: model.NoLeaderEpoch}
@@ -250,7 +250,7 @@ func (j *job) truncate(ctx context.Context, topics []*topicPlan) error {
 	if err := j.Leaders.Await(ctx, kept); err != nil {
 		return err
 	}
-	if err := j.Leaders.Truncate(ctx, truncateTo); err != nil {
+	if err := j.Leaders.Truncate(ctx, truncateTo, commit); err != nil {
 		return err
 	}
 	states, err := j.awaitLeaders(ctx, topics)

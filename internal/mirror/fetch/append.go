@@ -1,9 +1,12 @@
 package fetch
 
 import (
+	"bufio"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"path/filepath"
 	"slices"
 	"time"
@@ -299,42 +302,74 @@ func (s *Service) submit(ctx context.Context, command controller.Command) (any, 
 	return result, nil
 }
 
-// prepareTruncation saves the records in [from, end) to a file, and returns the change that truncates the log to from. If the
-// range is empty, no file is written. cause begins the notice for the operator.
-func (s *Service) prepareTruncation(t *task, from, end model.Offset, cause string) (logChange, error) {
+// prepareTruncation saves what a truncation to from takes, and returns the change that truncates the log. If the log ends there,
+// no file is written. cause begins the notice for the operator.
+func (s *Service) prepareTruncation(ctx context.Context, t *task, from, end model.Offset, cause string, commit ...model.ProducerID) (logChange, error) {
 	change := t.newChange()
 	change.Cut = &from
 	if end <= from {
 		return change, nil
 	}
-	// The path includes the leader epoch, so that a later truncation at the same offset does not overwrite the file.
-	dir := filepath.Join(s.Dir, SavedDir, t.partition.TopicID().String(),
-		fmt.Sprintf("%d.%d", t.partition.Name().Partition, t.epoch))
-	file := filepath.Join(dir, fmt.Sprintf("%020d.log", from))
-	if err := s.saveBatches(t.partition, from, end, file); err != nil {
-		return change, fmt.Errorf("%s; save the records from offset %d in %s: %w", cause, from, file, err)
+	file, reopened, err := s.save(ctx, t.partition, from, commit)
+	if err != nil {
+		return change, fmt.Errorf("%s; %w", cause, err)
+	}
+	if reopened > 0 {
+		cause += fmt.Sprintf("; %d records below offset %d are no longer committed, and are saved too", reopened, from)
 	}
 	change.noteLoss(fmt.Sprintf("%s; the records from offset %d to %d were truncated, and node %d has saved them in %s",
 		cause, from, end, s.Relay.Node, file))
 	return change, nil
 }
 
-// saveBatches durably writes the batches in [from, to) to a file in segment format. It replaces a file that an earlier
-// attempt has left at the path.
-func (s *Service) saveBatches(p *partition.Partition, from, to model.Offset, path string) error {
-	if err := vfs.MkdirAllSynced(s.FS, filepath.Dir(path)); err != nil {
-		return err
+// save durably writes a log's batches from an offset on to a file in segment format. Before them come the transactions that are
+// open at the offset, unless their producers are listed as committing. reopened counts the committed records of those.
+//
+// The path includes the leader epoch, which every truncation raises. So the file replaces only that of an attempt that has cut nothing.
+func (s *Service) save(ctx context.Context, p *partition.Partition, from model.Offset, commit []model.ProducerID) (path string, reopened int64, err error) {
+	dir := filepath.Join(s.Dir, SavedDir, p.TopicID().String(), fmt.Sprintf("%d.%d", p.Name().Partition, p.State().LeaderEpoch))
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("save the records from offset %d in %s: %w", from, dir, err)
+		}
+	}()
+	first, err := p.Mirror().StableAt(ctx, from)
+	if err != nil {
+		return "", 0, err
 	}
+	open := record.OpenTransactions{}
+	err = p.Mirror().EachBatch(ctx, first, from, func(b record.Batch) error {
+		if !slices.Contains(commit, b.ProducerID()) {
+			open.Add(b)
+		}
+		return nil
+	})
+	if err := cmp.Or(err, vfs.MkdirAllSynced(s.FS, dir)); err != nil {
+		return "", 0, err
+	}
+	if len(open) == 0 {
+		first = from
+	}
+	path = filepath.Join(dir, fmt.Sprintf("%020d.log", first))
 	f, err := s.FS.Create(path)
 	if err != nil {
-		return err
+		return "", 0, err
 	}
-	var batches []byte
-	for at := int64(0); from < to && err == nil; at += int64(len(batches)) {
-		if batches, _, from, err = p.Source().ReadLocal(from, to, 1<<20, batches); err != nil || len(batches) == 0 {
-			break
+	out := bufio.NewWriterSize(io.NewOffsetWriter(f, 0), 1<<20)
+	err = p.Mirror().EachBatch(ctx, first, p.Offsets().End, func(b record.Batch) error {
+		if b.NextOffset() <= from && !open.Has(b) {
+			return nil
 		}
-		_, err = f.WriteAt(batches, at)
+		if b.Attributes().Control() {
+			if t := open.Add(b); !b.Aborts() {
+				reopened += t.Records
+			}
+		}
+		_, err := out.Write(b)
+		return err
+	})
+	if err = errors.Join(err, out.Flush(), f.Sync(), f.Close(), s.FS.SyncDir(dir)); err != nil {
+		_ = s.FS.Remove(path) // it may have filled the disk
 	}
-	return errors.Join(err, f.Sync(), f.Close(), s.FS.SyncDir(filepath.Dir(path)))
+	return path, reopened, err
 }

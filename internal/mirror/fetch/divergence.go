@@ -251,7 +251,7 @@ func (f *fetcher) resolveProbes(ctx context.Context, probes []*task) error {
 			f.copyFrom(t, t.common)
 			continue
 		}
-		change, err := f.changeFor(t, plan, found)
+		change, err := f.changeFor(ctx, t, plan, found)
 		t.err = err
 		if err == nil {
 			changes = append(changes, change)
@@ -286,7 +286,7 @@ func (f *fetcher) copyFrom(t *task, offset model.Offset) {
 }
 
 // changeFor returns the change of the metadata that carries out a plan. It saves the records that the change truncates.
-func (f *fetcher) changeFor(t *task, plan rules.Plan, found *rules.Findings) (change logChange, err error) {
+func (f *fetcher) changeFor(ctx context.Context, t *task, plan rules.Plan, found *rules.Findings) (change logChange, err error) {
 	change = t.newChange()
 	switch plan.Action {
 	case rules.Copy:
@@ -304,7 +304,7 @@ func (f *fetcher) changeFor(t *task, plan rules.Plan, found *rules.Findings) (ch
 			plan.Offset, err = t.partition.Mirror().SettledBelow(plan.Offset)
 		}
 		if err == nil {
-			change, err = f.prepareTruncation(t, plan.Offset, found.End, plan.Text)
+			change, err = f.prepareTruncation(ctx, t, plan.Offset, found.End, plan.Text)
 		}
 		change.Halt, change.Anew = new(""), anew
 		if anew && found.OwnRetention { // the records that stay may end below the source's start
@@ -318,7 +318,7 @@ func (f *fetcher) changeFor(t *task, plan rules.Plan, found *rules.Findings) (ch
 		var settled model.Offset
 		settled, err = t.partition.Mirror().SettledBelow(found.End)
 		if err == nil && settled < found.End {
-			change, err = f.prepareTruncation(t, settled, found.End, "a transaction was open before a gap")
+			change, err = f.prepareTruncation(ctx, t, settled, found.End, "a transaction was open before a gap")
 			change.Anew, change.SkipGap = true, new(true)
 			return change, err
 		}

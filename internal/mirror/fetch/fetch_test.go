@@ -287,7 +287,7 @@ func TestAHeldPartitionIsCutAndFinished(t *testing.T) {
 		}
 		n.do(controller.ChangeMirrorState{Mirror: mirror, Event: meta.EventBeginPromotion, Topics: []controller.ChangedTopic{{ID: topicID}}})
 		n.change(func() { n.log.add("late") })
-		require.NoError(n.t, n.Truncate(n.t.Context(), map[ID]model.Offset{first: 2}))
+		require.NoError(n.t, n.Truncate(n.t.Context(), map[ID]model.Offset{first: 2}, nil))
 		n.wantNotice("from offset 2 to 3 were truncated, and node 1 has saved them in data")
 		if _, err := n.Ends(n.t.Context(), maps.Keys(commit)); err == nil || !strings.Contains(err.Error(), "open transaction") {
 			t.Errorf("the end of a log with open transactions: %v", err)

@@ -67,10 +67,26 @@ func (s *Service) Ends(ctx context.Context, partitions iter.Seq[ID]) (map[ID]mod
 }
 
 // Truncate truncates held partitions to the given offsets. Each leader first saves the removed records to a file, which the
-// partition's notice names. Truncate retries across leader changes, and is idempotent.
-func (s *Service) Truncate(ctx context.Context, offsets map[ID]model.Offset) error {
-	_, err := s.askUntilDone(ctx, opTruncate, itemsWith(offsets, setEnd))
+// partition's notice names. It includes the transactions that are open afterwards, but for those of the producers that will
+// commit. Truncate retries across leader changes, and is idempotent.
+func (s *Service) Truncate(ctx context.Context, offsets map[ID]model.Offset, commit map[ID][]model.ProducerID) error {
+	_, err := s.askUntilDone(ctx, opTruncate, cutItems(offsets, commit))
 	return err
+}
+
+// Save asks each leader in image once to save what Truncate would remove. It returns the files' paths on the leaders.
+func (s *Service) Save(ctx context.Context, image *meta.Image, offsets map[ID]model.Offset, commit map[ID][]model.ProducerID) (map[ID]string, error) {
+	paths := map[ID]string{}
+	for id, o := range s.askLeaders(ctx, image, opSave, cutItems(offsets, commit)) {
+		if paths[id] = o.detail; o.status != statusDone {
+			return nil, fmt.Errorf("%s: %s", id.nameIn(image), o.Error)
+		}
+	}
+	return paths, nil
+}
+
+func cutItems(offsets map[ID]model.Offset, commit map[ID][]model.ProducerID) []item {
+	return itemsWith(offsets, func(it *item, end model.Offset) { it.goal.End, it.commit = end, commit[it.ID] })
 }
 
 func itemsOf(partitions iter.Seq[ID]) (items []item) {
@@ -98,17 +114,17 @@ func (s *Service) CheckTruncations(ctx context.Context, offsets map[ID]model.Off
 
 // CheckReversal asks each leader once whether its logs can be truncated to the given offsets, and then mirror the
 // promoted cluster from there. It returns a reason for each partition that cannot, or whose leader has not responded.
-// For the others it returns the last stable offset after the truncation, unless the leader's release does not tell it.
-func (s *Service) CheckReversal(ctx context.Context, offsets map[ID]model.Offset) (stable map[ID]model.Offset, reasons map[ID]string) {
-	stable, reasons = map[ID]model.Offset{}, map[ID]string{}
+// For the others, LastStable is that after the truncation, and Start where the leader's disk begins, or 0 in release 0.6.
+func (s *Service) CheckReversal(ctx context.Context, offsets map[ID]model.Offset) (states map[ID]State, reasons map[ID]string) {
+	states, reasons = map[ID]State{}, map[ID]string{}
 	for id, o := range s.askLeaders(ctx, s.Relay.Image(), opCheckReversal, itemsWith(offsets, setEnd)) {
 		if o.status != statusDone {
 			reasons[id] = o.Error
 		} else if o.Led {
-			stable[id] = o.LastStable
+			states[id] = o.State
 		}
 	}
-	return stable, reasons
+	return states, reasons
 }
 
 // CheckNewer asks each leader once whether its logs are empty, or begin with a batch from their given time or later. It
@@ -244,6 +260,7 @@ const (
 	opCheckNewer          operation = 20 // the item's End is a timestamp
 	opCheckNoTransactions operation = 21
 	opCheckNoSchemaIDs    operation = 22
+	opSave                operation = 23
 )
 
 // request asks a node to run an operation on partitions that it leads. The response has one outcome for each item.
@@ -257,8 +274,8 @@ type request struct {
 // item is one partition of a request, with the operation's arguments.
 type item struct {
 	ID
-	goal   Goal               // for opAwait; opTruncate and the checks use only End
-	commit []model.ProducerID // for opEndTransactions
+	goal   Goal               // for opAwait; the others use only End
+	commit []model.ProducerID // for opEndTransactions, opTruncate and opSave
 }
 
 // status says whether a leader has completed an operation on a partition. The values are part of the wire format.
@@ -274,7 +291,7 @@ const (
 type outcome struct {
 	State
 	status status
-	detail string // for opCheckNoTransactions, the producers in JSON
+	detail string // for opCheckNoTransactions, the producers in JSON; for opSave, the path
 }
 
 // Numbers are encoded as varints, and strings with a length prefix. A later release may append fields.

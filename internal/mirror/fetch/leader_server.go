@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"time"
 
@@ -48,7 +49,7 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 			*o = outcome{State: s.stateOf(p), status: statusDone}
 		case r.op == opAwait:
 			*o = s.await(ctx, p, it.goal)
-		case r.op != opEndTransactions && r.op != opEnds && r.op != opTruncate:
+		case r.op != opEndTransactions && r.op != opEnds && r.op != opTruncate && r.op != opSave:
 			*o = check(ctx, r.op, p, it.goal.End)
 		case !inPhase(p.State(), model.MirrorHeld):
 			*o = refusal("the topic is not held")
@@ -56,9 +57,15 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 			*o = s.endTransactions(ctx, p, it.commit)
 		case r.op == opEnds:
 			*o = s.committedEnd(p)
+		case r.op == opSave:
+			path, _, err := s.save(ctx, p, it.goal.End, it.commit)
+			path, _ = filepath.Abs(path)
+			if *o = (outcome{status: statusDone, detail: path}); err != nil {
+				*o = refusal(err.Error())
+			}
 		default:
 			var cut logChange
-			*o, cut = s.planCut(p, it.goal.End)
+			*o, cut = s.planCut(ctx, p, it.goal.End, it.commit)
 			if o.status == statusDone {
 				cuts, cutOf[cut.task] = append(cuts, cut), o
 			}
@@ -186,7 +193,7 @@ func refusal(why string) outcome { return outcome{State: unknownState(why), stat
 
 // planCut serves opTruncate for one partition. It saves the records from an offset on to a file. If the outcome is statusDone, the
 // caller has to submit the change.
-func (s *Service) planCut(p *partition.Partition, offset model.Offset) (_ outcome, cut logChange) {
+func (s *Service) planCut(ctx context.Context, p *partition.Partition, offset model.Offset, commit []model.ProducerID) (_ outcome, cut logChange) {
 	t := newTask(p.State().Mirror.Name, p)
 	t.epoch = p.State().LeaderEpoch
 	state := s.stateOf(p)
@@ -195,7 +202,10 @@ func (s *Service) planCut(p *partition.Partition, offset model.Offset) (_ outcom
 	}
 	err := p.Mirror().CheckTruncation(offset)
 	if err == nil || offset >= state.End {
-		cut, err = s.prepareTruncation(t, offset, state.End, "the mirror has gone back to an earlier state")
+		cut, err = s.prepareTruncation(ctx, t, offset, state.End, "the mirror has gone back to an earlier state", commit...)
+	}
+	if deposed := p.CheckLeader(t.epoch); deposed != nil {
+		return outcome{State: unknownState(deposed.Error())}, cut
 	}
 	if err != nil {
 		return refusal(err.Error()), cut
@@ -296,8 +306,8 @@ func check(ctx context.Context, op operation, p *partition.Partition, end model.
 	case opCheckTruncation:
 		err = p.Mirror().CheckTruncation(end)
 	case opCheckReversal:
-		o.Led = true
 		o.LastStable, err = p.Mirror().CheckReversal(ctx, end)
+		o.Led, o.Start = true, p.Offsets().LocalStart
 	case opCheckNewer:
 		err = checkNewer(p, model.Timestamp(end))
 	case opCheckNoSchemaIDs:

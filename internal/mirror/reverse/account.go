@@ -7,64 +7,129 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/holdings"
 	"github.com/chronik/chronik/internal/client/schemacopy"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 )
 
 // recordsLost returns the account of the adopted topics' records. The truncation is expected, and so is an erasure. The old side
 // loses nothing else, since the topics keep their settings and log starts. But it never gets what has expired at the promoted cluster.
-func (c *comparison) recordsLost(unsettled map[string]model.Offset) loss.Account {
-	old := loss.NewSide(loss.OldSide, loss.Intent{loss.Ends: "", loss.Starts: "DeleteRecords has erased these records here"})
+// unsettled is mirrorjob.ReverseResult.Unsettled.
+func (r *Reversal) recordsLost(ctx context.Context, c *comparison, unsettled map[string]model.Offset) (loss.Account, error) {
+	if err := r.readTaken(ctx, c, unsettled); err != nil {
+		return nil, err
+	}
+	old := loss.NewSide(loss.OldSide, loss.Intent{loss.Starts: "DeleteRecords has erased these records here"})
 	unsent := loss.NewSide(loss.OldSide, loss.Intent{loss.Starts: "it never gets these records, since retention has deleted them here"})
 	var findings loss.Account
-	trimmed := "" // the last topic that has an entry for that
 	for _, s := range c.logs {
-		old.AddLog(s.Topic, loss.Log(s.oldStart, s.oldEnd), loss.Log(min(s.nextStart, s.common), s.common))
+		old.AddLog(s.Topic, loss.Log(s.oldStart, s.oldEnd), loss.Log(min(s.nextStart, s.common), s.oldEnd))
 		next := max(s.common, s.nextStart)
 		first := max(next, s.promotedStart)
 		unsent.AddLog(s.Topic, loss.Log(next, first), loss.Log(first, first))
-		if s.nextStart < s.common {
-			findings = append(findings, s.findings(unsettled)...)
-		}
-		if s.oldStart > s.promotedStart && trimmed != s.Topic {
-			trimmed = s.Topic
-			findings.Expect("erasure", s.String(), "this cluster still has records that the old side has deleted, as those below offset %d; "+
-				"if DeleteRecords did that, repeat it here with chronik topic trim", s.oldStart)
+		if s.tailRecords > 0 {
+			e := s.entry(loss.KindPartition, s.tailStart(), s.oldEnd, "the log will end before these records")
+			e.Committed = &s.tailRecords
+			findings = append(findings, e)
 		}
 	}
-	return append(loss.Of(time.Now(), old, unsent), findings...)
+	for _, s := range c.logs { // second, so that the partitions of a topic share a line
+		if s.nextStart < s.common {
+			findings = append(findings, s.findings()...)
+		}
+	}
+	return append(loss.Of(time.Now(), old, unsent), findings...), nil
+}
+
+// oldErasures names the topics in which users have erased records at the old side that this cluster still has. A topic that was never
+// mirrored has no record of that. It is named if its retention would have kept the last deleted record, but without advice.
+func (r *Reversal) oldErasures(ctx context.Context, logs []*commonPointSearch) (findings loss.Account, _ error) {
+	erased, err := client.Erasures(ctx, r.old)
+	if err != nil {
+		return nil, err
+	}
+	named := map[string]bool{}
+	add := func(s *commonPointSearch, format string, offset int64) {
+		if !named[s.Topic] {
+			findings.Expect("erasure", s.String(), format, offset)
+		}
+		named[s.Topic] = true
+	}
+	wasStandby := r.promoted.facts.Replaced != nil || len(r.promoted.facts.Settings) > 0 // so it has that record
+	err = readEach(ctx, r.promoted.reader, logs, func(s *commonPointSearch) (from, to int64) {
+		if offset := int64(erased[s.Topic][s.Partition]); offset > s.promotedStart {
+			add(s, "this cluster still has the records below offset %d, which DeleteRecords has erased at the old side; "+
+				"chronik topic trim repeats that here", offset)
+		} else if s.oldStart > s.promotedStart && !wasStandby && s.oldLimit("retention.bytes") < 0 {
+			return s.oldStart - 1, s.oldStart
+		}
+		return 0, 0
+	}, func(s *commonPointSearch, b record.Batch) {
+		if ms := s.oldLimit("retention.ms"); ms < 0 || time.Since(b.MaxTimestamp().Time()).Milliseconds() < ms {
+			add(s, "this cluster still has the records below offset %d, which the old side has deleted earlier than its retention says", s.oldStart)
+		}
+	})
+	return findings, err
+}
+
+// oldLimit returns the old side's retention.ms or retention.bytes. It is negative if it deletes nothing.
+func (s *commonPointSearch) oldLimit(setting string) int64 {
+	if !model.CleanupPolicy(s.old.Settings["cleanup.policy"]).Deletes() {
+		return -1
+	}
+	limit, _ := strconv.ParseInt(s.old.Settings[setting], 10, 64)
+	return limit
+}
+
+// entry returns an expected loss of the old side's offsets [from, end).
+func (s *commonPointSearch) entry(kind string, from, end int64, reason string) loss.Entry {
+	return loss.Entry{
+		Side: loss.OldSide, Kind: kind, Name: s.String(), Reason: reason, Expected: true, Offsets: new(loss.Exactly(end - from)),
+		Records: &loss.Records{Topic: s.Topic, Partition: s.Partition, From: loss.Exactly(from), End: loss.Exactly(end)},
+	}
 }
 
 // findings returns what a partition loses of the records between its new bounds.
-func (s *commonPointSearch) findings(unsettled map[string]model.Offset) (findings loss.Account) {
+func (s *commonPointSearch) findings() (findings loss.Account) {
 	add := func(kind string, from loss.Number, expected bool, reason string) {
-		findings = append(findings, loss.Entry{
-			Side: loss.OldSide, Kind: kind, Name: s.String(), Reason: reason, Expected: expected, Offsets: new(loss.Number),
-			Records: &loss.Records{Topic: s.Topic, Partition: s.Partition, From: from, End: loss.Exactly(s.common)},
-		})
+		e := s.entry(kind, 0, s.common, reason)
+		e.Records.From, e.Expected = from, expected
+		findings = append(findings, *e.Uncounted())
+	}
+	for _, id := range slices.Sorted(maps.Keys(s.open)) {
+		t := s.open[id]
+		e := s.entry("transaction", int64(t.First), int64(t.End), "it has aborted the transaction, and this cluster has committed it")
+		was, ended := s.oldCommits[id]
+		if was {
+			e.Reason, e.Committed = "it has committed the transaction, and this cluster has aborted it", &t.Records
+		}
+		if ended && was != s.promotedCommits[id] && s.promotedStart <= s.common {
+			findings = append(findings, e)
+		}
 	}
 	if s.anew {
-		add(loss.KindPartition, loss.Exactly(s.nextStart), !s.differsInRetention(),
-			"it is copied anew, without the values that compaction has removed here")
+		add(loss.KindPartition, loss.Exactly(s.nextStart), !s.differsInRetention() && s.promotedStart <= s.nextStart,
+			"it is copied anew, without the records that compaction or retention has removed here")
 	} else if s.missedTombstones {
 		findings.Expect("erasure", s.String(), "compaction may have removed tombstones here that it never gets, so deleted keys may keep their "+
 			"values there; if the partition halts for that, chronik mirror resume --recopy gives up its older records").Side = loss.OldSide
 	}
-	if stable, open := unsettled[s.String()]; open && s.promotedStart > s.common {
-		add("transaction", loss.Number{}, false, fmt.Sprintf("a transaction is open at offset %d, and retention has deleted its marker here, "+
-			"so the old side moves its records from offset %d or earlier on to the folder mirror.truncated", s.common, stable))
+	if !s.anew && s.lostFrom < s.common {
+		add("transaction", loss.Number{}, false, fmt.Sprintf("a transaction is open at offset %d, and retention has deleted some of it here, "+
+			"so the old side moves its records from offset %d or earlier on to the folder mirror.truncated", s.common, s.lostFrom))
 	}
 	end, _ := s.promoted.Partitions[s.Partition].End.Value()
-	bySize := model.CleanupPolicy(s.old.Settings["cleanup.policy"]).Deletes() && !strings.HasPrefix(s.old.Settings["retention.bytes"], "-")
-	if bySize && end > s.common {
+	if s.oldLimit("retention.bytes") >= 0 && end > s.common {
 		add(loss.KindPartition, loss.Exactly(s.nextStart), true, "its retention.bytes also counts the records that it copies, and may delete older ones")
 	}
 	return findings

@@ -24,11 +24,11 @@ type Truncation struct {
 	Partition int32  `json:"partition"`
 	From      int64  `json:"from"`
 	To        int64  `json:"to"`
-	// File is the path of the saved records. It is empty in a plan.
+	// File is the path of the saved records where the command runs, if it has written one.
 	File string `json:"file,omitempty"`
 }
 
-// UncuttableError refuses a reversal, because some of the old side's logs cannot be truncated to their common points.
+// UncuttableError refuses a reversal, because some of the old side's logs start beyond their common points.
 type UncuttableError struct{ Partitions []mirrorjob.Uncuttable }
 
 func (e *UncuttableError) Error() string {
@@ -36,9 +36,9 @@ func (e *UncuttableError) Error() string {
 	for _, p := range e.Partitions {
 		topics[p.Topic] = true
 	}
-	return fmt.Sprintf("on the old side, %s; nothing was truncated. Save what you need from %.1000s there, delete the topics, "+
-		"and run the command again: they are copied from their start",
-		e.Partitions[0].Reason, strings.Join(slices.Sorted(maps.Keys(topics)), ", "))
+	return fmt.Sprintf("on the old side, %s; nothing was truncated. --exclude-topics '%.1000s' reverses the other topics. A log's start cannot "+
+		"go back, so these can follow once their logs here start as late. Or read what you need there, and delete the topics there for a new copy",
+		e.Partitions[0].Reason, strings.Join(literals(slices.Sorted(maps.Keys(topics))), ","))
 }
 
 // comparison is what has to change at the old side before the adopted topics can follow.
@@ -48,6 +48,7 @@ type comparison struct {
 	points      map[string][]model.Offset
 	truncations []Truncation
 	restarts    []mirrorjob.Restart
+	recopied    map[string]model.Offset
 	offsets     []mirrorjob.OffsetChange
 	// cut is set if the old side loses records of any topic in this reversal, or in another one of the mirror.
 	cut     bool
@@ -56,42 +57,62 @@ type comparison struct {
 
 // compare compares the two sides' logs and groups. It returns an *UncuttableError if a log cannot be truncated. held says that
 // the old side has the topics in its mirror.
-func (r *Reversal) compare(ctx context.Context, held bool) (_ *comparison, err error) {
-	c := &comparison{points: map[string][]model.Offset{}, truncations: []Truncation{}}
-	if c.logs, err = r.commonPoints(ctx, r.Plan.Follow.adoptions); err != nil {
+func (r *Reversal) compare(ctx context.Context, held bool) (*comparison, error) {
+	logs, err := r.commonPoints(ctx, r.Plan.Follow.adoptions)
+	if err != nil {
 		return nil, err
 	}
 	erased, err := client.Erasures(ctx, r.promoted)
 	if err != nil {
 		return nil, err
 	}
-	missed, err := r.missedTombstones(ctx, c.logs)
+	missed, err := r.missedTombstones(ctx, logs)
 	if err != nil {
 		return nil, err
 	}
-	for _, s := range c.logs {
-		c.add(s, int64(erased[s.Topic][s.Partition]), missed[s.TopicPartition])
+	byName := map[model.TopicPartition]*commonPointSearch{}
+	for _, s := range logs {
+		byName[s.TopicPartition] = s
+		s.nextStart, s.missedTombstones = max(s.oldStart, int64(erased[s.Topic][s.Partition])), missed[s.TopicPartition]
+		// A new copy would lack the history that only the old side has. Its fetcher then looks for deleted keys itself.
+		s.anew = s.missedTombstones && compacts(s.old) && s.promotedStart <= s.nextStart
 	}
-	checked, err := r.old.ask(ctx, mirrorjob.Reverse{Step: mirrorjob.StepCheck, Points: c.points, Restarts: c.restarts})
-	if err != nil {
-		return nil, fmt.Errorf("the old side: %w", err)
+	for {
+		c := &comparison{logs: logs, points: map[string][]model.Offset{}, truncations: []Truncation{}}
+		for _, s := range logs {
+			c.add(s)
+		}
+		checked, err := r.old.ask(ctx, mirrorjob.Reverse{Step: mirrorjob.StepCheck, Points: c.points, Restarts: c.restarts})
+		if err != nil {
+			return nil, fmt.Errorf("the old side: %w", err)
+		}
+		if len(checked.Uncuttable) == 0 {
+			c.cut, c.recopied = checked.HasCut, checked.Recopied
+			if c.account, err = r.recordsLost(ctx, c, checked.Unsettled); err != nil {
+				return nil, fmt.Errorf("count the records that the old side loses: %w", err)
+			}
+			return c, r.planOffsets(ctx, c, held)
+		}
+		var refused []mirrorjob.Uncuttable
+		for _, u := range checked.Uncuttable { // a log that cannot be cut is saved, and copied anew
+			s := byName[model.TopicPartition{Topic: u.Topic, Partition: u.Partition}]
+			if u.Cause == mirrorjob.CauseTrimmed || s.anew {
+				refused = append(refused, u)
+			}
+			s.anew = true
+		}
+		if len(refused) > 0 {
+			return nil, &UncuttableError{refused}
+		}
 	}
-	if len(checked.Uncuttable) > 0 {
-		return nil, &UncuttableError{checked.Uncuttable}
-	}
-	c.cut, c.account = checked.HasCut, c.recordsLost(checked.Unsettled)
-	return c, r.planOffsets(ctx, c, held)
 }
 
-// add adds the result of a partition's search. Partitions are added in order. The old side's log will start at erased, or later.
-func (c *comparison) add(s *commonPointSearch, erased int64, missedTombstones bool) {
+// add adds the result of a partition's search. Partitions are added in order.
+func (c *comparison) add(s *commonPointSearch) {
 	point := s.common
-	if from := max(s.common, s.oldStart); from < s.oldEnd {
+	if from := s.tailStart(); from < s.oldEnd {
 		c.truncations = append(c.truncations, Truncation{Topic: s.Topic, Partition: int32(s.Partition), From: from, To: s.oldEnd})
 	}
-	s.nextStart = max(s.oldStart, erased)
-	// A new copy would lack the history that only the old side has. Its fetcher then looks for deleted keys itself.
-	s.missedTombstones, s.anew = missedTombstones, missedTombstones && compacts(s.old) && s.promotedStart <= s.nextStart
 	// A log start cannot go back, so a log that begins above both offsets is refused as trimmed.
 	if (s.anew || s.nextStart > s.common) && s.oldStart <= max(s.common, s.promotedStart) {
 		c.restarts = append(c.restarts, mirrorjob.Restart{Topic: s.Topic, Partition: s.Partition, Start: model.Offset(s.nextStart), Compacted: s.anew})
@@ -191,7 +212,11 @@ type commonPointSearch struct {
 	// missedTombstones is set if it may never get some tombstones.
 	nextStart              int64
 	anew, missedTombstones bool
+	taken
 }
+
+// tailStart returns the first offset of the records that only the old side has.
+func (s *commonPointSearch) tailStart() int64 { return max(s.common, s.oldStart) }
 
 // hasOnlyOlderRecords reports whether the old side keeps records, all of them below the start of a promoted log that has
 // been written since the common point.
@@ -298,29 +323,43 @@ func (r *Reversal) commonPoints(ctx context.Context, names []string) (searches [
 
 // compareWindow reads each search's next window from both clusters and compares it.
 func (r *Reversal) compareWindow(ctx context.Context, searches []*commonPointSearch, window int64) error {
-	ranges := make([]scan.Range, len(searches))
-	byPartition := map[scan.Range]*commonPointSearch{}
-	for i, s := range searches {
-		ranges[i] = scan.Range{Topic: s.Topic, Partition: int32(s.Partition), From: max(s.windowEnd-window, s.floor), To: s.windowEnd}
-		byPartition[scan.Range{Topic: s.Topic, Partition: int32(s.Partition)}] = s
-	}
+	bounds := func(s *commonPointSearch) (from, to int64) { return max(s.windowEnd-window, s.floor), s.windowEnd }
 	for _, reader := range []*scan.Reader{r.promoted.reader, r.old.reader} {
-		err := reader.Read(ctx, ranges, scan.Visitor{Batch: func(at scan.Range, b record.Batch) error {
-			switch s := byPartition[scan.Range{Topic: at.Topic, Partition: at.Partition}]; {
-			case int64(b.BaseOffset()) >= s.windowEnd:
-			case reader == r.old.reader:
+		err := readEach(ctx, reader, searches, bounds, func(s *commonPointSearch, b record.Batch) {
+			if reader == r.old.reader {
 				s.oldBatches = append(s.oldBatches, headerOf(b))
-			default:
+			} else {
 				s.promotedBatches = append(s.promotedBatches, headerOf(b))
 			}
-			return nil
-		}})
+		})
 		if err != nil {
 			return err
 		}
 	}
-	for i, s := range searches {
-		s.compare(ranges[i].From)
+	for _, s := range searches {
+		from, _ := bounds(s)
+		s.compare(from)
 	}
 	return nil
+}
+
+// readEach visits the batches that each partition has within its bounds.
+func readEach(
+	ctx context.Context, reader *scan.Reader, logs []*commonPointSearch,
+	bounds func(*commonPointSearch) (from, to int64), visit func(*commonPointSearch, record.Batch),
+) error {
+	var ranges []scan.Range
+	byPartition := map[scan.Range]*commonPointSearch{}
+	for _, s := range logs {
+		at := scan.Range{Topic: s.Topic, Partition: int32(s.Partition)}
+		byPartition[at] = s
+		at.From, at.To = bounds(s)
+		ranges = append(ranges, at)
+	}
+	return reader.Read(ctx, ranges, scan.Visitor{Batch: func(at scan.Range, b record.Batch) error {
+		if int64(b.BaseOffset()) < at.To {
+			visit(byPartition[scan.Range{Topic: at.Topic, Partition: at.Partition}], b)
+		}
+		return nil
+	}})
 }

@@ -7,7 +7,7 @@
 //  1. The old side gets a paused mirror of the same name, unless it has one. The promoted cluster records that the
 //     topics are being reversed, and its status warns from then on.
 //  2. The topics that both clusters have enter the held phase at the old side, in which they accept no writes.
-//  3. The old side's records above the common point are saved to files.
+//  3. The old side's leaders save the records that it will cut or abort (save.go).
 //  4. The old side's offsets are reset (account.go), its logs are truncated, and the topics follow.
 //  5. The promotion's fence is lifted. The old side's mirror gets its new spec (selection.go), and creates the new topics.
 //  6. The promoted cluster records that the topics are reversed. They stay in its mirror, as promoted topics, until

@@ -1,28 +1,19 @@
 package reverse
 
 import (
-	"bufio"
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"errors"
 	"fmt"
-	"io"
 	"net"
-	"os"
-	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/chronik/chronik/internal/client/scan"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 // FollowPlan is the plan for an old side that becomes a mirror.
@@ -80,7 +71,11 @@ func (r *Reversal) planFollow(ctx context.Context, topics []kadm.TopicDetail) (e
 		return err
 	}
 	plan.Truncations, plan.Restarts, plan.Offsets, plan.OwnHistory = c.truncations, c.restarts, c.offsets, c.ownHistory()
-	r.Plan.Account, plan.compared = slices.Insert(r.Plan.Account, 0, c.account...), len(c.account)
+	erasures, err := r.oldErasures(ctx, c.logs) // only now, since a held topic forgets them
+	if err != nil {
+		return err
+	}
+	r.Plan.Account, plan.compared = loss.Join(c.account, erasures, r.Plan.Account), len(c.account)
 	plan.shared, err = r.planRights(ctx, plan.topics())
 	return err
 }
@@ -138,7 +133,8 @@ func (r *Reversal) planTopics(topics []kadm.TopicDetail) error {
 			plan.New = append(plan.New, name)
 			plan.retired = append(plan.retired, adoptionOf(oldTopic))
 			r.Plan.Account.Expect(loss.KindTopic, name, "it was deleted and recreated here, so the former topic is deleted there, "+
-				"and can be undeleted for delete.topic.grace.ms; if that is 0, it stays and halts until you delete it there").Uncounted().Side = loss.OldSide
+				"and kept for delete.topic.grace.ms: exclude the name from the mirror there, delete the new copy, and run chronik topic undelete %s --id %s. "+
+				"If that time is 0, it stays and halts until you delete it there", name, model.TopicID(oldTopic.ID)).Uncounted().Side = loss.OldSide
 		case status == nil || model.TopicID(oldTopic.ID) != cmp.Or(r.promoted.facts.SourceIDs[name], model.TopicID(t.ID)):
 			e := r.Plan.Account.Add(loss.KindTopic, name, "the old side has another topic of this name; delete it there to have this one copied")
 			e.Expected = status != nil // this cluster's mirror keeps it, and reports it
@@ -210,15 +206,18 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	if err := r.promoted.run(ctx, mirrorjob.Reverse{Step: mirrorjob.StepBegin, Topics: plan.topics()}); err != nil {
 		return nil, err
 	}
-	c, err := r.holdAndSave(ctx)
+	c, err := r.hold(ctx)
 	if err != nil {
 		return nil, err
 	}
 	result := &Result{Truncations: c.truncations, Offsets: c.offsets}
+	if result.Saved, err = r.save(ctx, c); err != nil {
+		return nil, fmt.Errorf("nothing was truncated: %w", err)
+	}
 	follow := mirrorjob.Reverse{
 		Step: mirrorjob.StepFollow, Topics: plan.New, Points: c.points, Restarts: c.restarts, Offsets: c.offsets, Cuts: c.cut,
 		SchemasOpposite: plan.spec.NoSchemas && !r.promoted.status.Spec.NoSchemas, Shared: plan.shared,
-		Adoptions: plan.retired, Settings: r.promoted.status.Spec.Settings,
+		Adoptions: plan.retired, Recopied: c.recopied, Settings: r.promoted.status.Spec.Settings,
 		Replaced: &mirrorjob.Replaced{Spec: r.promoted.status.Spec, Primary: r.promoted.facts.Primary},
 		Standby:  r.promoted.facts.Replaced != nil && !r.promoted.facts.Replaced.Primary,
 	}
@@ -289,9 +288,9 @@ func (r *Reversal) connectOldSide(ctx context.Context) error {
 	return r.old.jobs.Update(ctx, r.options.Mirror, mirrorjob.Update{Source: spec.Source}, r.options.Login)
 }
 
-// holdAndSave puts the old side's existing topics under its mirror, which stops writes to them, and saves their records
-// above the common points. It compares the sides again, since the old side may have changed since the plan was made.
-func (r *Reversal) holdAndSave(ctx context.Context) (*comparison, error) {
+// hold puts the old side's existing topics under its mirror, which stops writes to them. It compares the sides again, since the
+// old side may have changed since the plan was made.
+func (r *Reversal) hold(ctx context.Context) (*comparison, error) {
 	var adoptions []mirrorjob.Adoption
 	for _, name := range r.Plan.Follow.adoptions {
 		topic := r.promoted.metadata.Topics[name]
@@ -309,75 +308,9 @@ func (r *Reversal) holdAndSave(ctx context.Context) (*comparison, error) {
 	if err != nil {
 		return nil, err
 	}
-	r.Plan.Account = slices.Replace(r.Plan.Account, 0, r.Plan.Follow.compared, c.account...)
+	r.Plan.Account = loss.Join(c.account, r.Plan.Account[r.Plan.Follow.compared:])
 	if err := r.options.Accept.Require(c.account); err != nil {
 		return nil, fmt.Errorf("the old side takes no more writes, and nothing was truncated; %w", err)
 	}
-	var saved, total int64
-	for _, t := range c.truncations {
-		total += t.To - t.From
-	}
-	for i := range c.truncations {
-		t := &c.truncations[i]
-		if err := r.save(ctx, t, func(offsets int64) { r.options.Progress("Offsets saved", saved+offsets, total) }); err != nil {
-			return nil, fmt.Errorf("save %s-%d from offset %d on: %w; nothing was truncated", t.Topic, t.Partition, t.From, err)
-		}
-		saved += t.To - t.From
-	}
 	return c, nil
-}
-
-// save writes the batches that are about to be truncated to the log segment SAVE/TOPIC-PARTITION/OFFSET.log, fsyncs it,
-// and sets t.File. It fails if that file exists with different contents.
-func (r *Reversal) save(ctx context.Context, t *Truncation, progress func(offsets int64)) error {
-	if r.options.Save == "" {
-		return errors.New("these records are only on the old side, and --save names no directory for them")
-	}
-	if err := os.MkdirAll(r.options.Save, 0o700); err != nil {
-		return err
-	}
-	name := fmt.Sprintf("%s-%d", t.Topic, t.Partition)
-	if !filepath.IsLocal(name) || filepath.Base(name) != name {
-		return errors.New("the topic's name is not valid")
-	}
-	file, err := os.CreateTemp(r.options.Save, ".saving-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name()) //nolint:errcheck // it has been renamed, unless an error is returned
-	sum := sha256.New()
-	out := bufio.NewWriter(io.MultiWriter(file, sum))
-	err = r.old.reader.Read(ctx, []scan.Range{{Topic: t.Topic, Partition: t.Partition, From: t.From, To: t.To}},
-		scan.Visitor{Batch: func(_ scan.Range, b record.Batch) error {
-			progress(min(int64(b.NextOffset()), t.To) - t.From)
-			_, err := out.Write(b)
-			return err
-		}})
-	if err := errors.Join(err, out.Flush(), file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	dir := filepath.Join(r.options.Save, name)
-	t.File = filepath.Join(dir, fmt.Sprintf("%020d.log", t.From))
-	if earlier, err := digest(t.File); err == nil && earlier != string(sum.Sum(nil)) {
-		return fmt.Errorf("%s exists, and has other records; choose another directory with --save", t.File)
-	}
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	if err := os.Rename(file.Name(), t.File); err != nil {
-		return err
-	}
-	disk := vfs.OS()
-	return errors.Join(disk.SyncDir(dir), disk.SyncDir(r.options.Save), disk.SyncDir(filepath.Dir(filepath.Clean(r.options.Save))))
-}
-
-// digest returns the SHA-256 of a file.
-func digest(path string) (string, error) {
-	file, err := os.Open(path)
-	if err != nil {
-		return "", err
-	}
-	sum := sha256.New()
-	_, err = io.Copy(sum, file)
-	return string(sum.Sum(nil)), errors.Join(err, file.Close())
 }

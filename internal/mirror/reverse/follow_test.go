@@ -3,6 +3,7 @@ package reverse_test
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -147,8 +148,8 @@ func TestTheLastTopicHandsThePatternsOver(t *testing.T) {
 func TestAnUnfinishedReversalIsShownAndCanBeGivenUp(t *testing.T) {
 	s := promoted(t, false)
 	s.write(s.east.Client(), "orders", "stray")
-	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil {
-		t.Fatal("a record was cut without being saved")
+	if _, _, err := s.reverse(s.west, reverse.Options{Save: os.DevNull}); err == nil {
+		t.Fatal("a record was cut without the copy that --save asks for")
 	}
 	for _, b := range []*brokertest.Broker{s.west, s.east} {
 		if warnings := s.mirrorStatus(b).Warnings; !strings.Contains(fmt.Sprint(warnings), "run it again") {

@@ -36,8 +36,10 @@ type Options struct {
 	// promoted cluster. Address defaults to all nodes of the promoted cluster.
 	Address []string
 	Login   mirrorjob.Login
-	// Save is the directory for truncated records. If it is empty, a reversal that would truncate records fails.
-	Save string
+	// Save, if set, is the directory for a copy of the records that the old side loses. SaveByDefault says that the operator has
+	// not named it.
+	Save          string
+	SaveByDefault bool
 
 	// Copy produces the records to the old side even if that is a chronik cluster, which could mirror them.
 	Copy bool
@@ -67,6 +69,7 @@ type Plan struct {
 // Result says what a reversal has done.
 type Result struct {
 	Truncations []Truncation             `json:"cuts,omitempty"`
+	Saved       []mirrorjob.Save         `json:"saved,omitempty"`
 	Offsets     []mirrorjob.OffsetChange `json:"offsets,omitempty"`
 	Topics      []copyback.Result        `json:"topics,omitempty"`
 	Groups      []copyback.Group         `json:"groups,omitempty"`

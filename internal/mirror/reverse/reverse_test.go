@@ -116,7 +116,7 @@ func TestTheOldSideIsCutAndFollows(t *testing.T) {
 	s.commit(s.west, 4)
 
 	// The first run stops after it has held the topic.
-	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || !strings.Contains(err.Error(), "nothing was truncated") {
+	if _, _, err := s.reverse(s.west, reverse.Options{Save: os.DevNull}); err == nil || !strings.Contains(err.Error(), "nothing was truncated") {
 		t.Fatalf("without a directory: %v", err)
 	}
 	s.expect(s.east, "orders", "0a 1b 2c 3stray")
@@ -154,7 +154,7 @@ func TestACutBelowTheLogStartIsRefused(t *testing.T) {
 	trim.AddOffset("orders", 0, 4, -1)
 	_, err := kadm.NewClient(s.east.Client()).DeleteRecords(s.ctx, trim)
 	require.NoError(t, err)
-	if _, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "delete the topic") {
+	if _, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "--exclude-topics 'orders'") {
 		t.Fatal(err)
 	}
 	admin := kadm.NewClient(s.east.Client())

@@ -28,6 +28,10 @@ type Reverse struct {
 	Restarts []Restart      `json:"restarts,omitempty"`
 	Offsets  []OffsetChange `json:"offsets,omitempty"`
 	Cuts     bool           `json:"cuts,omitempty"`
+	// Recopied is for StepFollow: ReverseResult.Recopied of the check, which permits these cuts.
+	Recopied map[string]model.Offset `json:"recopied,omitempty"`
+	// Saves is for StepSave.
+	Saves []Save `json:"saves,omitempty"`
 	// Replaced is the promoted cluster's mirror, which the old side keeps until it is reversed in turn. Settings repeats its overrides.
 	// Standby says that the old side gets a standby's mirror back.
 	Replaced *Replaced         `json:"replaced,omitempty"`
@@ -87,6 +91,8 @@ const (
 	StepCheck ReverseStep = "check"
 	// StepHold puts existing topics under the mirror in the held phase, and returns when their logs no longer grow.
 	StepHold ReverseStep = "hold"
+	// StepSave has the leaders of held topics save what StepFollow will take. Release 0.6 does not know it.
+	StepSave ReverseStep = "save"
 	// StepFollow resets offsets in held topics, truncates the topics to Points, and starts to mirror them. Topics
 	// has the ones that the mirror is to create.
 	StepFollow ReverseStep = "follow"
@@ -120,6 +126,9 @@ type ReverseResult struct {
 	// Offsets is the result of StepOffsets.
 	Offsets []GroupOffset `json:"offsets,omitempty"`
 
+	// Saves is the result of StepSave.
+	Saves []Save `json:"saves,omitempty"`
+
 	// Shared and Account are the result of StepRights.
 	Shared  SharedRights `json:"shared,omitzero"`
 	Account loss.Account `json:"account,omitempty"`
@@ -128,8 +137,24 @@ type ReverseResult struct {
 	HasCut     bool         `json:"has_cut,omitempty"`
 	// Unsettled has the last stable offset of each partition in which a transaction is open at the point.
 	Unsettled map[string]model.Offset `json:"unsettled,omitempty"`
+	// Recopied has the same for those in which that offset has left the disks. The object store cannot hold an open transaction, so
+	// these logs are cut there, and get the records up to the point again.
+	Recopied map[string]model.Offset `json:"recopied,omitempty"`
 	// KeepsHistory is false if the controller's release lets the topics take the source's retention and log starts.
 	KeepsHistory bool `json:"keeps_history,omitempty"`
+}
+
+// Save is a file with a partition's batches from offset From on, and with the transactions that are open there, but for those of
+// the producers in Commit.
+type Save struct {
+	Topic     string             `json:"topic"`
+	Partition model.Partition    `json:"partition"`
+	From      model.Offset       `json:"from"`
+	Commit    []model.ProducerID `json:"commit,omitempty"`
+	// Path is the file on the old side's Node, and Copy the one where the command runs.
+	Node model.NodeID `json:"node"`
+	Path string       `json:"path,omitempty"`
+	Copy string       `json:"copy,omitempty"`
 }
 
 // SharedRights has the keys of the old side's ACLs and quotas that the promoted cluster has had too. The client only passes them on.
@@ -173,7 +198,7 @@ type Restart struct {
 	Topic     string          `json:"topic"`
 	Partition model.Partition `json:"partition"`
 	Start     model.Offset    `json:"start"`
-	// Compacted is set if the cause is tombstones that are gone. Otherwise an erasure has passed the common point.
+	// Compacted is set unless the cause is an erasure that has passed the common point.
 	Compacted bool `json:"compacted,omitempty"`
 }
 
@@ -193,8 +218,7 @@ type UncuttableCause string
 const (
 	CauseTrimmed   UncuttableCause = "trimmed"
 	CauseCompacted UncuttableCause = "compacted"
-	CauseTiered    UncuttableCause = "tiered"
-	// CauseTransaction: a transaction is open at the point, and its first records are deleted, compacted or tiered.
+	// CauseTransaction: a transaction is open at the point, and its first records are deleted or compacted.
 	CauseTransaction UncuttableCause = "transaction"
 )
 

@@ -12,6 +12,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
@@ -68,11 +69,15 @@ func check(ctx context.Context, c *site.Cluster, step mirrorjob.Reverse) (*mirro
 		}
 		cuts[l.ID] = cut{controller.MirroredLogChange{Topic: l.ID.Topic, Partition: l.Partition, Cut: &point, Anew: restarts[l.Name]}, point}
 	}
-	r := &mirrorjob.ReverseResult{KeepsHistory: true, Unsettled: map[string]model.Offset{}}
-	stable, reasons := c.Leaders.CheckReversal(ctx, points)
+	r := &mirrorjob.ReverseResult{KeepsHistory: true, Unsettled: map[string]model.Offset{}, Recopied: map[string]model.Offset{}}
+	states, reasons := c.Leaders.CheckReversal(ctx, points)
 	for _, l := range logs {
-		if offset, known := stable[l.ID]; known && offset < points[l.ID] {
-			r.Unsettled[l.Name.String()], cuts[l.ID] = offset, cut{cuts[l.ID].MirroredLogChange, offset}
+		if s, known := states[l.ID]; known && s.LastStable < points[l.ID] {
+			change := cuts[l.ID].MirroredLogChange
+			if s.LastStable < max(s.Start, l.Topic.RemoteOf(l.Partition).LocalStart) {
+				r.Recopied[l.Name.String()], change.Cut = s.LastStable, &s.LastStable
+			}
+			r.Unsettled[l.Name.String()], cuts[l.ID] = s.LastStable, cut{change, s.LastStable}
 		}
 		if reason, refused := reasons[l.ID]; refused {
 			u := mirrorjob.Uncuttable{Topic: l.Name.Topic, Partition: l.Partition, Point: points[l.ID], Cause: causeOf(reason), Reason: reason}
@@ -92,8 +97,6 @@ func causeOf(reason string) mirrorjob.UncuttableCause {
 		return mirrorjob.CauseTransaction
 	case strings.Contains(reason, "has deleted its records"):
 		return mirrorjob.CauseTrimmed
-	case strings.Contains(reason, "are in the object store"):
-		return mirrorjob.CauseTiered
 	case strings.Contains(reason, "is compacted up to"):
 		return mirrorjob.CauseCompacted
 	}
@@ -140,7 +143,15 @@ func truncateAndFollow(ctx context.Context, m *site.Mirror, step mirrorjob.Rever
 	if err := retire(ctx, m, step.Adoptions); err != nil || len(held) == 0 {
 		return err
 	}
-	if err := follow.KeepHistory(ctx, m, held, points); err != nil {
+	ends := map[string][]model.Offset{}
+	for l := range site.Logs(held...) {
+		end, recopied := step.Recopied[l.Name.String()]
+		if !recopied {
+			end = points[l.Name.Topic][l.Partition]
+		}
+		ends[l.Name.Topic] = append(ends[l.Name.Topic], end)
+	}
+	if err := follow.KeepHistory(ctx, m, held, ends); err != nil {
 		return err
 	}
 	if err := resetOffsets(ctx, m, step); err != nil {
@@ -169,14 +180,39 @@ func truncateAndFollow(ctx context.Context, m *site.Mirror, step mirrorjob.Rever
 	return m.Change(ctx, meta.EventFollow, held)
 }
 
-// checkedCuts returns the step's truncations, if all are possible.
+// checkedCuts returns the step's truncations, if all are still possible as the client has planned them.
 func checkedCuts(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse) (map[fetch.ID]cut, error) {
+	const remedy = "; run the command again, with this cluster's release of chronik"
 	checked, cuts, err := check(ctx, m.Cluster, step)
-	if err == nil && len(checked.Uncuttable) > 0 {
-		err = wire.Errorf(kerr.PolicyViolation, "%s. Delete the topic on the old side, and run the command again: "+
-			"it is copied from its start", checked.Uncuttable[0].Reason)
+	if err != nil {
+		return nil, err
 	}
-	return cuts, err
+	if len(checked.Uncuttable) > 0 {
+		return nil, wire.Errorf(kerr.PolicyViolation, "%s"+remedy, checked.Uncuttable[0].Reason)
+	}
+	for name, offset := range checked.Recopied {
+		if planned, ok := step.Recopied[name]; !ok || offset < planned {
+			return nil, wire.Errorf(kerr.PolicyViolation, "the transaction of %s from %d on has left the disks"+remedy, name, offset)
+		}
+	}
+	return cuts, nil
+}
+
+// save has the leaders write the files.
+func save(ctx context.Context, m *site.Mirror, saves []mirrorjob.Save) (*mirrorjob.ReverseResult, error) {
+	image, from, commit := m.Image(), map[fetch.ID]model.Offset{}, map[fetch.ID][]model.ProducerID{}
+	ids := make([]fetch.ID, len(saves))
+	for i, s := range saves {
+		if t := image.Topics.ByName(s.Topic); t != nil {
+			ids[i] = fetch.ID{Topic: t.ID, Partition: s.Partition}
+		}
+		from[ids[i]], commit[ids[i]] = s.From, s.Commit
+	}
+	paths, err := m.Leaders.Save(ctx, image, from, commit)
+	for i, id := range ids {
+		saves[i].Node, saves[i].Path = relay.TargetIn(image, id.Topic, id.Partition).Leader, paths[id]
+	}
+	return &mirrorjob.ReverseResult{Saves: saves}, err
 }
 
 // truncate commits truncations, each with the shortened remote log if the object store has records that it voids.

@@ -33,7 +33,7 @@ const (
 	noDryRun = "this step of a reversal has no dry run"
 )
 
-// Run executes one step other than StepCheck. Only those that change nothing have a result.
+// Run executes one step other than StepCheck. Only those that change no metadata have a result.
 func Run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress func(mirrorjob.Progress)) (*mirrorjob.ReverseResult, error) {
 	switch {
 	case step.Step == mirrorjob.StepDescribe:
@@ -44,6 +44,8 @@ func Run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress f
 		return follow.PlanReversedRights(ctx, m, step.Topics, step.Mirrors), nil
 	case step.DryRun:
 		return nil, wire.Errorf(kerr.InvalidRequest, noDryRun)
+	case step.Step == mirrorjob.StepSave:
+		return save(ctx, m, step.Saves)
 	}
 	return nil, run(ctx, m, step, progress)
 }

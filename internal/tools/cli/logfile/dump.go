@@ -11,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/logfile/inspect"
 )
@@ -23,13 +24,14 @@ Corruption is reported on standard error; the dump continues after it, and then 
 
 // dump is one run of "chronik log dump".
 type dump struct {
-	env      *cli.Env
-	records  bool
-	from, to int64
+	env                *cli.Env
+	records, committed bool
+	from, to           int64
 
 	scanner inspect.Scanner
-	out     *bufio.Writer // for tables, which are too long for a Page
-	headed  string        // the segment whose heading was printed last
+	filter  record.CommittedFilter // of the current log, for --committed
+	out     *bufio.Writer          // for tables, which are too long for a Page
+	headed  string                 // the segment whose heading was printed last
 	damaged bool
 }
 
@@ -50,6 +52,7 @@ func dumpCommand(env *cli.Env) *cobra.Command {
 		},
 	}
 	c.Flags().BoolVarP(&d.records, "records", "r", false, "print the records too")
+	c.Flags().BoolVar(&d.committed, "committed", false, "leave out markers, and the transactions that the files do not commit")
 	c.Flags().Int64Var(&d.from, "from", 0, "the first `offset` to print")
 	c.Flags().Int64Var(&d.to, "to", 0, "the last `offset` to print (default: the end)")
 	return c
@@ -66,6 +69,9 @@ func (d *dump) run(ctx context.Context, paths []string) error {
 			d.reportDamage("%s: %s", f.Path, f.Problem)
 		}
 		for _, l := range t.Logs {
+			if d.committed {
+				d.filter = record.NewCommittedFilter(d.uncommitted(ctx, l))
+			}
 			for _, s := range l.Segments {
 				if err := cmp.Or(d.segment(ctx, s), d.out.Flush()); err != nil {
 					return err
@@ -77,6 +83,25 @@ func (d *dump) run(ctx context.Context, paths []string) error {
 		return errors.New("some of it cannot be read; chronik log verify says what to do")
 	}
 	return nil
+}
+
+// uncommitted returns a log's aborted and open transactions. It skips damage, which the dump then reports.
+func (d *dump) uncommitted(ctx context.Context, l inspect.Log) (all []record.Aborted) {
+	open := record.OpenTransactions{}
+	for _, s := range l.Segments {
+		for p, err := range d.scanner.Pieces(ctx, s) {
+			if err != nil || p.Batch == nil {
+				continue
+			}
+			if t := open.Add(p.Batch); t.Records > 0 && p.Batch.Aborts() {
+				all = append(all, record.Aborted{ProducerID: p.Batch.ProducerID(), FirstOffset: t.First})
+			}
+		}
+	}
+	for id, t := range open {
+		all = append(all, record.Aborted{ProducerID: id, FirstOffset: t.First})
+	}
+	return all
 }
 
 // reportDamage prints a problem to standard error, and makes the command fail at the end.
@@ -92,7 +117,7 @@ func (d *dump) wants(first, last model.Offset) bool {
 }
 
 func (d *dump) segment(ctx context.Context, s inspect.Segment) error {
-	if !d.wants(s.Base, s.Limit-1) {
+	if !d.committed && !d.wants(s.Base, s.Limit-1) { // the filter needs every marker
 		return nil
 	}
 	for p, err := range d.scanner.Pieces(ctx, s) {
@@ -105,6 +130,7 @@ func (d *dump) segment(ctx context.Context, s inspect.Segment) error {
 			d.reportDamage("%s, byte %d: %s", s.Path, p.Position, p.Problem())
 		case int64(p.Batch.BaseOffset()) > d.to:
 			return nil
+		case d.committed && !d.filter.Admits(p.Batch):
 		case d.wants(p.Batch.BaseOffset(), p.Batch.LastOffset()):
 			if err := d.print(d.describe(s.Path, p)); err != nil {
 				return err

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"reflect"
 	"slices"
 	"time"
 
@@ -28,10 +29,10 @@ It takes the mirror's topics and those created since the promotion, or the ones 
 They must be promoted. The mirror's other topics go on as they are.
 
 If the old side is chronik, it gets a mirror of this cluster with the same name, and this cluster's
-mirror is deleted with its last topic. Records that only the old side has are saved to --save, and
-then truncated; chronik log dump reads the saved files. The plan lists the groups' offsets that are
-reset with them. Otherwise the old side keeps its records and its retention: only DeleteRecords and
-tombstones reach it. Clients stay here until you promote the old side.
+mirror is deleted with its last topic. Records that only the old side has, or has committed, are saved
+on its nodes, and then truncated or aborted; the command prints how to read them. The plan lists the
+groups' offsets that are reset with them. Otherwise the old side keeps its records and its retention:
+only DeleteRecords and tombstones reach it. Clients stay here until you promote the old side.
 
 If the old side is Kafka, the new committed records are copied while clients still produce. Then the
 topics here are closed to writes, the remaining records are copied, and the groups' offsets are
@@ -71,7 +72,7 @@ func reverseCommand(env *cli.Env) *cobra.Command {
 		"`host:port,...` at which a chronik old side reaches this cluster (default: all nodes)")
 	f.StringVar(&o.addressConfig, "address-config", "",
 		"`file` of Kafka client properties with which a chronik old side connects to this cluster")
-	f.StringVar(&o.Save, "save", "", "`directory` for the records that are truncated from a chronik old side (default: NAME-cut)")
+	f.StringVar(&o.Save, "save", "", "`directory` for a copy of the records that a chronik old side loses (default: NAME-cut, if writable)")
 	f.BoolVar(&o.Copy, "copy", false, "produce the records to the old side as if it were Kafka, even if it is chronik")
 	f.BoolVar(&o.Translate, "translate", false,
 		"translate offsets instead of preserving them at Kafka; faster for transactional topics")
@@ -113,7 +114,7 @@ func (o *reverseFlags) resolve(c call) error {
 	}
 	o.Old.Origin = "the old side at"
 	o.Old.Timeout = c.Timeout()
-	o.Save = cmp.Or(o.Save, o.Mirror+"-cut")
+	o.Save, o.SaveByDefault = cmp.Or(o.Save, o.Mirror+"-cut"), o.Save == ""
 	if o.Login, servers, err = source.Resolve(o.addressConfig); err != nil {
 		return fmt.Errorf("--address-config: %w", err)
 	}
@@ -154,12 +155,19 @@ func (o *reverseFlags) run(c call) error {
 	if err := c.ConfirmLoss(unseen, question); err != nil {
 		return err
 	}
+	planned := r.Plan.Account
 	result, err := r.Run(c.ctx)
 	steps.Done()
 	if err != nil {
 		return err
 	}
-	if err := c.Print(reverseOutput{r.Plan, r.Plan.Account, result}, func(p *cli.Page) { resultPage(p, r.Plan, result) }); err != nil {
+	err = c.Print(reverseOutput{r.Plan, r.Plan.Account, result}, func(p *cli.Page) {
+		if !reflect.DeepEqual(planned, r.Plan.Account) { // the old side has changed since the plan
+			p.Account(r.Plan.Account)
+		}
+		resultPage(p, r.Plan, result)
+	})
+	if err != nil {
 		return err
 	}
 	if slices.ContainsFunc(result.Groups, func(g copyback.Group) bool { return g.Problem != "" }) {
@@ -172,7 +180,7 @@ func (o *reverseFlags) planPage(p *cli.Page, plan reverse.Plan) {
 	if plan.Copy != nil {
 		copyPlanPage(p, plan.Copy)
 	} else {
-		o.followPlanPage(p, plan.Follow)
+		followPlanPage(p, plan.Follow)
 	}
 	if len(o.Topics) == 0 { // otherwise the operator has chosen
 		staying := byReason(plan.Staying)
@@ -184,7 +192,7 @@ func (o *reverseFlags) planPage(p *cli.Page, plan reverse.Plan) {
 	p.Account(plan.Account)
 }
 
-func (o *reverseFlags) followPlanPage(p *cli.Page, f *reverse.FollowPlan) {
+func followPlanPage(p *cli.Page, f *reverse.FollowPlan) {
 	p.Field("New source", f.Address)
 	p.Field("Existing topics", joinNames(f.Kept))
 	p.Field("New topics", joinNames(f.New))
@@ -195,12 +203,12 @@ func (o *reverseFlags) followPlanPage(p *cli.Page, f *reverse.FollowPlan) {
 		for _, c := range f.Truncations {
 			rows.Row(c.Topic, c.Partition, c.From, c.To-c.From)
 		}
-		p.Line("Only the old side has these records. They are saved to %s, and then truncated.", o.Save)
+		p.Line("Only the old side has these offsets. It saves their records, and truncates them.")
 	}
 	for _, r := range f.Restarts {
 		cause := fmt.Sprint("begins at offset ", r.Start, " or later here")
 		if r.Compacted {
-			cause = "may have lost tombstones that the old side lacks"
+			cause = "cannot go on from the common point, as after compaction"
 		}
 		p.Line("%s-%d %s, so the old side copies it anew, in place of any records that it has.", r.Topic, r.Partition, cause)
 	}
@@ -236,8 +244,17 @@ func resultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
 		copyResultPage(p, plan, r)
 		return
 	}
-	for _, c := range r.Truncations {
-		p.Line("Saved offsets %d to %d of %s-%d in %s", c.From, c.To-1, c.Topic, c.Partition, c.File)
+	if len(r.Saved) > 0 {
+		p.Line("The lost records are saved until you delete the files. Without --committed, these commands show aborted ones too.")
+	}
+	for _, s := range r.Saved {
+		const read = "chronik log dump --records --committed %s"
+		if s.Path != "" {
+			p.Line("  %s-%d, on the old side's node %d: %s", s.Topic, s.Partition, s.Node, printable.Command(read, s.Path))
+		}
+		if s.Copy != "" {
+			p.Line("  %s-%d, on this machine: %s", s.Topic, s.Partition, printable.Command(read, s.Copy))
+		}
 	}
 	if !slices.Equal(r.Offsets, plan.Follow.Offsets) {
 		offsetChangesPage(p, r.Offsets)

@@ -1,0 +1,199 @@
+package reverse_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/fetch/rules"
+	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// begin writes to orders at east in a new transaction.
+func (s *sites) begin(id string, values ...string) *kgo.Client {
+	s.Helper()
+	producer := s.east.Client(kgo.TransactionalID(id))
+	require.NoError(s, producer.BeginTransaction())
+	s.write(producer, "orders", values...)
+	return producer
+}
+
+// end ends a transaction, and waits until its marker is the last offset below end.
+func (s *sites) end(producer *kgo.Client, how kgo.TransactionEndTry, end int64) {
+	s.Helper()
+	require.NoError(s, producer.EndTransaction(s.ctx, how))
+	admin := kadm.NewClient(s.east.Client())
+	require.Until(s, fmt.Sprint("east ends at ", end), func() bool {
+		ends, _ := admin.ListEndOffsets(s.ctx, "orders")
+		return ends["orders"][0].Offset == end
+	})
+}
+
+// failOverAt fails over with all records once west has those below end. That aborts the open transactions.
+func (s *sites) failOverAt(end model.Offset) {
+	s.Helper()
+	require.Until(s, "the records are copied", func() bool { return s.westTopic("orders").Partitions[0].HighWatermark == end })
+	s.runJob(s.west, mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true}})
+}
+
+// expectLoss checks an account's entries, and the base offsets of the batches in both of a reversal's files.
+func (s *sites) expectLoss(a loss.Account, r *reverse.Result, entries, batches string) {
+	s.Helper()
+	var got []string
+	for _, e := range a {
+		if got = append(got, fmt.Sprint(e.Kind, " ", e.Records.From, "-", e.Records.End)); e.Committed != nil {
+			got[len(got)-1] += fmt.Sprint(" ", *e.Committed)
+		}
+	}
+	if strings.Join(got, ", ") != entries || (len(r.Saved) == 0) != (batches == "") {
+		s.Fatalf("account %q, want %q; saved %+v", got, entries, r.Saved)
+	}
+	for _, saved := range r.Saved {
+		for _, path := range slices.DeleteFunc([]string{saved.Path, saved.Copy}, func(path string) bool { return path == "" }) {
+			file, err := os.ReadFile(path)
+			require.NoError(s, err)
+			var offsets []model.Offset
+			for b := range rules.Batches(file) {
+				offsets = append(offsets, b.BaseOffset())
+			}
+			if fmt.Sprint(offsets) != batches {
+				s.Errorf("%s has the batches %v, want %s", path, offsets, batches)
+			}
+		}
+	}
+}
+
+func TestATransactionThatTheFailoverHasAbortedIsNamedAndSaved(t *testing.T) {
+	f := func(name, localRetention string, localStart model.Offset) {
+		t.Run(name, func(t *testing.T) {
+			s := unequal(t, nil, "remote.storage.url=file://"+t.TempDir(), "log.remote.storage.enable=true", "remote.log.copy.interval.ms=1000")
+			earlier := s.begin("earlier", "e")
+			committed := s.begin("committed", "p")
+			s.write(s.east.Client(), "orders", "d")
+			s.end(earlier, kgo.TryCommit, 7)
+			aborted := s.begin("aborted", "x")
+			s.write(committed, "orders", "q")
+			s.failOverAt(9)
+			s.write(committed, "orders", "r")
+			s.end(committed, kgo.TryCommit, 11)
+			s.end(aborted, kgo.TryAbort, 12)
+			s.alter(s.east, "local.retention.ms", localRetention)
+			await := func(end, localStart model.Offset) {
+				require.Until(t, fmt.Sprint("the store has the offsets below ", end), func() bool {
+					remote := s.east.Image().Topics.ByName("orders").RemoteOf(0)
+					return remote.End == end && remote.LocalStart == localStart
+				})
+			}
+			await(12, localStart)
+			s.write(s.west.Client(), "orders", "w")
+
+			plan, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
+			require.NoError(t, err)
+			s.expectLoss(plan.Account, result, "partition 9-12 1, transaction 4-9 2", "[4 7 8 9 10 11]")
+			s.promote(s.east, false)
+			s.expect(s.east, "orders", "0a 1b 2c 3e 5d 11w")
+			s.alter(s.east, "local.retention.ms", "1")
+			await(12, 12)
+			s.expect(s.east, "orders", "0a 1b 2c 3e 5d 11w")
+		})
+	}
+	f("on the disk", "-2", 0)
+	f("only in the object store", "1", 12)
+}
+
+func TestMarkersAndAbortedRecordsAreNoLoss(t *testing.T) {
+	s := mirrored(t)
+	producer := s.begin("t", "x")
+	s.failOverAt(4)
+	s.write(producer, "orders", "y")
+	s.end(producer, kgo.TryAbort, 6)
+	plan, result, err := s.reverse(s.west, reverse.Options{Save: os.DevNull, SaveByDefault: true})
+	require.NoError(t, err)
+	s.expectLoss(plan.Account, result, "", "[3 4 5]")
+}
+
+func TestALaterReversalOverwritesNoFile(t *testing.T) {
+	s, dir, files := promoted(t, false), t.TempDir(), map[string]string{}
+	for _, stray := range []string{"first", "second", "third"} {
+		s.write(s.east.Client(), "orders", stray)
+		_, result, err := s.reverse(s.west, reverse.Options{Save: dir})
+		require.NoError(t, err)
+		files[result.Saved[0].Path], files[result.Saved[0].Copy] = stray, stray
+		s.promote(s.east, false)
+		s.east, s.west = s.west, s.east
+	}
+	for path, stray := range files {
+		if file, err := os.ReadFile(path); err != nil || !strings.Contains(string(file), stray) || len(files) != 6 {
+			t.Errorf("%s of %d files lacks %s: %v", path, len(files), stray, err)
+		}
+	}
+}
+
+func TestADefaultDirectoryDoesNotStandInForTheLeader(t *testing.T) {
+	s := promoted(t, false)
+	s.write(s.east.Client(), "orders", "stray")
+	require.NoError(t, os.WriteFile(filepath.Join(s.east.Dir, fetch.SavedDir), nil, 0o600))
+	o := reverse.Options{Save: t.TempDir(), SaveByDefault: true}
+	if _, _, err := s.reverse(s.west, o); err == nil || !strings.Contains(err.Error(), "--save") {
+		t.Fatal(err)
+	}
+	s.expect(s.east, "orders", "0a 1b 2c 3stray")
+	o.SaveByDefault = false
+	plan, result, err := s.reverse(s.west, o)
+	require.NoError(t, err)
+	s.expectLoss(plan.Account, result, "partition 3-4 1", "[3]")
+}
+
+func TestALogThatIsCompactedBeyondTheCommonPointIsSavedAndCopiedAnew(t *testing.T) {
+	s := mirrored(t, "log.cleaner.backoff.ms=10")
+	s.addTopic("table", "cleanup.policy=compact", "segment.ms=10", "min.cleanable.dirty.ratio=0.001")
+	set := func(value string) {
+		require.NoError(t, s.east.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "table", Key: []byte("k"), Value: []byte(value)}).FirstErr())
+	}
+	set("v")
+	s.promote(s.west, false)
+	set("stray")
+	s.compactAway(s.east, "table", 0)
+	plan, result, err := s.reverse(s.west, reverse.Options{Accept: loss.Consent{"offset"}})
+	require.NoError(t, err)
+	if file, err := os.ReadFile(result.Saved[0].Path); err != nil || !strings.Contains(string(file), "stray") || len(plan.Follow.Restarts) != 1 {
+		t.Errorf("plan %+v, saved %q: %v", plan.Follow, file, err)
+	}
+	s.promote(s.east, false)
+	s.expect(s.east, "table", "0v")
+}
+
+func TestTheOldSidesRetentionIsNoErasure(t *testing.T) {
+	f := func(name string, erase bool) {
+		t.Run(name, func(t *testing.T) {
+			s := unequal(t, map[string]string{"retention.ms": "1"}, "log.retention.ms=-1")
+			s.promote(s.west, false)
+			s.awaitStart(s.west, 3)
+			s.alter(s.west, "retention.ms", "-1")
+			_, _, err := s.reverse(s.west, reverse.Options{})
+			require.NoError(t, err)
+			s.promote(s.east, false)
+			if erase {
+				s.trimTo(s.west, 2)
+			}
+			plan, _, err := s.reverse(s.east, reverse.Options{})
+			require.NoError(t, err)
+			if (len(plan.Account) > 0) != erase || strings.Contains(fmt.Sprint(plan.Account), "below offset 2, which DeleteRecords") != erase {
+				t.Errorf("account: %+v", plan.Account)
+			}
+		})
+	}
+	f("retention", false)
+	f("DeleteRecords", true)
+}
