@@ -2,6 +2,7 @@ package mirror
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -43,6 +44,10 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 		}
 		status := s.stateOf(j.term, m.Name).status(s.Image(), m, states)
 		status.Warnings = slices.Concat(status.Warnings, site.RightsWarnings(s.Image(), m), s.loginWarnings(m))
+		if regained := follow.RegainedGrants(s.Image(), m); len(regained) > 0 && !m.AnyPromoted() {
+			status.Warnings = append(status.Warnings, mirrorjob.Condition{Kind: regained[0].Kind, Text: fmt.Sprintf(
+				"%s %.200q (1 of %d): %s", regained[0].Kind, regained[0].Name, len(regained), regained[0].Reason)})
+		}
 		if j.Status.Fresh && !m.Spec.Paused {
 			s.refreshLag(ctx, m, &status)
 		}

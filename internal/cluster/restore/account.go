@@ -24,9 +24,6 @@ const (
 	kindFolder = "folder" // a cluster's folder
 	// kindTransaction is for the transactions that touch a partition.
 	kindTransaction = "transaction"
-	kindUser        = "user"
-	kindToken       = "token"
-	kindMember      = "member" // of a principal group
 )
 
 // ordinaryLagMin is the least time by which records may follow the newest point without that point counting as stale.
@@ -145,13 +142,8 @@ func stateOf(name string, settings map[string]string, logs []loss.Partition) los
 // account returns what the point has and the cluster will not keep, apart from skippedAccount.
 func (p *plan) account(withoutUsers bool) loss.Account {
 	account := slices.Concat(p.ofAmendments, p.defaults.account(p.topics))
-	for _, t := range p.image.SoftDeleted.Sorted() {
-		account.Expect(loss.KindTopic, t.Name, "it had been deleted, and is restored only if --at is before its deletion")
-	}
 	if withoutUsers {
-		account.Expect(kindUser, "*", "--without-users leaves out all users and tokens")
-	} else if p.image.Tokens.Len() > 0 {
-		account.Expect(kindToken, "*", "delegation tokens are not restored")
+		account.Expect(loss.KindUser, "*", "--without-users leaves out all users and tokens")
 	}
 	return account
 }

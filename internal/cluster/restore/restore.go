@@ -116,7 +116,7 @@ func (s *Service) addAccount(
 	}
 	var ofPlan, ofFolders loss.Account
 	if p != nil {
-		ofPlan, sources = p.account(r.WithoutUsers), p.sources
+		ofPlan, sources = append(p.account(r.WithoutUsers), p.leftBehind(s.Relay.Image())...), p.sources
 	}
 	ofPlan = slices.Concat(ofPlan, ofRetention)
 	if r.TakeOver {
@@ -140,7 +140,7 @@ func (s *Service) addAccount(
 		}
 	}
 	if r.WithoutUsers {
-		ofFolders = slices.DeleteFunc(slices.Clone(ofFolders), func(e loss.Entry) bool { return e.Kind == kindUser })
+		ofFolders = slices.DeleteFunc(slices.Clone(ofFolders), func(e loss.Entry) bool { return e.Kind == loss.KindUser })
 	}
 	omitted := skippedAccount(result.Lost, result.WithoutTopics)
 	if p != nil && r.TakeOver {

@@ -1,55 +1,52 @@
 package restore
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/security/acl"
-	"github.com/chronik/chronik/internal/security/credential"
 )
 
-// rights returns how a restore changes who may do what, compared with the folder's last point. Going back is its purpose, so
-// all of that is expected.
+// rights returns how the restored point differs from the folder's last point in the rows of the inventory that it carries. Going
+// back is a restore's purpose, so all of that is expected.
 func (q *sequel) rights() (account loss.Account) {
 	if q.later == nil {
 		return nil
 	}
-	was, errLater := q.later.WithSecrets(q.secret)
-	is, errRestored := q.restored.WithSecrets(q.secret)
+	later, errLater := q.later.WithSecrets(q.secret)
+	restored, errRestored := q.restored.WithSecrets(q.secret)
 	if errLater != nil || errRestored != nil {
-		was, is = q.later.Image, q.restored.Image
-		account.Expect(kindUser, "*", "the users cannot be decrypted, so it is unknown which were deleted or changed after the restore point")
+		later, restored = q.later.Image, q.restored.Image
+		account.Expect(loss.KindUser, "*", "the users cannot be decrypted, so it is unknown which were deleted or changed after the restore point")
 	}
-	for _, user := range is.Users.Names() {
-		if hasUser(was, user) && slices.ContainsFunc(meta.Mechanisms(), func(m credential.Mechanism) bool {
-			a, _ := was.Users.Credential(user, m)
-			b, _ := is.Users.Credential(user, m)
-			return !bytes.Equal(a.StoredKey, b.StoredKey)
-		}) {
-			account.Expect(kindUser, user, "its password was changed after the restore point, which has the earlier one")
+	was, is := later.Holdings(), restored.Holdings()
+	side := loss.Side{Intent: loss.Intent{loss.Anything: ""}}
+	for _, row := range loss.Inventory() {
+		for _, name := range slices.Sorted(maps.Keys(was.Items[row.Kind])) {
+			side.Before.Rights = append(side.Before.Rights, loss.Right{Kind: row.Kind, Name: name})
+			if row.Kind == loss.KindUser && is.Has(row.Kind, name) && was.Items[loss.KindPassword][name] != is.Items[loss.KindPassword][name] {
+				account.Expect(row.Kind, name, "its password was changed after the restore point, which has the earlier one")
+			} else if earlier, exists := is.Items[row.Kind][name]; exists && earlier != was.Items[row.Kind][name] {
+				account.Expect(row.Kind, name, "it was changed after the restore point, which has %.100q", earlier)
+			}
 		}
-	}
-	return append(account, loss.Of(time.Time{}, loss.Side{Before: rightsIn(was), After: rightsIn(is), Intent: loss.Intent{loss.Anything: ""}})...)
-}
-
-func rightsIn(image *meta.Image) (state loss.State) {
-	add := func(kind, name string) { state.Rights = append(state.Rights, loss.Right{Kind: kind, Name: name}) }
-	for binding := range image.ACLs.All() {
-		add(loss.KindACL, binding.String())
-	}
-	for _, user := range image.Users.Names() {
-		add(kindUser, user)
-	}
-	for resource, members := range image.Configs.All() {
-		if resource.Type == meta.PrincipalGroupResource {
-			for _, member := range slices.Sorted(maps.Keys(members)) {
-				add(kindMember, member+" in "+acl.GroupPrefix+resource.Name)
+		for _, name := range slices.Sorted(maps.Keys(is.Items[row.Kind])) {
+			if row.Fates[loss.RestorePoint].Carried || was.Has(row.Kind, name) {
+				side.After.Rights = append(side.After.Rights, loss.Right{Kind: row.Kind, Name: name})
 			}
 		}
 	}
-	return state
+	return append(account, loss.Of(time.Time{}, side)...)
+}
+
+// leftBehind returns what the point has of the inventory, and the cluster will not.
+func (p *plan) leftBehind(cluster *meta.Image) loss.Account {
+	after, err := controller.AfterRestoring(cluster, slices.Concat(p.settingsAndAccess()...))
+	if err != nil { // the restore will fail with it
+		after = cluster
+	}
+	return loss.LeftBehind("", p.image.Holdings(), after.Holdings())
 }

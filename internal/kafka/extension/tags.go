@@ -29,6 +29,7 @@ const (
 	SchemaRegistryTag    = 10_037
 	TrimmedTopicTag      = 10_038
 	ErasuresTag          = 10_041
+	PasswordsTag         = 10_043
 )
 
 // UndeleteSetting makes CreateTopics undelete the topic whose id is the setting's value (ADR 28). It is the one extension
@@ -130,5 +131,10 @@ func Table() []Field {
 		Response: "A JSON object with, by topic, each partition's highest offset that was given to DeleteRecords.",
 		Notes: "Only topics that were mirrored record it, and only those that the client may describe are listed. " +
 			"So a reversed mirror tells an erasure from the source's retention.",
+	}, {
+		Tag: PasswordsTag, In: "DescribeUserScramCredentials", Purpose: "Versions of passwords", Source: "client/admin/holdings",
+		Request:  "Empty.",
+		Response: "A JSON object with a short digest of each user's salts, which every login shows.",
+		Notes:    "So a mirror notices a password that has changed on one side only.",
 	}}
 }

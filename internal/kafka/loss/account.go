@@ -122,6 +122,13 @@ func (a Account) Exceptions() Account {
 	return slices.DeleteFunc(slices.Clone(a), func(e Entry) bool { return e.Expected })
 }
 
+// Without returns the entries whose kind and name another account lacks.
+func (a Account) Without(other Account) Account {
+	return slices.DeleteFunc(slices.Clone(a), func(e Entry) bool {
+		return slices.ContainsFunc(other, func(o Entry) bool { return o.Kind == e.Kind && o.Name == e.Name })
+	})
+}
+
 // NeedsQuestion reports whether the operator has to be asked: the account has an Expected loss that is more than a Notice.
 func (a Account) NeedsQuestion() bool {
 	return slices.ContainsFunc(a, func(e Entry) bool { return e.Expected && !e.Notice })

@@ -16,6 +16,10 @@ type Holdings struct {
 	Unknown map[string]string `json:"unknown,omitempty"`
 }
 
+// KindPassword is a kind in Holdings, and no row. It has a text for each user that changes with the password, and reveals nothing of
+// it. Apache Kafka does not tell it, and the same password has another text in each cluster.
+const KindPassword = "password"
+
 // Add adds an item.
 func (h *Holdings) Add(kind, name, value string) {
 	if h.Items == nil {
@@ -86,12 +90,11 @@ func LeftBehind(side string, from, to Holdings) (account Account) {
 			account = append(account, Entry{Side: side, Kind: row.Kind, Name: name, Reason: reason, Expected: true, Notice: true})
 		}
 		had, has := from.Items[row.Kind], to.Items[row.Kind]
-		why, unknown := from.Unknown[row.Kind]
-		if !unknown && len(had) > 0 {
-			why, unknown = to.Unknown[row.Kind]
-		}
-		if unknown {
-			add(All, fmt.Sprintf("it is unknown what is not carried over (%.200s)", why))
+		const unknown = "it is unknown what is not carried over (%.200s)"
+		if why, doubted := from.Unknown[row.Kind]; doubted {
+			add(All, fmt.Sprintf(unknown, why))
+		} else if why, doubted := to.Unknown[row.Kind]; doubted && len(had) > 0 {
+			add(All, fmt.Sprintf(unknown, why))
 			continue
 		}
 		differing := slices.DeleteFunc(slices.Sorted(maps.Keys(had)), func(name string) bool { return to.Has(row.Kind, name) && has[name] == had[name] })

@@ -117,6 +117,11 @@ func (c ContinueRestore) Decide(image *meta.Image, env Env) ([]meta.Record, any,
 	return records, RestoreAdvanced{Attempt: c.Attempt}, nil
 }
 
+// AfterRestoring returns an image as ContinueRestore would leave it, for the account of a restore.
+func AfterRestoring(image *meta.Image, given []meta.Record) (*meta.Image, error) {
+	return image.After(missingRecords(image, Env{NewID: func() model.UUID { return model.UUID{1} }}, given), image.Index+1)
+}
+
 // missingRecords returns the given records without the settings, ACLs, quotas and users that the image already has, and
 // without record types that are never restored.
 func missingRecords(image *meta.Image, env Env, given []meta.Record) []meta.Record {

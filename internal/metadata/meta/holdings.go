@@ -1,6 +1,7 @@
 package meta
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"strings"
 
@@ -10,11 +11,9 @@ import (
 )
 
 // Holdings returns the image's items of the inventory, with the names and values that package holdings reads as a client.
-func (i *Image) Holdings() (h loss.Holdings) {
-	kinds := map[ResourceType]string{
-		GroupResource: loss.KindGroupSetting, PrincipalGroupResource: loss.KindMember, TopicPolicyResource: loss.KindPolicy,
-		SubscriptionResource: loss.KindSubscription,
-	}
+func (i *Image) Holdings() loss.Holdings {
+	h := i.Grants()
+	kinds := map[ResourceType]string{GroupResource: loss.KindGroupSetting, TopicPolicyResource: loss.KindPolicy, SubscriptionResource: loss.KindSubscription}
 	for r, values := range i.Configs.All() {
 		if kind := kinds[r.Type]; kind != "" {
 			h.AddSettings(kind, r.Name, values)
@@ -32,15 +31,6 @@ func (i *Image) Holdings() (h loss.Holdings) {
 	for b := range i.ACLs.All() {
 		h.Add(loss.KindACL, b.String(), "")
 	}
-	for _, user := range i.Users.Names() {
-		var mechanisms []string
-		for _, m := range Mechanisms() {
-			if _, ok := i.Users.Credential(user, m); ok {
-				mechanisms = append(mechanisms, m.String())
-			}
-		}
-		h.Add(loss.KindUser, user, strings.Join(mechanisms, " "))
-	}
 	for t := range i.Tokens.All() {
 		h.Add(loss.KindToken, t.ID+" of "+t.Owner.String(), "")
 	}
@@ -56,6 +46,28 @@ func (i *Image) Holdings() (h loss.Holdings) {
 	}
 	for _, m := range i.Mirrors.All() {
 		h.Add(loss.KindMirror, m.Name, "")
+	}
+	return h
+}
+
+// Grants returns the part of Holdings that says who somebody is: users, their passwords, and members of groups of users.
+func (i *Image) Grants() (h loss.Holdings) {
+	for r, members := range i.Configs.All() {
+		if r.Type == PrincipalGroupResource {
+			h.AddSettings(loss.KindMember, r.Name, members)
+		}
+	}
+	for _, user := range i.Users.Names() {
+		var mechanisms []string
+		salts := sha256.New() // a salt is public, and new with each password
+		for _, m := range Mechanisms() {
+			if c, ok := i.Users.Credential(user, m); ok {
+				mechanisms = append(mechanisms, m.String())
+				salts.Write(c.Salt)
+			}
+		}
+		h.Add(loss.KindUser, user, strings.Join(mechanisms, " "))
+		h.Add(loss.KindPassword, user, fmt.Sprintf("%.4x", salts.Sum(nil)))
 	}
 	return h
 }

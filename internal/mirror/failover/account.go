@@ -220,6 +220,12 @@ func (j *job) askSource(ctx context.Context) {
 		e := j.unfollowed.Expect("changes", "all", "%s that have changed there since the mirror last looked are unknown", unknown)
 		e.Uncounted().Side = loss.Source
 	}
+	if j.source != nil {
+		j.unfollowed = append(j.unfollowed, follow.Inventory(ctx, j.Mirror).Without(j.unfollowed)...)
+	} else {
+		j.unfollowed = slices.Concat(j.unfollowed, follow.RegainedGrants(j.Image(), j.Meta()),
+			loss.LeftBehind(loss.Source, loss.Mirror.Unknown("it does not answer"), loss.Holdings{}))
+	}
 }
 
 // askRetention sets j.settings. The limits of compaction are left out, since they apply to the copies already.

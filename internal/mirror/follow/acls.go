@@ -150,7 +150,8 @@ func PlanReversedRights(ctx context.Context, m *site.Mirror, topics []string, fo
 			reversal.Topics[b.Name] = true
 		}
 	}
-	r := new(mirrorjob.ReverseResult)
+	grants := grantsOf(mirror).Reversed()
+	r := &mirrorjob.ReverseResult{Account: reversedInventory(ctx, m, grants, follows), Shared: mirrorjob.SharedRights{Grants: grants}}
 	if reversal.Whole && !mirror.Spec.NoQuotas {
 		r.Shared.Quotas = slices.Sorted(maps.Keys(maps.Collect(note.CopiedQuota.All(mirror))))
 	}
@@ -166,11 +167,10 @@ func PlanReversedRights(ctx context.Context, m *site.Mirror, topics []string, fo
 	switch {
 	case errors.Is(err, kerr.SecurityDisabled):
 	case err != nil:
-		r.Account = loss.Account{{Kind: loss.KindACL, Name: "all",
-			Reason: fmt.Sprintf("it is unknown whether revoked ones come back, since the old side's cannot be read: %v", err)}}
+		r.Account.Add(loss.KindACL, loss.All, "it is unknown whether revoked ones come back, since the old side's cannot be read: %v", err)
 	default:
-		var shared []acl.Binding
-		shared, r.Account = scope.PlanReversal(atSource, reversal)
+		shared, account := scope.PlanReversal(atSource, reversal)
+		r.Account = slices.Concat(account, r.Account.Without(account))
 		for _, b := range shared {
 			r.Shared.ACLs = append(r.Shared.ACLs, aclNoteKey(b))
 		}
@@ -183,6 +183,9 @@ func ShareRights(ctx context.Context, m *site.Mirror, shared mirrorjob.SharedRig
 	var notes []note.Change
 	for _, key := range shared.ACLs {
 		notes = append(notes, note.SharedACL.Set(key, true))
+	}
+	for key, g := range shared.Grants {
+		notes = append(notes, note.Grant.Set(key, g))
 	}
 	for _, key := range shared.Quotas {
 		notes = append(notes, note.CopiedQuota.Set(key, true))

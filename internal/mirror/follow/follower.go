@@ -48,7 +48,7 @@ type leftOut = []loss.Entry
 // Follower keeps this cluster's metadata and group offsets in sync with one mirror's source. Its methods may be called
 // concurrently.
 type Follower struct {
-	topics, groups, settings, acls, quotas *step
+	topics, groups, settings, grants, acls, quotas *step
 	// loop is the Mirror of Run, or nil.
 	loop atomic.Pointer[site.Mirror]
 	// described is the last listing of the source's topics that was judged, and link is from before the loop's last one. The
@@ -72,10 +72,14 @@ type Follower struct {
 // New returns a Follower. Run starts it.
 func New() *Follower {
 	named := func(name string) *step { return &step{name: name, lock: semaphore.NewWeighted(1)} }
-	return &Follower{topics: named("topics"), groups: named("groups"), settings: named("settings"), acls: named("ACLs"), quotas: named("quotas")}
+	return &Follower{
+		topics: named("topics"), groups: named("groups"), settings: named("settings"), grants: named("users"), acls: named("ACLs"), quotas: named("quotas"),
+	}
 }
 
-func (f *Follower) steps() []*step { return []*step{f.topics, f.groups, f.settings, f.acls, f.quotas} }
+func (f *Follower) steps() []*step {
+	return []*step{f.topics, f.groups, f.settings, f.grants, f.acls, f.quotas}
+}
 
 // Findings are the latest results of all steps, for the mirror's status.
 type Findings struct {
@@ -190,7 +194,7 @@ func (f *Follower) pollConfiguration(ctx context.Context, m *site.Mirror, settin
 }
 
 func (f *Follower) copyRights(ctx context.Context, m *site.Mirror) error {
-	return cmp.Or(f.runStep(ctx, m, f.acls, copyACLs), f.runStep(ctx, m, f.quotas, copyQuotas))
+	return cmp.Or(f.runStep(ctx, m, f.grants, noteGrants), f.runStep(ctx, m, f.acls, copyACLs), f.runStep(ctx, m, f.quotas, copyQuotas))
 }
 
 // runStep runs a step under its lock, and stores the result for Findings.

@@ -29,6 +29,7 @@ func ScopeOf(m *site.Mirror) *rights.Scope {
 		WasCopied: func(b acl.Binding) bool { return note.SharedACL.Of(mirror, aclNoteKey(b)) },
 		IsCommon:  func(b acl.Binding) bool { return note.CommonACL.Of(mirror, aclNoteKey(b)) },
 		Topics:    make(map[string]rights.Standing), Groups: make(map[string]rights.Standing), Listed: make(rights.Lists),
+		Grants: grantsOf(mirror),
 	}
 	for r, members := range image.Configs.All() {
 		if r.Type == meta.PrincipalGroupResource {

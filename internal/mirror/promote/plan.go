@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/account"
+	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
@@ -62,6 +63,9 @@ func (p *promotion) plan(ctx context.Context) error {
 		s.lower()
 		p.settings, _ = p.KeptSettings(ctx, site.Names(atSource(topics)))
 		p.result.Warnings = p.splitTransactions(ctx, topics)
+		if len(topics) > 0 {
+			p.inventory = follow.Inventory(ctx, p.Mirror)
+		}
 		if text := site.MissingRights(p.Meta()); text != "" {
 			p.result.Warnings = append(p.result.Warnings, mirrorjob.Condition{Kind: "acl", Text: text})
 		}
@@ -213,7 +217,7 @@ func (p *promotion) review(ctx context.Context, facts *account.Facts, s *snapsho
 		p.listTopics(facts)
 	}
 	compared, kept := account.Of(ctx, p.Mirror, facts)
-	err = p.requireConsent(p.reversed, revoked, compared, p.schemasLeftOut)
+	err = p.requireConsent(p.reversed, revoked, compared, p.schemasLeftOut, p.inventory)
 	r.LeftOutGroups, r.KeptGroups = map[string]string{}, nil
 	for _, e := range r.Exceptions {
 		if e.Kind == loss.KindGroup && e.Name != "all" {

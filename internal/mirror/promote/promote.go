@@ -58,6 +58,8 @@ type promotion struct {
 	hidesGroups bool
 	// settings has the source's settings of the topics, as of the plan.
 	settings map[string]site.Settings
+	// inventory is the result of follow.Inventory, as of the plan.
+	inventory loss.Account
 	// reversed has the exceptions for the topics that a reversal has taken.
 	reversed loss.Account
 	result   mirrorjob.PromoteResult

@@ -318,7 +318,10 @@ func (s *Scope) matchLists(p *Plan) {
 	kept, limited := WithoutLimited(kept, incomplete)
 	p.Wanted, p.Skipped = kept, append(p.Skipped, limited...)
 	for _, group := range slices.Sorted(maps.Keys(needed)) {
-		if missing := lacking[group]; len(missing) > 0 {
+		missing := slices.DeleteFunc(lacking[group], func(member string) bool { // those were removed here on purpose
+			return s.Grants[GrantKey(loss.KindMember, member+" in "+acl.GroupPrefix+group)] != Grant{}
+		})
+		if len(missing) > 0 {
 			p.Unlisted = append(p.Unlisted, loss.Entry{Kind: "acl", Name: acl.GroupPrefix + group, Reason: fmt.Sprintf(
 				"its list is not copied, and lacks %d of the source's members here, such as %s; chronik user group add adds them",
 				len(missing), missing[0])})
@@ -381,6 +384,7 @@ type Scope struct {
 	IsCopy, WasCopied, IsCommon func(acl.Binding) bool
 	// Listed and ListedAtSource have the principal groups of the two clusters.
 	Listed, ListedAtSource Lists
+	Grants                 Grants
 }
 
 // wholeCluster reports whether the mirror has no list of topics. Then the source's applications all belong to it.

@@ -39,6 +39,18 @@ func (s *Scope) spelledOut(all acl.Set) []acl.Binding {
 // IsShared reports whether both clusters have had an ACL.
 func (s *Scope) IsShared(b acl.Binding) bool { return s.IsCopy(b) || s.WasCopied(b) || s.IsCommon(b) }
 
+// Lacking returns, as items of loss.Holdings, the ACLs of one cluster that bear on the mirror's applications, and that the other
+// has never had.
+func (s *Scope) Lacking(one, other acl.Set) map[string]string {
+	items := map[string]string{}
+	for b := range one.All() {
+		if s.isRelevant(b) && s.standingOf(b) != Own && !covers(other, b) && !s.IsShared(b) {
+			items[b.String()] = ""
+		}
+	}
+	return items
+}
+
 // OnFutureTopics returns the ACLs that name a topic which the mirror would copy if it existed. They may be common too.
 func (s *Scope) OnFutureTopics(all acl.Set) []acl.Binding {
 	return slices.DeleteFunc(slices.Collect(all.All()), func(b acl.Binding) bool {

@@ -2,11 +2,13 @@ package api
 
 import (
 	"context"
+	"encoding/json"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/extension"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/change"
@@ -50,6 +52,10 @@ func (h *Handler) describeUserSCRAMCredentials(
 		}
 		out.User, out.ErrorMessage = name, &text
 		resp.Results = append(resp.Results, out)
+	}
+	if _, asked := wire.Tagged(&r.UnknownTags, extension.PasswordsTag); asked {
+		text, _ := json.Marshal(c.image.Grants().Items[loss.KindPassword]) // strings always encode
+		resp.UnknownTags.Set(extension.PasswordsTag, text)
 	}
 	if _, asked := wire.Tagged(&r.UnknownTags, extension.SCRAMKeysTag); asked {
 		if err := c.exportKeys(resp); err != nil {

@@ -2,6 +2,7 @@ package holdings
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"slices"
@@ -18,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/kafka/wire"
 )
 
 // Read returns a cluster's items in the given rows of loss.Inventory, or in all that are Listed. A row that the cluster cannot have is
@@ -74,9 +76,17 @@ func (r *reader) acls(ctx context.Context) error {
 }
 
 func (r *reader) users(ctx context.Context) error {
-	response, err := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest().RequestWith(ctx, r.Cluster)
+	request := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
+	request.UnknownTags.Set(extension.PasswordsTag, nil)
+	response, err := request.RequestWith(ctx, r.Cluster)
 	if err != nil {
 		return err
+	}
+	var passwords map[string]string
+	text, _ := wire.Tagged(&response.UnknownTags, extension.PasswordsTag)
+	_ = json.Unmarshal(text, &passwords) // Kafka tells none
+	for user, version := range passwords {
+		r.Add(loss.KindPassword, user, version)
 	}
 	for _, u := range response.Results {
 		var mechanisms []string
@@ -140,6 +150,11 @@ func (r *reader) brokerSettings(ctx context.Context) error {
 			case configs.Node:
 				r.Add(loss.KindClusterSetting, fmt.Sprint(given.Name, " on node ", s.Nodes[0]), value.MaybeValue())
 			}
+		}
+	}
+	if cluster, failure := (&kmsg.DescribeClusterRequest{IncludeFencedBrokers: true, EndpointType: 1}).RequestWith(ctx, r.Cluster); failure == nil {
+		if i := slices.IndexFunc(cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced }); i >= 0 {
+			return fmt.Errorf("node %d does not answer", cluster.Brokers[i].NodeID)
 		}
 	}
 	return err

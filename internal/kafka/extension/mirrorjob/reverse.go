@@ -159,8 +159,18 @@ type Save struct {
 
 // SharedRights has the keys of the old side's ACLs and quotas that the promoted cluster has had too. The client only passes them on.
 type SharedRights struct {
-	ACLs   []string `json:"acls,omitempty"`
-	Quotas []string `json:"quotas,omitempty"`
+	ACLs   []string         `json:"acls,omitempty"`
+	Quotas []string         `json:"quotas,omitempty"`
+	Grants map[string]Grant `json:"grants,omitempty"`
+}
+
+// Grant is the note on a user or a member that both clusters have had. Its fields are versions, which change with a password.
+type Grant struct {
+	// From and To are those of the side in use and of the other side, when the two were last in step.
+	From string `json:"f"`
+	To   string `json:"t"`
+	// Latest is that of the side in use when it last answered, or "" if it lacked the grant.
+	Latest string `json:"l"`
 }
 
 // GroupPartition identifies a group's offset in a partition.

@@ -14,10 +14,11 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/access"
-	"github.com/chronik/chronik/internal/client/admin/configs"
+	"github.com/chronik/chronik/internal/client/admin/holdings"
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
@@ -31,20 +32,40 @@ type survey struct {
 	run      func(context.Context) error
 }
 
-// surveys covers all that a cluster holds beside the objects of manifest.Kinds. A test fails if a cluster gains something else.
+// surveys covers the rows of loss.Inventory that a file does not carry, and what it lacks of the others.
 func (e *exporter) surveys() []survey {
 	topics, users := e.Has(manifest.Topic), e.Has(manifest.User)
-	return []survey{
+	bears := map[string]bool{
+		loss.KindToken: users, loss.KindDeletedTopic: topics, loss.KindClusterSetting: topics || users || e.Has(manifest.ConsumerGroup),
+		loss.KindMirror: topics || e.Has(manifest.Subject) && !e.ExternalRegistry,
+	}
+	all := []survey{
 		{"topics that this user may not describe", topics, e.findHiddenTopics},
-		{"deleted topics", topics, e.findDeletedTopics},
 		{"the placement of replicas", topics, e.findPlacements},
 		{"topics that are older than their policies", topics && len(e.objects.Of(manifest.Policy)) > 0, e.findViolations},
 		{"dead-letter topics", e.Has(manifest.ConsumerGroup), e.findDeadLetterTopics},
 		{"passwords", users, e.findPasswords},
-		{"dynamic settings of brokers, and delegation tokens", topics || users || e.Has(manifest.ConsumerGroup), e.findBrokerSettings},
-		{"subscriptions to client metrics", len(e.Kinds) == 0, e.findSubscriptions},
-		{"mirrors", topics || e.Has(manifest.Subject) && !e.ExternalRegistry, e.findMirrors},
+		{"mirrored topics", topics, e.findMirroredTopics},
 	}
+	for _, row := range loss.Inventory() {
+		if row.Listed && !row.Fates[loss.Export].Carried {
+			all = append(all, survey{row.What, len(e.Kinds) == 0 || bears[row.Kind], func(ctx context.Context) error { return e.findItems(ctx, row) }})
+		}
+	}
+	return all
+}
+
+// findItems names a row's items.
+func (e *exporter) findItems(ctx context.Context, row loss.Row) error {
+	held := holdings.Read(ctx, e.Cluster, row.Kind)
+	held.Drop(loss.KindDeletedTopic, func(name string) bool { return !strings.HasPrefix(name, e.Prefix) })
+	if items := held.Items[row.Kind]; len(items) > 0 {
+		e.omit(row.What, "For each: "+row.Remedy+".", slices.Sorted(maps.Keys(items))...)
+	}
+	if why, unknown := held.Unknown[row.Kind]; unknown {
+		return errors.New(why)
+	}
+	return nil
 }
 
 // omitInternal leaves out a topic that each cluster creates for itself, and names the settings that it does not get by default.
@@ -79,19 +100,6 @@ func (e *exporter) findHiddenTopics(ctx context.Context) error {
 	})
 	if len(names) > 0 {
 		e.omit(fmt.Sprintf("topics that this user may not describe, %d in all", len(names)), asAdministrator)
-	}
-	return err
-}
-
-func (e *exporter) findDeletedTopics(ctx context.Context) error {
-	deleted, err := client.SoftDeletedTopics(ctx, e.node)
-	if errors.Is(err, client.ErrNoSoftDeletion) {
-		return nil
-	}
-	for _, t := range deleted {
-		if strings.HasPrefix(t.Name, e.Prefix) {
-			e.omit("deleted topics that are still kept", `To export one, "chronik topic undelete" it.`, t.Name)
-		}
 	}
 	return err
 }
@@ -192,76 +200,13 @@ func (e *exporter) findPasswords(context.Context) error {
 	return nil
 }
 
-// findBrokerSettings names the dynamic settings, which topics and groups inherit. It also looks for tokens if those are enabled.
-func (e *exporter) findBrokerSettings(ctx context.Context) error {
-	node, err := e.anyNode(ctx)
-	if err != nil {
-		return err
-	}
-	resource := kmsg.DescribeConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeBroker}
-	all, silent, err := configs.AskAll(ctx, e.Cluster, node, resource)
-	silent = slices.DeleteFunc(silent, func(node int32) bool { // AskAll does not wait for a node that is only slow
-		resource.ResourceName = fmt.Sprint(node)
-		late, err := configs.Ask(ctx, e.Cluster, node, resource)
-		all = append(all, late...)
-		return err == nil
-	})
-	names, hasTokens := map[string]bool{}, false
-	for _, s := range all {
-		hasTokens = hasTokens || s.Name == "delegation.token.secret.key" && s.Origin != configs.Default
-		for _, given := range s.Given {
-			if given.Origin == configs.Cluster {
-				names[given.Name] = true
-			} else if given.Origin == configs.Node {
-				names[fmt.Sprintf("%s on the nodes %v", given.Name, s.Nodes)] = true
-			}
-		}
-	}
-	if len(names) > 0 {
-		e.omit("dynamic settings of brokers", `"chronik cluster config list" shows them. Set them with "chronik cluster config set" before apply.`,
-			slices.Sorted(maps.Keys(names))...)
-	}
-	if len(silent) > 0 {
-		err = fmt.Errorf("the nodes %v do not answer", silent)
-	}
-	if hasTokens && e.Has(manifest.User) {
-		err = errors.Join(err, e.findTokens(ctx))
-	}
-	return err
-}
-
-func (e *exporter) findTokens(ctx context.Context) error {
-	response, err := kmsg.NewPtrDescribeDelegationTokenRequest().RequestWith(ctx, e.node)
-	if err != nil {
-		return err
-	}
-	for _, t := range response.TokenDetails {
-		e.omit("delegation tokens", "No command copies them: their owners create new ones.",
-			fmt.Sprintf("%s of %q", t.TokenID, t.PrincipalType+":"+t.PrincipalName))
-	}
-	return kerr.ErrorForCode(response.ErrorCode)
-}
-
-func (e *exporter) findSubscriptions(ctx context.Context) error {
-	names, err := client.ConfigResources{Node: e.node, Type: kmsg.ConfigResourceTypeClientMetrics}.Names(ctx)
-	if errors.Is(err, client.ErrResourceType) {
-		return nil
-	}
-	for _, name := range names {
-		e.omit("subscriptions to client metrics", `"chronik client metrics list" shows them, and "chronik client metrics set" creates them.`,
-			strconv.Quote(name))
-	}
-	return err
-}
-
-func (e *exporter) findMirrors(ctx context.Context) error {
+func (e *exporter) findMirroredTopics(ctx context.Context) error {
 	const remedy = `"chronik mirror status" shows a mirror, and "chronik mirror create" creates it with its topics.`
 	all, err := mirrors.Client{Cluster: e.Cluster}.List(ctx, mirrorjob.Status{Brief: true})
 	if errors.Is(err, mirrors.ErrUnsupported) {
 		return nil
 	}
 	for _, m := range all {
-		e.omit("mirrors", remedy, m.Name)
 		for _, t := range m.Topics {
 			if t.Phase != model.MirrorPromoted.String() && e.objects[manifest.Key{Kind: manifest.Topic, Name: t.Name}] != nil {
 				e.omit("that topics are mirrored, so that apply creates them empty and writable", remedy, t.Name)

@@ -1,0 +1,119 @@
+package follow
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"strings"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+
+	"github.com/chronik/chronik/internal/client/admin/holdings"
+	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/mirror/note"
+	"github.com/chronik/chronik/internal/mirror/rights"
+	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/security/acl"
+)
+
+// inventoryTimeout is how long a command waits for the source's holdings. What has not come by then is unknown.
+const inventoryTimeout = 5 * time.Second
+
+func grantsOf(mirror *meta.Mirror) rights.Grants { return maps.Collect(note.Grant.All(mirror)) }
+
+// noteGrants updates the notes on the users and members that both clusters have had.
+func noteGrants(ctx context.Context, m *site.Mirror) (leftOut, error) {
+	const noteBytes = 80
+	mirror, here := m.Meta(), m.Image().Grants()
+	noted, room := grantsOf(mirror), site.SpareNoteBytes(mirror)/noteBytes
+	if len(here.Items) == 0 && len(noted) == 0 {
+		return nil, nil
+	}
+	next, _ := noted.Review(holdings.Read(ctx, m.Client, loss.KindUser, loss.KindMember), here)
+	var notes []note.Change
+	for key, g := range next {
+		if _, old := noted[key]; !old {
+			if room--; room < 0 {
+				continue
+			}
+		}
+		notes = append(notes, note.Grant.Set(key, g))
+	}
+	for key := range noted {
+		if _, kept := next[key]; !kept {
+			notes = append(notes, note.Grant.Remove(key))
+		}
+	}
+	return nil, noteAll(ctx, m, notes)
+}
+
+// RegainedGrants returns the account of the users and members that applications would get back by moving here, as of the
+// mirror's last look. It needs neither the source nor a running mirror.
+func RegainedGrants(image *meta.Image, mirror *meta.Mirror) (regained loss.Account) {
+	if note.Grant.Any(mirror) {
+		_, regained = grantsOf(mirror).Review(loss.Mirror.Unknown(""), image.Grants())
+	}
+	return regained
+}
+
+// Inventory returns the account of the Listed rows of loss.Inventory for applications that move here from the source.
+func Inventory(ctx context.Context, m *site.Mirror) loss.Account {
+	source, atSource := sourceHoldings(ctx, m)
+	scope := ScopeOf(m)
+	source.Items[loss.KindACL] = scope.Lacking(atSource, scope.Here)
+	return compare(m, loss.Source, grantsOf(m.Meta()), source, m.Image().Holdings())
+}
+
+// sourceHoldings reads the source's holdings. Its ACLs are returned apart, without those of write fences.
+func sourceHoldings(ctx context.Context, m *site.Mirror) (loss.Holdings, acl.Set) {
+	ctx, cancel := context.WithTimeout(ctx, inventoryTimeout)
+	defer cancel()
+	source := holdings.Read(ctx, m.Client)
+	source.Add(loss.KindMirror, m.Name, "") // so that Items exists
+	atSource, _, err := m.SourceACLs(ctx)
+	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
+		source.Doubt(loss.KindACL, err.Error())
+	}
+	return source, atSource
+}
+
+// compare returns what the mirror's applications regain and leave behind if they move. It changes from.
+func compare(m *site.Mirror, side string, grants rights.Grants, from, to loss.Holdings) loss.Account {
+	_, regained := grants.Review(from, to)
+	for _, kind := range []string{loss.KindUser, loss.KindMember} { // what was removed on purpose is not missed
+		from.Drop(kind, func(name string) bool {
+			return !to.Has(kind, name) && grants[rights.GrantKey(kind, name)] != rights.Grant{}
+		})
+	}
+	from.Drop(loss.KindMirror, func(name string) bool { return name == m.Name })
+	from.Drop(loss.KindGroupSetting, func(name string) bool {
+		_, group, _ := strings.Cut(name, " of ")
+		return !m.Filter.Group(group)
+	})
+	from.Drop(loss.KindDeletedTopic, func(name string) bool { // the topics' own account has those that were copied
+		return !m.Filter.Topic(site.Topic{Name: name}) || m.Image().Topics.ByName(name) != nil || m.Meta().WasPromoted(name)
+	})
+	return append(regained, loss.LeftBehind(side, from, to)...)
+}
+
+// reversedInventory is Inventory for a reversal. If the old side follows, the applications stay here, and a promotion there compares
+// again. Until then only the rights count that the old side still gives.
+func reversedInventory(ctx context.Context, m *site.Mirror, grants rights.Grants, follows bool) loss.Account {
+	if follows {
+		if len(grants) == 0 {
+			return nil
+		}
+		_, regained := grants.Review(m.Image().Grants(), holdings.Read(ctx, m.Client, loss.KindUser, loss.KindMember))
+		for i := range regained {
+			regained[i].Side, regained[i].Expected, regained[i].Notice = loss.OldSide, true, true
+		}
+		return regained
+	}
+	source, atSource := sourceHoldings(ctx, m)
+	scope, here := ScopeOf(m), m.Image().Holdings()
+	here.Items[loss.KindACL] = scope.Lacking(scope.Here, atSource)
+	delete(here.Items, loss.KindGroupSetting) // the way back carries them with the groups, or names them there
+	return compare(m, loss.Here, grants, here, source)
+}
