@@ -34,12 +34,13 @@ func noteGrants(ctx context.Context, m *site.Mirror) (leftOut, error) {
 	next, _ := noted.Review(holdings.Read(ctx, m.Client, loss.KindUser, loss.KindMember), here)
 	var notes []note.Change
 	for key, g := range next {
-		if _, old := noted[key]; !old {
-			if room--; room < 0 {
-				continue
-			}
+		_, old := noted[key]
+		if !old {
+			room--
 		}
-		notes = append(notes, note.Grant.Set(key, g))
+		if old || room >= 0 {
+			notes = append(notes, note.Grant.Set(key, g))
+		}
 	}
 	for key := range noted {
 		if _, kept := next[key]; !kept {

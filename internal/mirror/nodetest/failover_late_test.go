@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/mirror/note"
@@ -113,6 +114,9 @@ func TestAPlainPartitionThatIsBehindKeepsAllAndRejoins(t *testing.T) {
 		l.target.awaitCheckpoint(l.targetNode, "slow", 31)
 		l.sourceNode.Stop()
 		for _, e := range l.target.mustFailover(mirrorjob.Failover{}).Account {
+			if e.Notice && e.Name == loss.All { // a row that only the source could tell
+				continue
+			}
 			if _, known := e.Offsets.Value(); known || !e.Expected {
 				t.Errorf("the account has %+v", e)
 			}

@@ -70,7 +70,11 @@ func TestChroniktestLinksNoConsoleAndNoTools(t *testing.T) {
 		ours + "gateway/console", ours + "client/admin", ours + "tools", ours + "testkit",
 		"github.com/spf13/cobra", "github.com/rogpeppe/go-internal", "go.uber.org/goleak", "pgregory.net/rapid",
 	}
-	needed := []string{ours + "gateway/console/consoleconfig", ours + "testkit/inprocess"}
+	needed := []string{
+		ours + "gateway/console/consoleconfig", ours + "testkit/inprocess",
+		// A mirror reads its source's inventory with these.
+		ours + "client/admin/holdings", ours + "client/admin/access", ours + "client/admin/configs", ours + "client/admin/mirrors",
+	}
 	for linked := range strings.FieldsSeq(runGo(t, "off", "list", "-deps", "./chroniktest")) {
 		if anyCovers(unwanted, linked) && !slices.Contains(needed, linked) {
 			t.Errorf("chroniktest links %s, which no test can use", linked)

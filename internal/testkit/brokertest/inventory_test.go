@@ -29,7 +29,7 @@ var storedAs = map[string]string{
 	loss.KindTopic:          "TopicType RemoveTopicType PartitionType",
 	loss.KindSetting:        "TopicResource FlushChangeType",
 	loss.KindPartition:      "LogStartType RemoteLogType LocalStartType",
-	loss.KindTransaction:    "transaction/0 transaction/1001 transaction/1002",
+	loss.KindTransaction:    "transaction/0 transaction/1001 gapKeyVersion",
 	loss.KindGroup:          "group/0 group/1 group/1001",
 	loss.KindQueue:          "share/0 share/1 group/11",
 	loss.KindSchema:         "KindSchema KindConfig KindMode KindHighestID",
@@ -92,6 +92,7 @@ func TestEveryTypeOfRecordHasARowInTheInventory(t *testing.T) {
 		t.Errorf("the metadata has more types of record than %d: %v", len(records), err)
 	}
 	types := slices.Concat(records, constantsOf(t, "metadata/meta/image.go", "TopicResource"), constantsOf(t, "schema/stored/entry.go", "KindSchema"),
+		constantsOf(t, "coordinator/transaction/gap.go", "gapKeyVersion"), // it changes nothing in an empty machine
 		keysOf[group.Groups]("group", nil), keysOf[transaction.Transactions]("transaction", nil), keysOf[sharestate.States]("share", make([]byte, 22)))
 	listed := strings.Fields(storedAs[ownToEachCluster])
 	for _, row := range loss.Inventory() {

@@ -152,9 +152,10 @@ func (r *reader) brokerSettings(ctx context.Context) error {
 			}
 		}
 	}
-	if cluster, failure := (&kmsg.DescribeClusterRequest{IncludeFencedBrokers: true, EndpointType: 1}).RequestWith(ctx, r.Cluster); failure == nil {
-		if i := slices.IndexFunc(cluster.Brokers, func(b kmsg.DescribeClusterResponseBroker) bool { return b.IsFenced }); i >= 0 {
-			return fmt.Errorf("node %d does not answer", cluster.Brokers[i].NodeID)
+	cluster, failure := (&kmsg.DescribeClusterRequest{IncludeFencedBrokers: true, EndpointType: 1}).RequestWith(ctx, r.Cluster)
+	for i := 0; failure == nil && i < len(cluster.Brokers); i++ { // older brokers do not tell who is down
+		if cluster.Brokers[i].IsFenced {
+			err = fmt.Errorf("node %d does not answer", cluster.Brokers[i].NodeID)
 		}
 	}
 	return err
