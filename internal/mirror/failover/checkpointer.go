@@ -295,9 +295,12 @@ func (c *checkpointer) logFailure(err error) {
 	}
 }
 
-// needsCheckpoint reports whether a topic is left that may fail over.
+// needsCheckpoint reports whether a topic is left that may fail over. It looks at one image, since a topic whose drill ends between
+// two images would count in neither.
 func needsCheckpoint(m *site.Mirror) bool {
-	return len(m.Topics(model.MirrorFollowing)) > 0 || len(controller.HeldInCheckpoint(m.Image(), m.Name)) > 0
+	image := m.Image()
+	return slices.ContainsFunc(image.Topics.OfMirror(m.Name), func(t *meta.Topic) bool { return t.Mirror.Phase == model.MirrorFollowing }) ||
+		len(controller.HeldInCheckpoint(image, m.Name)) > 0
 }
 
 func dropCheckpoint(ctx context.Context, m *site.Mirror) (err error) {

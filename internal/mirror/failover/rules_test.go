@@ -181,3 +181,22 @@ func TestAnOlderControllerFindsNoJobInAFailoverOfSomeTopics(t *testing.T) {
 		t.Errorf("an older controller runs %q, and this one %+v", verb, parsed)
 	}
 }
+
+func TestACheckpointOutlastsTheEndOfADrill(t *testing.T) {
+	id, one := model.TopicID{1}, []model.NodeID{1}
+	held, err := new(meta.Image).After([]meta.Record{
+		&meta.VersionRecord{Version: meta.Newest}, &meta.MirrorRecord{Name: "m"}, &meta.TopicRecord{ID: id, Name: "t"},
+		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: one, ISR: one, Leader: model.NoNode}},
+		&meta.TopicMirrorRecord{Topic: id, Mirror: "m", Phase: model.MirrorHeld},
+	}, 1)
+	require.NoError(t, err)
+	following, err := held.After([]meta.Record{&meta.TopicMirrorRecord{Topic: id, Mirror: "m", Phase: model.MirrorFollowing}}, 2)
+	require.NoError(t, err)
+	m := &site.Mirror{Name: "m", Cluster: &site.Cluster{Image: func() (now *meta.Image) {
+		now, held = held, following
+		return now
+	}}}
+	if !needsCheckpoint(m) {
+		t.Error("the checkpoint is dropped, since the topic has begun to follow just now")
+	}
+}
