@@ -110,7 +110,7 @@ func Run(
 	step("listing offsets", c.readOffsets)
 	step("comparing settings", c.compareTopics, c.compareBrokers)
 	step("listing groups", c.checkGroups)
-	step("reading ACLs, quotas and users", c.checkACLs, c.checkRights, c.checkUsers, c.checkTokens)
+	step("reading ACLs, quotas and users", c.checkACLs, c.checkRights, c.checkUsers, c.checkInventory)
 	step("reading records", c.readSamples)
 	step("reading schemas", c.compareSchemas)
 	step("reading partition sizes", c.readSizes)

@@ -3,7 +3,6 @@ package check
 import (
 	"context"
 	"errors"
-	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -11,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client/admin/holdings"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -159,12 +159,16 @@ func (c *checker) checkGroups(ctx context.Context) {
 	}
 }
 
-// checkTokens reports the source's delegation tokens, which are not copied.
-func (c *checker) checkTokens(ctx context.Context) {
-	// The error is ignored: the request fails wherever delegation tokens are unknown or disabled, as at most sources.
-	if tokens, _ := c.admin.DescribeDelegationTokens(ctx); len(tokens) > 0 {
-		c.add(mirrorjob.Warning, kindLeftOut,
-			fmt.Sprintf("Delegation tokens are not copied; the source has %d", len(tokens)), "create new ones here")
+// checkInventory reports the source's items in the rows of the inventory that no mirror copies. Users have a check of their own.
+func (c *checker) checkInventory(ctx context.Context) {
+	here := c.Image().Holdings()
+	for _, row := range loss.Inventory() {
+		if !row.Listed || row.Fates[loss.Mirror].Carried || row.Kind == loss.KindUser {
+			continue
+		}
+		for _, e := range loss.LeftBehind("", loss.Holdings{Items: holdings.Read(ctx, c.Client, row.Kind).Items}, here) {
+			c.add(mirrorjob.Warning, kindLeftOut, "The source has "+row.What+" that differ here, and are not copied", "for each, "+row.Remedy, e.Name)
+		}
 	}
 }
 
