@@ -70,6 +70,7 @@ var destructiveTable = []struct {
 	{"cluster elect orders --unclean", refuses},
 	{"cluster upgrade", refuses},
 	{"cluster restore --from=file:///none --take-over", refuses},
+	{"cluster restore --from=file:///none --delete-old-points", refuses},
 	{"cluster verify orders --accept-loss", refuses},
 	{"cluster store accept --allow-loss", refuses},
 	{"cluster config set log.retention.ms=1", proceeds},

@@ -134,7 +134,9 @@ func TestATakeOverKeepsWhatTheOldClusterWroteAfterTheRestore(t *testing.T) {
 		_, err := c.tryTakeOver(bucketjob.Restore{})
 		wantError(t, err, "than the restored one of "+restored)
 		wantError(t, err, "--allow-loss")
-		wantEntries(t, c.takeOver(bucketjob.Restore{AllowLoss: true}).Account, "partition:t-0=unknown (at least 1)")
+		_, err = c.tryTakeOver(bucketjob.Restore{Accept: loss.Consent{"partition", "point:" + restored}})
+		wantError(t, err, "--accept")
+		wantEntries(t, c.takeOver(bucketjob.Restore{Accept: loss.Consent{"point"}}).Account, "partition:t-0=unknown (at least 1)?")
 		c.takeOver(bucketjob.Restore{}) // the loss has been allowed
 	})
 }
@@ -175,9 +177,10 @@ func TestTheAccountOfAnEarlierPoint(t *testing.T) {
 		if slices.ContainsFunc(account, func(e loss.Entry) bool { return strings.HasPrefix(e.Name, "same") }) {
 			t.Errorf("the account is %+v", account)
 		}
-		_, err = c.tryTakeOver(bucketjob.Restore{})
+		wantEntries(t, c.takeOver(bucketjob.Restore{}).Account, lost[0]+"?", lost[1]+"?", lost[2]+"?")
+		_, err = c.tryTakeOver(bucketjob.Restore{DeleteOldPoints: true})
 		wantError(t, err, "--allow-loss")
-		wantEntries(t, c.takeOver(bucketjob.Restore{AllowLoss: true}).Account, lost...)
+		wantEntries(t, c.takeOver(bucketjob.Restore{DeleteOldPoints: true, AllowLoss: true}).Account, lost...)
 		c.want("t", "0=a next=1")
 	})
 }

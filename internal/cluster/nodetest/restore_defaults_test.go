@@ -91,7 +91,7 @@ func TestKeepExpiredCanBeAddedLater(t *testing.T) {
 		wantEntries(t, c.takeOver(bucketjob.Restore{DryRun: true}).Account, "retention:expiring=unknown?")
 		c.restore(bucketjob.Restore{KeepExpired: true, DryRun: true})
 		c.wantSettings("expiring", "retention.ms:1800000")
-		if r := c.takeOver(bucketjob.Restore{KeepExpired: true}); len(r.Account) != 2 { // the tail and the folder
+		if r := c.takeOver(bucketjob.Restore{KeepExpired: true}); len(r.Account) != 1 { // the tail
 			t.Errorf("the account is %+v", r.Account)
 		}
 		c.wantSettings("expiring", "retention.ms:-1")
@@ -103,9 +103,8 @@ func TestKeepExpiredCanBeAddedLater(t *testing.T) {
 		_, err := c.admin.AlterTopicConfigs(c.ctx(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("1")}}, "expiring")
 		require.NoError(t, err)
 		require.Until(t, "the record expires", func() bool { return c.Image().Topics.ByName("expiring").StartOf(0) == 1 })
-		_, err = c.tryTakeOver(bucketjob.Restore{KeepExpired: true})
-		wantError(t, err, "retention expiring: restored records have expired")
-		wantEntries(t, c.takeOver(bucketjob.Restore{}).Account, "retention:expiring=1?")
+		wantEntries(t, c.takeOver(bucketjob.Restore{KeepExpired: true}).Account, "retention:expiring=1?")
+		wantEntries(t, c.takeOver(bucketjob.Restore{DeleteOldPoints: true}).Account, "retention:expiring=1?")
 	})
 }
 

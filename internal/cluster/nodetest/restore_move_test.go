@@ -22,11 +22,12 @@ import (
 )
 
 const (
-	otherURL    = "file:///other"
-	fourRecords = "0=0 1=1 2=2 3=3 next=4"
+	otherURL      = "file:///other"
+	fourRecords   = "0=0 1=1 2=2 3=3 next=4"
+	keepsNoPoints = "remote.restore.retention.ms=1"
 )
 
-var sweepsAtOnce = []string{"remote.restore.retention.ms=1", "remote.sweep.interval.ms=100", "delete.topic.grace.ms=0"}
+var sweepsAtOnce = []string{keepsNoPoints, "remote.sweep.interval.ms=100", "delete.topic.grace.ms=0"}
 
 // buckets has the stores by URL.
 type buckets map[string]*memstore.Store
@@ -44,7 +45,7 @@ func (b buckets) start(t *testing.T, disk vfs.FS, at string, settings ...string)
 // stoppedSource returns a stopped cluster with fourRecords in topic t, and its store.
 func stoppedSource(t *testing.T) (*cluster, *memstore.Store) {
 	store := memstore.New()
-	c := startNode(t, store)
+	c := startNode(t, store, keepsNoPoints)
 	c.create("t", 1)
 	c.write("t", long(4)...)
 	c.awaitObjects("t", 1)
@@ -141,7 +142,7 @@ func TestAFolderIsTakenOverElsewhereAndThenMoved(t *testing.T) {
 func TestATakeOverFencesAChainAndASibling(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		first, store := stoppedSource(t)
-		second := startNode(t, store)
+		second := startNode(t, store, keepsNoPoints)
 		second.restore(bucketjob.Restore{})
 		second.awaitPoint()
 		second.Stop()
@@ -179,10 +180,13 @@ func TestATakeOverReadsTheRecordsBackFirst(t *testing.T) {
 		c := startNode(t, store)
 		c.restore(bucketjob.Restore{})
 		require.NoError(t, store.Put(t.Context(), key, make([]byte, len(data))))
-		_, err = c.tryTakeOver(bucketjob.Restore{})
-		wantError(t, err, key)
-		if c.Image().Bucket.Sources[0].Owned {
-			t.Error("the folder is owned")
+		for _, r := range []bucketjob.Restore{{}, {AllowLoss: true, SkipDamaged: true}, {AllowLoss: true, DeleteOldPoints: true}} {
+			_, err = c.tryTakeOver(r)
+			wantError(t, err, "t-0: ")
+			wantError(t, err, key)
+			if source := c.Image().Bucket.Sources[0]; source.Owned || len(pointsOf(t, store, source.ID)) == 0 {
+				t.Errorf("after %+v, the folder is owned, or has no points", r)
+			}
 		}
 		copyObjects(t, intact, store, []string{key})
 		c.takeOver(bucketjob.Restore{})

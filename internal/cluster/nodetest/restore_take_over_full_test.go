@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -50,14 +51,14 @@ func (c *cluster) purge(topic string) {
 }
 
 // takeOverFails returns the error of a take-over that has to wait for the store, and checks that it has deleted nothing.
-func (l lostCluster) takeOverFails(c *cluster, want string) {
+func (l lostCluster) takeOverFails(c *cluster, deletes bool, want string) {
 	l.t.Helper()
 	before := l.store.Keys()
 	require.Until(l.t, "the old cluster is quiet", func() bool {
 		_, err := c.tryRestore(bucketjob.Restore{TakeOver: true, DryRun: true})
 		return err == nil
 	})
-	_, err := c.jobs.Restore(l.t.Context(), bucketjob.Restore{From: url, TakeOver: true})
+	_, err := c.jobs.Restore(l.t.Context(), bucketjob.Restore{From: url, TakeOver: true, DeleteOldPoints: deletes})
 	wantError(l.t, err, want)
 	if after := l.store.Keys(); !slices.Equal(before, after) {
 		l.t.Errorf("the store has %q instead of %q", after, before)
@@ -71,19 +72,15 @@ func TestATakeOverFreesAFullStore(t *testing.T) {
 		full.Store(true)
 		c := startNode(t, lost.store, noGrace)
 		c.restore(bucketjob.Restore{})
-		lost.takeOverFails(c, "delete topics or records")
+		lost.takeOverFails(c, true, "delete topics or records")
 		if f := (nodeinfo.Request{Store: true}).Report(c.ctx(), c.kafka.SeedBrokers()[0]).Store.Failure; f == nil || strings.Contains(f.Error, "not a valid") {
 			t.Errorf("the store's failure is %+v", f)
 		}
 		c.purge("junk")
-		c.takeOver(bucketjob.Restore{})
+		lost.takeOverFails(c, false, "--delete-old-points")
+		wantEntries(t, c.takeOver(bucketjob.Restore{DeleteOldPoints: true}).Account, "topic:junk=8?")
 		c.wantSound()
 		c.want("kept", all)
-
-		// The restored point has lost only the deleted records.
-		again := startNode(t, lost.store.Clone())
-		again.restore(bucketjob.Restore{Folder: lost.Folder, WithoutTopics: []string{"junk"}})
-		again.want("kept", all)
 	})
 	virtual.Run(t, "after its first point", func(t *testing.T) {
 		lost, full := loseJunk(t)
@@ -95,11 +92,22 @@ func TestATakeOverFreesAFullStore(t *testing.T) {
 		offsets.AddOffset("junk", 0, 7, -1)
 		_, err := c.admin.DeleteRecords(c.ctx(), offsets)
 		require.NoError(t, err)
-		lost.takeOverFails(c, "add --allow-loss")
-		c.takeOver(bucketjob.Restore{AllowLoss: true})
+		lost.takeOverFails(c, true, `--accept "point:own"`)
+		c.takeOver(bucketjob.Restore{DeleteOldPoints: true, Accept: loss.Consent{"point:own"}})
 		c.awaitPoint()
 		c.wantSound()
 		c.want("junk", "7=7 next=8")
+		c.want("kept", all)
+	})
+	virtual.Run(t, "of a topic that its own point has", func(t *testing.T) {
+		lost, full := loseJunk(t)
+		c := startNode(t, lost.store, noGrace)
+		c.restore(bucketjob.Restore{})
+		c.awaitPoint()
+		full.Store(true)
+		c.purge("junk")
+		c.takeOver(bucketjob.Restore{DeleteOldPoints: true, AllowLoss: true})
+		c.wantSound()
 		c.want("kept", all)
 	})
 	virtual.Run(t, "after another has begun", func(t *testing.T) {
@@ -109,7 +117,7 @@ func TestATakeOverFreesAFullStore(t *testing.T) {
 		c.restore(bucketjob.Restore{})
 		c.purge("junk")
 		require.NoError(t, lost.store.Delete(t.Context(), []string{tiering.MarkerKey(lost.Folder)}))
-		lost.takeOverFails(c, "another cluster may have begun")
+		lost.takeOverFails(c, true, "another cluster may have begun")
 	})
 	virtual.Run(t, "not while it has room", func(t *testing.T) {
 		lost, _ := loseJunk(t)
@@ -133,6 +141,6 @@ func TestATakeOverDeletesNothingInAStoreThatOnlyFailsWrites(t *testing.T) {
 		c := startNode(t, lost.store, "delete.topic.grace.ms=0")
 		c.restore(bucketjob.Restore{})
 		c.purge("junk")
-		lost.takeOverFails(c, memstore.ErrInjected.Error())
+		lost.takeOverFails(c, true, memstore.ErrInjected.Error())
 	})
 }

@@ -379,7 +379,7 @@ func TestARestoreBesideARunningClusterChangesNothingOfIt(t *testing.T) {
 func TestARestoredClusterIsRestoredAgain(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
-		first := startNode(t, store)
+		first := startNode(t, store, keepsNoPoints)
 		first.create("t", 1)
 		first.write("t", long(4)...)
 		first.commitOffset("g", "t", 2)
@@ -390,7 +390,7 @@ func TestARestoredClusterIsRestoredAgain(t *testing.T) {
 		gone := first.Image().Topics.ByName("gone").RemoteOf(0).Manifest
 		first.Stop()
 
-		second := startNode(t, store, "delete.topic.grace.ms=0")
+		second := startNode(t, store, keepsNoPoints, "delete.topic.grace.ms=0")
 		require.Eventually(t, func() error { _, err := second.tryRestore(bucketjob.Restore{TakeOver: true}); return err })
 		second.write("t", long(4)...)
 		_, err := second.admin.DeleteTopic(second.ctx(), "gone")

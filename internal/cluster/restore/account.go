@@ -2,20 +2,22 @@ package restore
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // This file computes the account of a restore and of a take-over, without I/O. A restore deletes nothing in the store, and
-// exists to go back to its point. A take-over deletes what the restore has not brought back. So more of its losses are exceptions.
+// exists to go back to its point. After a take-over the other points expire, as they would have anyway. So it needs consent only
+// for what no point can bring back, or if it deletes the points.
 
 // The kinds of entry besides those of package loss.
 const (
@@ -53,26 +55,32 @@ func (q *sequel) account(takeOver bool) (account loss.Account) {
 		// The operator has passed over earlier points with --at, but may not know of one that was written after the restore began.
 		wentOn := q.last.Time > q.restore.Began
 		e := loss.Entry{
-			Kind: kindPoint, Name: formatTime(q.last.Time), Expected: !takeOver || !wentOn && q.later != nil,
+			Kind: kindPoint, Name: formatTime(q.last.Time), Expected: !takeOver || !wentOn && (q.unread == 0 || !q.deletes),
 			Reason: "it is a later restore point than the restored one of " + formatTime(q.restore.Point.Time),
 		}
 		if wentOn {
 			e.Reason += ", so the old cluster has gone on after the restore began"
 		}
+		if q.unread > 0 {
+			e.Reason += fmt.Sprintf("; %d of the later points cannot be read, so what they have is unknown", q.unread)
+		}
 		account = append(account, e)
 	}
+	if q.restored == nil && q.last.Key != "" { // otherwise all points have expired
+		account.Add(kindPoint, formatTime(q.restore.Point.Time), "the restored point can no longer be read, so what it lacked is unknown").
+			Uncounted().Expected = !takeOver
+	}
 	if q.restored == nil {
-		return append(account, loss.Entry{
-			Kind: kindPoint, Name: formatTime(q.restore.Point.Time), Expected: !takeOver || q.last.Key == "", Offsets: new(loss.Number),
-			Reason: "the restored point can no longer be read, so what it lacked is unknown",
-		})
+		return account
 	}
 	names := make(map[model.TopicID]string)
 	for id := range q.beyond {
 		names[id] = id.String()
 	}
-	later := cmp.Or(q.later, q.restored)
-	for _, t := range slices.Concat(later.Image.Topics.Sorted(), q.restored.Image.Topics.Sorted()) {
+	for id, t := range q.saved {
+		names[id] = t.name
+	}
+	for t := range q.restored.Image.Topics.All() {
 		names[t.ID] = t.Name
 	}
 	for _, id := range slices.SortedFunc(maps.Keys(names), func(a, b model.TopicID) int { return cmp.Compare(names[a], names[b]) }) {
@@ -91,9 +99,9 @@ func (q *sequel) topicAccount(id model.TopicID, name string, takeOver bool) loss
 	side := loss.NewSide("", nil)
 	for n := range model.Partition(count) {
 		had := loss.Log(savedIn(q.restored, id, n))
-		gets, why, intact := had, "records were written after the restore point", []extent(nil)
+		gets, why, intact := had, "records were written after the restore point", []model.Partition(nil)
 		if e, ok := beyond[n]; ok {
-			had.End, intact = loss.AtLeast(e.end), []extent{e}
+			had.End, intact = loss.AtLeast(e.end), []model.Partition{n}
 		}
 		if int(n) < len(parts) && parts[n].Coverage != point.Covered {
 			had.End, why = loss.AtLeast(max(parts[n].Cut, beyond[n].end)), fmt.Sprintf("the restore point does not cover it (%s)", parts[n].Coverage)
@@ -102,13 +110,13 @@ func (q *sequel) topicAccount(id model.TopicID, name string, takeOver bool) loss
 		if isHeld {
 			why = fmt.Sprintf("the restore point holds it back (%.200s)", held.Reason)
 		}
-		had.Cause = q.cause(why, intact, takeOver)
+		had.Cause = q.cause(why, id, intact, takeOver)
 		had.Cause.Expected = had.Cause.Expected && !isHeld
 		side.AddLog(name, had, gets)
 	}
 	if len(parts) == 0 {
 		created := side.Before.Topics[name]
-		created.Cause = q.cause("it was created after the restore point", slices.Collect(maps.Values(beyond)), takeOver)
+		created.Cause = q.cause("it was created after the restore point", id, slices.Collect(maps.Keys(beyond)), takeOver)
 		side.Before.Topics[name], side.After = created, loss.State{}
 	}
 	account := loss.Of(time.Time{}, side)
@@ -120,19 +128,52 @@ func (q *sequel) topicAccount(id model.TopicID, name string, takeOver bool) loss
 	return account
 }
 
-// cause completes the reason for a loss of which the store has the intact records.
-func (q *sequel) cause(why string, intact []extent, takeOver bool) loss.Cause {
-	if len(intact) > 0 {
-		why += ", and the bucket has records that are not restored"
+// cause completes the reason for a loss in a topic. The store has the records of the intact partitions.
+func (q *sequel) cause(why string, id model.TopicID, intact []model.Partition, takeOver bool) loss.Cause {
+	if q.later != nil && q.later.Image.Topics.ByID(id) == nil && (q.saved[id] != nil || q.restored.Partitions[id] != nil) {
+		why += ", before the topic was deleted"
 	}
-	return loss.Cause{Why: why, Expected: !takeOver || !slices.ContainsFunc(intact, q.isException)}
+	if len(intact) > 0 {
+		why += ", and the bucket has records that are not restored" + q.keptUntil
+	}
+	return loss.Cause{Why: why, Expected: !takeOver || !slices.ContainsFunc(intact, func(n model.Partition) bool { return q.isException(id, n) })}
 }
 
-// isException reports whether a take-over needs consent to delete records that are intact in the store, and not restored.
-// The last ones before a crash need none. Only their timestamps tell when they were written, so old ones leave a doubt.
-func (q *sequel) isException(e extent) bool {
-	lag, after := max(2*min(q.lag, 24*time.Hour), ordinaryLagMin), e.newest.Time().Sub(q.restored.Time.Time())
-	return q.isLater || after.Abs() > lag
+// isException reports whether a take-over needs consent for a partition's records that are in the store, and not restored. Of those
+// that no point has, the last ones before a crash need none. Only their timestamps tell when they were written, so old ones leave a doubt.
+func (q *sequel) isException(id model.TopicID, n model.Partition) bool {
+	e, inPoints := q.beyond[id][n], q.restoredEnd(id, n)
+	if t := q.saved[id]; t != nil {
+		inPoints = max(inPoints, t.ends[n])
+	}
+	lag, after := max(2*min(q.lag, 24*time.Hour), ordinaryLagMin), e.newest.Time().Sub(max(q.last.Time, q.restored.Time).Time())
+	return q.deletes && q.isLater || e.end > inPoints && after.Abs() > lag
+}
+
+// deletedSince returns what points have, and a cluster has deleted or was not given. q, which may be nil, accounts for the later records.
+func deletedSince(saved map[model.TopicID]*savedTopic, cluster *meta.Image, q *sequel) (account loss.Account) {
+	for id, was := range saved {
+		t, offsets := rules.TopicOf(cluster, id), model.Offset(0)
+		if q != nil && q.saved[id] != nil && q.restored.Partitions[id] == nil {
+			continue
+		}
+		for n, start := range was.starts {
+			end := was.ends[n]
+			if t != nil {
+				end = min(end, t.StartOf(n))
+			}
+			offsets += max(end-start, 0)
+		}
+		switch {
+		case offsets == 0:
+		case t == nil:
+			account.Expect(loss.KindTopic, was.name, "only the old restore points have it, with id %s", id).Offsets = new(loss.Exactly(offsets))
+		case !t.Internal:
+			account.Expect(loss.KindRetention, t.Name, "only the old restore points have its oldest records").Offsets = new(loss.Exactly(offsets))
+		}
+	}
+	slices.SortFunc(account, func(a, b loss.Entry) int { return cmp.Compare(a.Name+a.Reason, b.Name+b.Reason) })
+	return account
 }
 
 func stateOf(name string, settings map[string]string, logs []loss.Partition) loss.State {
@@ -148,9 +189,9 @@ func (p *plan) account(withoutUsers bool) loss.Account {
 	return account
 }
 
-// requireConsent returns an error that names an account's exceptions, unless there are none or the request allows them.
+// requireConsent returns an error that names the exceptions of an account that the request does not accept, if there are any.
 func requireConsent(r bucketjob.Restore, account loss.Account) error {
-	exceptions := account.Exceptions()
+	exceptions := slices.DeleteFunc(slices.Clone(account), r.Accept.Covers)
 	if len(exceptions) == 0 || r.AllowLoss {
 		return nil
 	}
@@ -164,10 +205,10 @@ func requireConsent(r bucketjob.Restore, account loss.Account) error {
 		text += "\n--keep-expired keeps the records that have expired."
 	}
 	if r.TakeOver {
-		return errors.New(text + "\nA take-over deletes what the bucket has of this, and the other restore points. Restore without " +
-			"--take-over, and save what you need of those points from a spare cluster. To give it all up, add --allow-loss")
+		text += "\nA take-over locks the old cluster out, and lets the sweep delete what the bucket has of this. Restore without " +
+			"--take-over, and first save what you need, from the old disks or from a spare cluster."
 	}
-	return errors.New(text + "\nTo go on, add --allow-loss. Nothing is deleted in the old folder before a take-over")
+	return fmt.Errorf("%s\nTo go on, accept each loss, as with --accept %.300q, or add --allow-loss for all", text, exceptions[0].Kind+":"+exceptions[0].Name)
 }
 
 // listed returns a line for each of the first losses, and names the flags that show all.

@@ -58,10 +58,9 @@ func (s *Service) reviewRetention(ctx context.Context, r bucketjob.Restore, clus
 			}
 			x.lift.Resources = append(x.lift.Resources, change)
 		}
-		if gone := d.deletedOf(t); gone > 0 && !cluster.Bucket.Sources[0].Owned {
-			e := x.account.Add(loss.KindRetention, now.Name, "restored records have expired or were deleted since; "+
-				"before a take-over, a restore into another cluster can bring them back")
-			e.Offsets, e.Expected = new(loss.Exactly(gone)), !r.KeepExpired || !r.TakeOver
+		if gone := d.deletedOf(t); gone > 0 && r.KeepExpired {
+			x.account.Expect(loss.KindRetention, now.Name, "restored records have expired or were deleted since; "+
+				"a restore into another cluster can bring them back").Offsets = new(loss.Exactly(gone))
 		}
 	}
 	x.account = append(x.account, d.account(topics)...)

@@ -2,6 +2,7 @@ package restore
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -15,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/tier"
+	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // A point that holds partitions back is no consistent cut. The base, the last point that covered them, is one. So a producer
@@ -34,7 +36,7 @@ type amendment struct {
 	// coordinators, and all others are aborted.
 	Commit []model.ProducerID `json:"commit,omitempty"`
 	Leave  []model.ProducerID `json:"leave,omitempty"`
-	// Lowered has the records of offsetsTopic to append.
+	// Lowered has the records to append to offsetsTopic or shareStateTopic.
 	Lowered []offsetCommit `json:"lowered,omitempty"`
 	// DownloadFrom is set if the remote log has records that are now aborted. It replaces logPlan.localStart, and the
 	// partition gets remote, which ends there, or no remote log.
@@ -115,6 +117,7 @@ func (r *replica) lowerOffsets(at model.Timestamp) error {
 
 // amend sets the amendments of a plan whose point holds partitions back, and their account.
 func (p *plan) amend(ctx context.Context) error {
+	p.amendments = make(map[partitionID]*amendment)
 	if len(p.point.HeldBack) == 0 {
 		return nil
 	}
@@ -132,7 +135,7 @@ func (p *plan) amend(ctx context.Context) error {
 	} else if err != nil {
 		return fmt.Errorf("look for the transactions that touch a partition which is held back: %w", err)
 	}
-	var split, read []string
+	var split []string
 	for _, held := range p.point.HeldBack {
 		t := p.point.Image.Topics.ByID(held.Topic)
 		if t == nil { // it is left out
@@ -142,17 +145,51 @@ func (p *plan) amend(ctx context.Context) error {
 		if held.Transactions && (!based || held.Since == 0) {
 			split = append(split, name)
 		}
-		if !t.Internal {
-			read = append(read, name)
-		}
 	}
 	if len(split) > 0 {
 		p.ofAmendments.Add(kindTransaction, "*", "one that involves %s may be restored in part: %s", abbreviate(split), doubt).Uncounted()
 	}
-	if len(read) > 0 && p.point.Image.Topics.ByName(shareStateTopic) != nil { // the partitions' entries need the consent
-		p.ofAmendments.Expect(loss.KindGroup, "*", "share groups may stand beyond the end of %s; reset them before producers start", abbreviate(read))
-	}
 	return nil
+}
+
+// lowerShares amends the share groups' states that reach beyond the end of a partition, which the point then does not cover.
+func (s *Service) lowerShares(ctx context.Context, p *plan) error {
+	image, from, last := p.point.Image, make(point.Starts), make(map[model.Partition]map[string][]byte)
+	states := image.Topics.ByName(shareStateTopic)
+	if states == nil || !slices.ContainsFunc(image.Topics.Sorted(), func(t *meta.Topic) bool {
+		return slices.ContainsFunc(p.point.Partitions[t.ID], func(part point.Partition) bool { return part.Coverage != point.Covered })
+	}) {
+		return nil
+	}
+	for n := range model.Partition(len(states.Partitions)) {
+		from.Set(states.ID, n, 0)
+		last[n] = make(map[string][]byte)
+	}
+	logs := point.LogReader{Remote: logReader(p.survey.storeOf), StoreOf: p.survey.storeOf}
+	err := logs.Read(ctx, p.point, from, func(_ model.TopicID, n model.Partition, b record.Batch) error {
+		return point.EachRecord(b, func(r record.Record) { last[n][string(r.Key)] = bytes.Clone(r.Value) })
+	})
+	if point.IsDamage(err) { // the damage needs the consent
+		p.ofAmendments.Expect(loss.KindGroup, "*", "share groups may stand beyond the end of a partition that the point does not cover, "+
+			"since their positions cannot be read; reset them before producers start")
+		return nil
+	}
+	endOf := func(topic model.TopicID, n model.Partition) model.Offset {
+		if parts := p.point.Partitions[topic]; uint(n) < uint(len(parts)) && parts[n].Coverage != point.Covered {
+			return parts[n].Cut
+		}
+		return math.MaxInt64
+	}
+	for i := model.Partition(0); err == nil && int(i) < len(states.Partitions); i++ {
+		err = s.LowerShares(last[i], p.point.Time.Time(), endOf, func(group string, topic model.TopicID, n model.Partition, key, value []byte) {
+			id := partitionID{states.ID, i}
+			p.amendments[id] = cmp.Or(p.amendments[id], new(amendment))
+			p.amendments[id].Lowered = append(p.amendments[id].Lowered, offsetCommit{Key: key, Value: value})
+			p.ofAmendments.Expect(loss.KindGroup, group, "its position in %s-%d is lowered to %d, where the restored partition ends",
+				image.Topics.ByID(topic).Name, n, endOf(topic, n))
+		})
+	}
+	return err
 }
 
 // amendLogs reads the logs that may need an amendment, from where the base's remote logs end.
@@ -184,7 +221,6 @@ func (p *plan) amendLogs(ctx context.Context, h *history) error {
 	if err != nil {
 		return err
 	}
-	p.amendments = make(map[partitionID]*amendment)
 	for _, id := range slices.SortedFunc(maps.Keys(scans), p.survey.compare) {
 		s := scans[id]
 		s.finish()

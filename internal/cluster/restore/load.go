@@ -58,7 +58,7 @@ type replica struct {
 	undecided map[model.ProducerID][]gap
 	// aborted has the offsets of the transactions that gaps have aborted.
 	aborted []gap
-	// amendment is nil unless the point holds partitions back.
+	// amendment is nil if the point covers all partitions.
 	amendment *amendment
 }
 

@@ -59,7 +59,7 @@ type workTopic struct {
 	// Gaps has the offsets to skip, and LostManifests the partitions whose manifests have to be rebuilt.
 	Gaps          map[model.Partition][]gap `json:"gaps,omitempty"`
 	LostManifests []model.Partition         `json:"lost_manifests,omitempty"`
-	// Amendments has entries only if the point holds partitions back.
+	// Amendments is empty if the point covers all partitions.
 	Amendments map[model.Partition]*amendment `json:"amendments,omitempty"`
 }
 

@@ -89,7 +89,7 @@ type plan struct {
 	topics   []topicPlan
 	survey   *survey
 	defaults *defaults
-	// amendments and their account are empty unless the point holds partitions back.
+	// amendments and their account are empty if the point covers all partitions.
 	amendments   map[partitionID]*amendment
 	ofAmendments loss.Account
 	// aborted is known once the nodes have built their logs.

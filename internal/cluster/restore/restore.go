@@ -34,6 +34,8 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 	var omitted skipped
 	if bucket := &cluster.Bucket; len(bucket.Sources) > 0 && !bucket.Restoring() {
 		result, omitted, err = s.describeCompleted(ctx, store, r, bucket)
+	} else if r.DeleteOldPoints {
+		err = errors.New("--delete-old-points is a step of its own: restore the cluster first")
 	} else {
 		p, result, err = s.prepare(ctx, &j.progress, store, r, cluster)
 	}
@@ -52,7 +54,7 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 		return nil, refusal
 	} else if refusal != nil {
 		result.Refusal = refusal.Error()
-		result.Notes = append(result.Notes, "This loss needs --allow-loss.") // earlier command lines do not know Refusal
+		result.Notes = append(result.Notes, "This loss needs --allow-loss, or --accept for each part.") // earlier command lines do not know Refusal
 	}
 	result.DryRun = r.DryRun
 	result.TakenOver = result.TakenOver || r.TakeOver
@@ -98,14 +100,14 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 	}
 	if r.TakeOver {
 		if err := s.takeOver(ctx, &j.progress, store, r, result); err != nil {
-			return nil, fmt.Errorf("the cluster is restored, but has not taken the folder over: %s", errorText(err))
+			return nil, fmt.Errorf("the cluster is restored, but the take-over is not complete: %s", errorText(err))
 		}
 	}
 	return result, nil
 }
 
-// addAccount gives result its account, and returns the part that this run would cause and that no other flag than
-// --allow-loss consents to. p is nil if the cluster is restored already.
+// addAccount gives result its account, and returns the part that this run would cause and that needs --accept or
+// --allow-loss. p is nil if the cluster is restored already.
 func (s *Service) addAccount(
 	ctx context.Context, store objstore.Store, r bucketjob.Restore, p *plan, ofRetention loss.Account, result *bucketjob.Restored,
 ) (pending loss.Account, _ error) {
@@ -129,6 +131,13 @@ func (s *Service) addAccount(
 		}
 		result.Notes = append(result.Notes, t.notes...)
 		ofFolders, pending = t.account, t.pending
+		if r.DeleteOldPoints {
+			ofPoints, err := s.accountOfDeletion(ctx, store, t)
+			if err != nil {
+				return nil, err
+			}
+			ofFolders, pending = slices.Concat(ofFolders, ofPoints), slices.Concat(pending, ofPoints)
+		}
 	} else {
 		q, err := s.readSequel(ctx, store, restore)
 		if err != nil {
@@ -214,6 +223,9 @@ func (s *Service) prepare(
 	}
 	if err := p.amend(ctx); err != nil {
 		return nil, nil, err
+	}
+	if err := s.lowerShares(ctx, p); err != nil {
+		return nil, nil, fmt.Errorf("read the share groups' positions: %w", err)
 	}
 	if _, err := p.parts(); err != nil {
 		return nil, nil, err

@@ -3,6 +3,7 @@ package restore
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -25,8 +26,9 @@ type sequel struct {
 	// last is the result of lastPoint. isLater is set if it is later than the restored point.
 	last    point.Name
 	isLater bool
-	// restored and later are nil if they cannot be read.
+	// restored and later, which is last, are nil if they cannot be read. unread counts the later points that cannot.
 	restored, later *point.Point
+	unread          int
 	// secret decrypts their users.
 	secret string
 	// heldBack has the HeldBack of restored.
@@ -35,6 +37,53 @@ type sequel struct {
 	lag time.Duration
 	// beyond has the partitions of which the folder has records that the restored point lacks.
 	beyond map[model.TopicID]map[model.Partition]extent
+	// saved is what the later points have.
+	saved map[model.TopicID]*savedTopic
+	// keptUntil says when a take-over lets these records go. deletes is set if the request deletes the points.
+	keptUntil string
+	deletes   bool
+}
+
+// savedTopic is what several points have of a topic: the offsets [starts[n], ends[n]) of each partition with records.
+type savedTopic struct {
+	name         string
+	starts, ends map[model.Partition]model.Offset
+}
+
+// readPoints sums up what some points have, and counts those that are lost. Each is needed: a topic may be in only one.
+func readPoints(ctx context.Context, store objstore.Store, names []point.Name) (saved map[model.TopicID]*savedTopic, unread int, _ error) {
+	saved = make(map[model.TopicID]*savedTopic)
+	var mu sync.Mutex
+	group, ctx := errgroup.WithContext(ctx)
+	group.SetLimit(downloadsMax)
+	for _, name := range names {
+		group.Go(func() error {
+			p, err := point.Read(ctx, store, name.Key)
+			mu.Lock()
+			defer mu.Unlock()
+			if point.IsDamage(err) || isRefusal(err) {
+				unread++
+				return nil
+			} else if err != nil {
+				return err
+			}
+			for id, t := range partitionsOf(p.Image.Topics.Sorted()) {
+				if saved[t.ID] == nil {
+					saved[t.ID] = &savedTopic{t.Name, map[model.Partition]model.Offset{}, map[model.Partition]model.Offset{}}
+				}
+				s, n := saved[t.ID], id.partition
+				if start, end := savedIn(p, t.ID, n); end > start {
+					if first, ok := s.starts[n]; !ok || start < first {
+						s.starts[n] = start
+					}
+					s.ends[n] = max(s.ends[n], end)
+				}
+			}
+			return nil
+		})
+	}
+	err := group.Wait()
+	return saved, unread, err
 }
 
 // extent is the end and the greatest timestamp of some records. The timestamp is 0 if it is unknown.
@@ -80,17 +129,21 @@ func (s *Service) readSequel(ctx context.Context, store objstore.Store, restore 
 	if !q.isLater || q.restored == nil {
 		return q, nil
 	}
-	if q.later, err = point.Read(ctx, store, q.last.Key); point.IsDamage(err) {
-		return q, nil
-	} else if err != nil {
+	if q.later, err = point.Read(ctx, store, q.last.Key); err != nil && !point.IsDamage(err) {
 		return nil, err
 	}
-	for id := range partitionsOf(q.later.Image.Topics.Sorted()) {
-		if start, end := savedIn(q.later, id.topic, id.partition); end > start && end > q.restoredEnd(id.topic, id.partition) {
-			q.add(id.topic, id.partition, extent{end: end})
+	if c.Missing != nil {
+		c.Points = append(c.Points, *c.Missing)
+	}
+	q.saved, q.unread, err = readPoints(ctx, store, slices.DeleteFunc(c.Points, func(n point.Name) bool { return n.Generation <= name.Generation }))
+	for id, t := range q.saved {
+		for n, end := range t.ends {
+			if end > q.restoredEnd(id, n) {
+				q.add(id, n, extent{end: end})
+			}
 		}
 	}
-	return q, nil
+	return q, err
 }
 
 // readManifests reads each partition's latest root, if that was written after the restored point.

@@ -50,7 +50,12 @@ type Options struct {
 	Dir string
 	// AuditsToTopic is set if this cluster writes its own events to controller.AuditTopic.
 	AuditsToTopic bool
-	Logger        *slog.Logger
+	// LowerShares is sharestate.Lower, which belongs to a higher layer.
+	LowerShares func(
+		last map[string][]byte, now time.Time, endOf func(model.TopicID, model.Partition) model.Offset,
+		replace func(group string, topic model.TopicID, n model.Partition, key, value []byte),
+	) error
+	Logger *slog.Logger
 }
 
 // Service runs the list, restore and verify jobs that clients start on this node, and builds this node's logs for a
@@ -218,6 +223,7 @@ func (s *Service) workFor(q bucketjob.Request) (work func(context.Context, *job)
 		}
 		return work, checkLocation(&q.List.From, q.List.Folder)
 	case q.Restore != nil:
+		q.Restore.TakeOver = q.Restore.TakeOver || q.Restore.DeleteOldPoints
 		q.Restore.At = q.Restore.At.UTC() // so that Start can compare requests
 		q.Restore.WithoutTopics = slices.Compact(slices.Sorted(slices.Values(q.Restore.WithoutTopics)))
 		work = func(ctx context.Context, j *job) (err error) {

@@ -24,10 +24,10 @@ import (
 //  1. Replace the folders' owner files, the latest first. Their clusters then neither write nor delete there.
 //  2. Wait until this cluster has a restore point of its own.
 //  3. Read back all that the metadata and that point name.
-//  4. Check the account again, and mark the folders as Owned.
+//  4. Check the account again, give each folder a point.Hold, and mark the folders as Owned.
 //
-// After a crash before step 4 nobody deletes in the folders, and the command starts again at step 1. In a full store, a step
-// comes before these; see take_over_room.go.
+// After a crash before step 4 nobody deletes in the folders, and the command starts again at step 1. take_over_delete.go has
+// what --delete-old-points adds.
 
 const (
 	// defaultQuietPeriod is how old a cluster's newest point must be before a take-over, if the cluster's
@@ -59,6 +59,7 @@ func (s *Service) planTakeOver(
 		}
 	}
 	p := &takeOverPlan{request: r, own: s.Relay.Image().Bucket.ID, ownURL: s.URL, sources: sources, restore: restore, now: time.Now()}
+	p.retention = s.remoteValues(s.Relay.Image()).RestoreRetention
 	var refused []string
 	for _, id := range slices.DeleteFunc(ids, func(id string) bool { return id == p.own || !isFolder(id) }) {
 		f, err := s.readFolder(ctx, store, id)
@@ -82,6 +83,15 @@ func (s *Service) planTakeOver(
 		return nil, err
 	}
 	for _, f := range p.taken {
+		if p.isGivenUp(f) && f.newest != 0 {
+			f.hold, err = point.ReadHold(ctx, store, f.id)
+		}
+		if err == nil && f.hold.Since == 0 {
+			f.hold, err = point.NewHold(ctx, store, f.id)
+		}
+		if err != nil {
+			return nil, err
+		}
 		if restore := p.restoreFrom(f); restore.Point.Key != "" {
 			if f.sequel, err = s.readSequel(ctx, store, restore); err != nil {
 				return nil, err
@@ -152,18 +162,25 @@ func (s *Service) readFolder(ctx context.Context, store objstore.Store, id strin
 
 // takeOver runs the steps above on a restored cluster. It takes only the folders that the result has announced.
 func (s *Service) takeOver(ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, result *bucketjob.Restored) error {
-	if r.From != s.URL || !s.isFull(ctx) {
-		return s.takeFolders(ctx, progress, store, r, result.Fenced)
+	full := r.From == s.URL && s.isFull(ctx)
+	var remedy error // for a full store
+	if full && r.DeleteOldPoints {
+		remedy = s.makeRoom(ctx, progress, store, r, result.Fenced)
+	} else if full {
+		remedy = fmt.Errorf("raise its quota. Or see what making room would delete, with chronik cluster restore --from %s --delete-old-points --dry-run", r.From)
 	}
-	// Even if no room can be made, the store may have enough for a take-over's small objects.
-	roomErr := s.makeRoom(ctx, progress, store, r, result.Fenced)
-	if err := s.takeFolders(ctx, progress, store, r, result.Fenced); err != nil {
-		return fmt.Errorf("%s. The store is full: %w", errorText(err), cmp.Or(roomErr, errDeleteMore))
+	// A full store may have room for a take-over's small objects.
+	err := s.takeFolders(ctx, progress, store, r, result.Fenced)
+	if err != nil && full {
+		return fmt.Errorf("%s. The store is full: %w", errorText(err), cmp.Or(remedy, errDeleteMore))
+	} else if remedy != nil {
+		result.Notes = append(result.Notes, fmt.Sprintf("The store is nearly full: %s.", remedy))
 	}
-	if roomErr != nil {
-		result.Notes = append(result.Notes, fmt.Sprintf("The store is nearly full: %s.", roomErr))
+	if err != nil || !r.DeleteOldPoints {
+		return err
 	}
-	return nil
+	result.Notes = append(result.Notes, "The old restore points are deleted. The next sweep frees what only they needed.")
+	return s.deletePoints(ctx, store, result.Fenced)
 }
 
 func (s *Service) takeFolders(ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, announced []string) error {
@@ -181,14 +198,17 @@ func (s *Service) takeFolders(ctx context.Context, progress *jobs.Tracker, store
 			return err
 		}
 	}
-	if slices.Equal(p.owned(p.sources), p.sources) {
+	if slices.Equal(p.owned(p.sources), p.sources) && !r.DeleteOldPoints {
 		return nil
 	}
 	if err = s.awaitOwnPoint(ctx, progress); err == nil {
-		err = s.readBack(ctx, progress, r.AllowLoss)
+		err = s.readBack(ctx, progress, true)
 	}
 	if err == nil { // the old cluster may have written until it noticed the owner file
-		_, err = s.planAgain(ctx, store, r)
+		p, err = s.planAnnounced(ctx, store, r, announced)
+	}
+	for i := 0; err == nil && i < len(p.taken); i++ {
+		err = p.taken[i].hold.Write(ctx, store, p.taken[i].id)
 	}
 	if err == nil {
 		err = s.updateSources(ctx, p.owned)
@@ -200,28 +220,19 @@ func (s *Service) takeFolders(ctx context.Context, progress *jobs.Tracker, store
 	return nil
 }
 
-// planAnnounced is planAgain for exactly the announced folders.
+// planAnnounced plans the take-over of exactly the announced folders, and checks the consent to it.
 func (s *Service) planAnnounced(ctx context.Context, store objstore.Store, r bucketjob.Restore, announced []string) (*takeOverPlan, error) {
 	if err := s.Folder.Confirm(ctx); err != nil { // a cluster that was taken over itself must not take over others
 		return nil, err
 	}
-	p, err := s.planAgain(ctx, store, r)
+	bucket := s.Relay.Image().Bucket
+	p, err := s.planTakeOver(ctx, store, r, bucket.Sources, bucket.Restore)
 	if err != nil {
 		return nil, err
 	}
 	p.taken = slices.DeleteFunc(p.taken, func(f *folderState) bool { return !slices.Contains(announced, f.id) })
 	if len(p.taken) < len(announced) {
 		return nil, errors.New("another cluster has used the folders meanwhile; run this command again")
-	}
-	return p, nil
-}
-
-// planAgain plans the take-over of a restored cluster, and checks the consent to it.
-func (s *Service) planAgain(ctx context.Context, store objstore.Store, r bucketjob.Restore) (*takeOverPlan, error) {
-	bucket := s.Relay.Image().Bucket
-	p, err := s.planTakeOver(ctx, store, r, bucket.Sources, bucket.Restore)
-	if err != nil {
-		return nil, err
 	}
 	return p, requireConsent(r, p.pending)
 }
@@ -258,17 +269,19 @@ func hasRestored(p *point.Point) bool {
 	return len(p.Image.Bucket.Sources) > 0
 }
 
-// predatesRepair reports whether a point names a lost manifest that the cluster has replaced since. A failing store is
-// left to readBack.
+// predatesRepair reports whether a point names lost objects that the cluster no longer needs: manifests that it has replaced, or
+// deleted records that have made room. A failing store is left to readBack.
 func (s *Service) predatesRepair(ctx context.Context, p *point.Point) bool {
 	image := s.Relay.Image()
 	reader := logReader(s.route(image.Bucket.Sources, outageMax))
 	for id, then := range partitionsOf(p.Image.Topics.Sorted()) {
 		log, now := then.RemoteOf(id.partition), image.Topics.ByID(then.ID)
-		if now == nil || now.RemoteOf(id.partition).Manifest == log.Manifest {
+		if now != nil && now.RemoteOf(id.partition).Manifest == log.Manifest && now.StartOf(id.partition) == then.StartOf(id.partition) {
 			continue
 		}
-		damage, err := reader.Check(ctx, log, tier.Check{From: then.StartOf(id.partition), To: log.End, Skip: func(tier.Object) bool { return true }})
+		damage, err := reader.Check(ctx, log, tier.Check{From: then.StartOf(id.partition), To: log.End, Skip: func(o tier.Object) bool {
+			return now != nil && o.End > now.StartOf(id.partition)
+		}})
 		if err != nil || len(damage) > 0 {
 			return err == nil
 		}
@@ -276,17 +289,25 @@ func (s *Service) predatesRepair(ctx context.Context, p *point.Point) bool {
 	return false
 }
 
-func (s *Service) readBack(ctx context.Context, progress *jobs.Tracker, allowLoss bool) error {
+// readBack returns an error if the cluster's records cannot be read or, withPoint, its newest point. No flag overrides that, since
+// the old points may have the only intact copies.
+func (s *Service) readBack(ctx context.Context, progress *jobs.Tracker, withPoint bool) error {
 	v, err := s.verify(ctx, progress, bucketjob.Verify{ReadAll: true})
-	switch {
-	case err != nil || v.Problems == 0:
+	if err != nil {
 		return err
-	case allowLoss:
-		s.Logger.Warn("The take-over goes on although records cannot be read", "problems", v.Problems, "first", v.Findings[0].Problem)
+	}
+	found := slices.DeleteFunc(v.Findings, func(f bucketjob.Finding) bool { return f.Topic == "" && !withPoint })
+	if len(found) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%s. chronik cluster verify --read-all shows all problems (%d), with remedies; "+
-		"if no earlier point has these records either, add --allow-loss", v.Findings[0].Problem, v.Problems)
+	return fmt.Errorf("some of what this cluster needs cannot be read:%s\nAn old restore point may have an intact copy, which a spare cluster "+
+		"can restore. chronik cluster verify --read-all gives the remedies. Repeat this command once that passes",
+		listed(found, "chronik cluster verify --read-all", func(f bucketjob.Finding) string {
+			if f.Topic == "" {
+				return f.Problem
+			}
+			return fmt.Sprintf("%s-%d: %s", f.Topic, f.Partition, f.Problem)
+		}))
 }
 
 // updateSources commits a change of the Bucket's sources. It repeats that if a restore point comes between.

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -23,6 +24,8 @@ type folderState struct {
 	quietAt time.Time
 	// sequel is nil unless the folder is to be taken, and a point shows the restore from it.
 	sequel *sequel
+	// hold is the folder's, or the one that it is about to get.
+	hold point.Hold
 	// bucket is from the newest point, if that can be read.
 	bucket meta.Bucket
 }
@@ -38,6 +41,7 @@ type takeOverPlan struct {
 	// untakenHere is the result of Service.untakenHere, if the request is for another URL than ownURL.
 	untakenHere []string
 	now         time.Time
+	retention   time.Duration // this cluster's remote.restore.retention.ms
 
 	taken []*folderState // in the order of sources
 	notes []string
@@ -82,7 +86,7 @@ func (p *takeOverPlan) decide() error {
 			objection = p.objection(f)
 		case left != "":
 			objection = fmt.Errorf("the cluster of folder %s reads folder %s", left, f.id)
-		case len(p.ownersOf(f)) == 0 && (successor == nil || f.newest > successor.bucket.Restore.Began):
+		case len(p.ownersOf(f)) == 0 && (successor == nil || f.newest == 0 || f.newest > successor.bucket.Restore.Began):
 			objection = fmt.Errorf("the cluster of folder %s may have gone on after it was restored from", f.id)
 		default:
 			objection = p.objection(f)
@@ -102,7 +106,9 @@ func (p *takeOverPlan) decide() error {
 		return fmt.Errorf("this cluster has data from --from %s --folder=%s, and can take over only that folder and those that it "+
 			"was restored from", p.sources[0].URL, p.sources[0].ID)
 	}
-	if from := p.request.From; from != p.ownURL {
+	if from := p.request.From; from != p.ownURL && r.DeleteOldPoints {
+		return fmt.Errorf("a cluster deletes only at its own remote.storage.url, which is not %s", from)
+	} else if from != p.ownURL {
 		p.notes = append(p.notes, fmt.Sprintf("Nothing is deleted at %s, since a cluster deletes only at its own remote.storage.url. "+
 			"For retention to apply, copy the folders to %s after the take-over, and run chronik cluster store accept. "+
 			"It says when the originals can be deleted.", from, p.ownURL))
@@ -118,7 +124,11 @@ func (p *takeOverPlan) addAccount() error {
 	p.account = slices.Clone(p.pending)
 	for _, f := range p.taken {
 		var account loss.Account
+		until := model.TimestampOf(f.hold.Since.Time().Add(max(f.hold.Retention, p.retention)))
 		if f.sequel != nil {
+			if f.sequel.deletes = p.request.DeleteOldPoints; !f.sequel.deletes && f.hold.Since != 0 {
+				f.sequel.keptUntil = ", until " + formatTime(until)
+			}
 			if last := f.sequel.lastWrite(p.now); last > f.newest && !slices.Equal(f.owners, []string{p.own}) && p.now.Sub(last.Time()) < f.quiet {
 				return mayRun(f.id, "records", last, last.Time().Add(f.quiet))
 			}
@@ -130,13 +140,19 @@ func (p *takeOverPlan) addAccount() error {
 				account[i].Side = "folder " + f.id
 			}
 		}
-		account.Expect(kindFolder, f.id, "its restore points are deleted, with all records that this cluster does not need")
+		switch {
+		case f.newest == 0 && len(p.ownersOf(f)) == 0 && !sourceIn(p.sources, f.id).Owned:
+			account.Add(kindFolder, f.id, "it has no restore point, so another cluster may have taken it over, and would lose records").Uncounted()
+		case f.hold.Since != 0 && !p.request.DeleteOldPoints:
+			p.notes = append(p.notes, fmt.Sprintf("The restore points of folder %s stay until %s, with all their records. Until then, "+
+				"a spare cluster can restore them: chronik cluster restore --from %s --folder=%[1]s --at TIME", f.id, formatTime(until), p.request.From))
+		}
 		for _, reader := range p.readersOf(f) {
 			account.Expect(kindFolder, reader.id,
 				"its cluster was restored from folder %s too, and will lose the records that this cluster does not need", f.id).Uncounted()
 		}
 		p.account = append(p.account, account...)
-		if !p.isGivenUp(f) {
+		if !p.isGivenUp(f) || p.request.DeleteOldPoints {
 			p.pending = append(p.pending, account...)
 		}
 	}
@@ -196,9 +212,6 @@ func (p *takeOverPlan) objection(f *folderState) error {
 			return fmt.Errorf("the cluster of folder %s has taken folder %s over, and would lose records. If it is gone for good, "+
 				"and will not be restored, add --take-from=%s", owner, f.id, strings.Join(slices.DeleteFunc(slices.Clone(owners), p.isOurs), ","))
 		}
-	}
-	if len(owners) == 0 && f.newest == 0 && !p.isOurs(f.id) && !p.request.AllowLoss {
-		return fmt.Errorf("folder %s has no restore point, so another cluster may have taken it over. If none has, add --allow-loss", f.id)
 	}
 	for _, user := range append(p.readersOf(f), f) {
 		if p.now.Before(user.quietAt) {

@@ -77,7 +77,7 @@ func (s *Service) verify(ctx context.Context, progress *jobs.Tracker, q bucketjo
 			return nil, fmt.Errorf("there is no topic %q", q.Topic)
 		}
 	}
-	if err = v.checkTopics(ctx, image, topics); err == nil && q.Topic == "" && len(q.AcceptLoss) == 0 { // the point is older than that
+	if err = v.checkTopics(ctx, image, topics); err == nil && q.Topic == "" {
 		err = v.checkNewestPoint(ctx)
 	}
 	if err != nil {
@@ -321,7 +321,10 @@ func (v *verification) checkLogsOf(ctx context.Context, p *point.Point) (finding
 	for id, t := range partitionsOf(p.Image.Topics.Sorted()) {
 		log := t.RemoteOf(id.partition)
 		from := model.Offset(0)
-		if known := v.checked[id]; known != nil && known.Manifest == log.Manifest {
+		accepted := slices.ContainsFunc(v.result.Accepted, func(l bucketjob.Loss) bool { // the point is older than that
+			return l.Topic == t.Name && l.Partition == int32(id.partition)
+		})
+		if known := v.checked[id]; accepted || known != nil && known.Manifest == log.Manifest {
 			continue
 		} else if known != nil && !log.Compacted {
 			from = known.End

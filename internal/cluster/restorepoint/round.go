@@ -289,6 +289,7 @@ func (r *round) point(after *meta.Image) *point.Point {
 		Tails: r.inventory.TailsOf(nil), HeldBack: r.heldBack(),
 		History: r.inventory.History.With(newest, image.Bucket.Oldest, r.schedule.RestoreRetention), Defaults: point.DefaultsOf(r.Static),
 	}
+	p.Defaults[point.RestoreRetention] = fmt.Sprint(r.schedule.RestoreRetention.Milliseconds())
 	for _, e := range r.entries {
 		part := *e.stored
 		if e.cut != model.NoOffset {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
 	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
@@ -87,7 +88,7 @@ func New(o Options) *Service {
 func (s *Service) Run(ctx context.Context) error {
 	var loops sync.WaitGroup
 	loops.Go(func() { (&pointWriter{Service: s}).loop(ctx) })
-	loops.Go(func() { (&sweeper{Service: s}).loop(ctx) })
+	loops.Go(func() { (&sweeper{Service: s, clocks: make(map[string]*rules.ExpiryClock)}).loop(ctx) })
 	loops.Wait()
 	return nil
 }
@@ -96,12 +97,15 @@ func (s *Service) Run(ctx context.Context) error {
 type schedule struct {
 	settings.RemoteValues
 	active bool // this node is the active controller, metadata.version has tiering, and no restore is running
+	// owned counts the folders that were taken over, so that a take-over ends a pause.
+	owned int
 }
 
 func (s *Service) scheduleIn(image *meta.Image) schedule {
 	return schedule{
 		RemoteValues: image.TopicLayers(new(meta.Topic), s.Relay.Node, s.Static).RemoteValues(),
 		active:       s.Quorum.Leader() == s.Relay.Node && image.Version.HasRemoteLogs() && !image.Bucket.Restoring(),
+		owned:        max(len(rules.Folders(image))-1, 0),
 	}
 }
 
@@ -169,6 +173,9 @@ type Status struct {
 	// the first such attempt in a row began. The controller tells all nodes.
 	Failure      string
 	FailingSince time.Time
+
+	// HeldUntil is when the last hold of a folder that was taken over ends; see point.Hold.
+	HeldUntil time.Time
 
 	// The rest counts what this node has done since it started, mostly as the active controller.
 	Written, Failed int64 // attempts to write a point

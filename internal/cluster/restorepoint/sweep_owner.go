@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
 	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -30,23 +32,50 @@ func (s *sweeper) confirm(ctx context.Context, folder string) error {
 	return nil
 }
 
-// fenceSources adds the fences that take-overs by earlier releases lack. It does not wait for the first deletion in such
-// a folder, which may be a day away, since ConfirmSource cannot add the fence once the bucket has been moved. After a
-// failure, the next sweep tries again.
-func (s *sweeper) fenceSources(ctx context.Context, bucket *meta.Bucket) {
-	store := s.Store(bucket.ID)
+// freeSources returns the folders that were taken over and may be swept. A hold lasts for the longer of both clusters' retentions.
+// It also covers the earlier folders of the chain, whose objects the held points name. Every node calls this, for Status.HeldUntil.
+func (s *sweeper) freeSources(ctx context.Context, sched schedule) (free []meta.BucketSource, _ error) {
+	bucket, held := s.Relay.Image().Bucket, false
+	var until time.Time
 	for _, source := range bucket.Sources {
-		if !source.Owned || source.URL != s.URL {
+		if !source.Owned {
 			continue
 		}
-		c, err := point.List(ctx, store, source.ID)
-		if err == nil && len(c.Points) > 0 {
-			err = ConfirmSource(ctx, store, s.URL, bucket.ID, source)
-		}
+		h, err := s.holdOf(ctx, sched, bucket.ID, source)
 		if err != nil {
-			s.Logger.Debug("the fence of a folder that was taken over is not confirmed", "folder", source.ID, "error", err)
+			return free, err
+		}
+		s.clocks[source.ID] = cmp.Or(s.clocks[source.ID], new(rules.ExpiryClock))
+		now, retention := time.Now(), max(h.Retention, sched.RestoreRetention)
+		if h.Since != 0 && !s.clocks[source.ID].Expired(meta.RestorePoint{Time: h.Since}, now, retention) {
+			held = true
+			if end := min(h.Since, model.TimestampOf(now)).Time().Add(retention); end.After(until) {
+				until = end
+			}
+		}
+		if !held {
+			free = append(free, source)
 		}
 	}
+	s.update(func(status *Status) { status.HeldUntil = until })
+	return free, nil
+}
+
+// holdOf returns a source's hold. If points have none, since it is lost or an earlier release has taken the folder over, the
+// controller begins one. It also adds the fence then, which ConfirmSource cannot once the bucket has been moved.
+func (s *sweeper) holdOf(ctx context.Context, sched schedule, own string, source meta.BucketSource) (point.Hold, error) {
+	store := s.Store(own)
+	h, err := point.ReadHold(ctx, store, source.ID)
+	if err != nil || h.Since != 0 {
+		return h, err
+	}
+	if h, err = point.NewHold(ctx, store, source.ID); err != nil || h.Since == 0 || !sched.active {
+		return h, err
+	}
+	if err := s.confirm(ctx, source.ID); err != nil {
+		return h, err
+	}
+	return h, h.Write(ctx, store, source.ID)
 }
 
 // ConfirmSource checks that the cluster whose folder is own may delete in a folder that it has taken over, in the store
@@ -73,7 +102,7 @@ func ConfirmSource(ctx context.Context, store objstore.Store, url, own string, s
 	return tiering.TakeOver(ctx, store, source.ID, own, nil)
 }
 
-// SweepSources is sweepStalled for a take-over in a full store, where the restored point stands for the newest one. It deletes, in
+// SweepSources is sweepStalled for --delete-old-points in a full store, where the restored point stands for the newest one. It deletes, in
 // some of an image's sources, the records that the image does not have. confirm must succeed before each request that deletes.
 func SweepSources(
 	ctx context.Context, store objstore.Store, reader *tier.Bucket, folders []string, restored *point.Point, image *meta.Image,

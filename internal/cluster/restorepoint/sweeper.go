@@ -1,9 +1,11 @@
 package restorepoint
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
@@ -29,14 +31,16 @@ type sweeper struct {
 	needed map[groupDigest]bool
 	// oldestLost is set if the last sweep has found the oldest kept point missing or damaged.
 	oldestLost bool
-	clock      rules.ExpiryClock
-	tickets    tickets
+	// clocks has the clock of each source's hold.
+	clocks  map[string]*rules.ExpiryClock
+	tickets tickets
 }
 
 func (s *sweeper) loop(ctx context.Context) {
 	var swept time.Time
 	for failures := 0; ctx.Err() == nil; {
 		sched := s.scheduleIn(s.Relay.Image())
+		free, holdErr := s.freeSources(ctx, sched)
 		if !sched.active {
 			s.previousImage = nil
 			s.needed = nil
@@ -45,7 +49,8 @@ func (s *sweeper) loop(ctx context.Context) {
 			_ = s.watchTickets(ctx) // the next pass tries again
 		}
 		if began := time.Now(); sched.active && began.Sub(swept) >= sched.SweepInterval {
-			done, err := s.sweepOnce(ctx, sched)
+			done, err := s.sweepOnce(ctx, sched, free)
+			err = cmp.Or(err, holdErr)
 			attempted := done || err != nil
 			if ctx.Err() == nil && attempted {
 				s.recordOutcome(began, err)
@@ -65,9 +70,9 @@ func (s *sweeper) loop(ctx context.Context) {
 	}
 }
 
-// sweepOnce determines the horizon, and runs one sweep. It returns false, nil if the cluster is not ready for a sweep:
-// it has no folder, is being restored, or waits for its first point.
-func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err error) {
+// sweepOnce determines the horizon, and sweeps the own folder and the free sources. It returns false, nil if the cluster is not
+// ready for a sweep: it has no folder, is being restored, or waits for its first point.
+func (s *sweeper) sweepOnce(ctx context.Context, sched schedule, free []meta.BucketSource) (done bool, err error) {
 	image := s.Relay.Image()
 	if image.Bucket.ID == "" || image.Bucket.Restoring() {
 		return false, nil
@@ -88,7 +93,6 @@ func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err
 	if stamped && stall == nil {
 		s.renewTickets(ctx)
 	}
-	s.fenceSources(ctx, &image.Bucket)
 	run := sweep{
 		store: s.Store(image.Bucket.ID), bucket: s.Bucket, confirm: s.confirm, deleted: s.count,
 		neededBefore: s.needed, needed: make(map[groupDigest]bool),
@@ -114,12 +118,13 @@ func (s *sweeper) sweepOnce(ctx context.Context, sched schedule) (done bool, err
 		run.horizon = earlier
 		run.fence = func(ctx context.Context) error { return s.fence(ctx, sched) }
 	}
-	folders := rules.Folders(run.horizon)
-	restored := meta.RestorePoint{Time: image.Bucket.Restore.Began}
-	if run.oldest == nil && len(folders) > 1 && !s.clock.Expired(restored, time.Now(), sched.RestoreRetention) {
-		folders = folders[:1] // the sources' points are the only ones, so they get the whole retention
-	}
-	err = run.run(ctx, folders)
+	// Any horizon from after the restore names all that the cluster needs of a source, even if it predates the take-over.
+	horizon := *run.horizon
+	horizon.Bucket.Sources = slices.DeleteFunc(free, func(source meta.BucketSource) bool {
+		return !slices.Contains(run.horizon.Bucket.Folders(), source.ID)
+	})
+	run.horizon = &horizon
+	err = run.run(ctx, rules.Folders(run.horizon))
 	s.needed = run.needed
 	return true, err
 }

@@ -131,6 +131,11 @@ func (s *State) truncate(ends []EpochEnd) {
 	if i := slices.IndexFunc(ends, func(e EpochEnd) bool { return e.Epoch <= s.LeaderEpoch }); i >= 0 {
 		end = ends[i].End
 	}
+	s.endAt(end)
+}
+
+// endAt drops the offsets from end on.
+func (s *State) endAt(end model.Offset) {
 	var kept []Batch
 	for _, b := range s.Batches {
 		b.Last = min(b.Last, end-1)

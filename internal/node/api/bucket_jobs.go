@@ -71,13 +71,18 @@ func (c call) recordBucketJob(ctx context.Context, q bucketjob.Request) {
 			change.Text("allow_loss", strconv.FormatBool(q.Accept.AllowLoss)),
 			change.Text("discard_other_points", strconv.FormatBool(q.Accept.DiscardOtherPoints)))
 	case r != nil && !r.DryRun:
+		event := "Restore requested"
+		if r.DeleteOldPoints {
+			event = "Deletion of the old restore points requested"
+		}
 		at := "newest"
 		if !r.At.IsZero() {
 			at = r.At.UTC().Format(time.RFC3339Nano)
 		}
-		tracker.record("Restore requested", changed, cluster, change.Text("from", r.From), change.Text("folder", r.Folder),
+		tracker.record(event, changed, cluster, change.Text("from", r.From), change.Text("folder", r.Folder),
 			change.Text("at", at), change.Text("take_over", strconv.FormatBool(r.TakeOver)),
 			change.Text("take_from", r.TakeFrom), change.Text("allow_loss", strconv.FormatBool(r.AllowLoss)),
+			change.Names("accept", strings.Join(r.Accept, ",")),
 			change.Text("skip_damaged", strconv.FormatBool(r.SkipDamaged)), change.Names("without_topics", strings.Join(r.WithoutTopics, ",")))
 	}
 }

@@ -2,6 +2,7 @@ package broker
 
 import (
 	"github.com/chronik/chronik/internal/cluster/restore"
+	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/audit"
 )
@@ -12,7 +13,7 @@ func (b *Broker) newRestores() *restore.Service {
 	o := restore.Options{
 		Relay: b.relay, Submit: b.router.Submit, Voters: func() []model.NodeID { return b.quorum.Members().Voters },
 		Open: b.openStore, Secret: b.config.Remote.SecretKey, Static: b.config.Static, FS: b.fs, Dir: b.config.DataDir,
-		AuditsToTopic: b.config.Audit.Destination == audit.Topic, Logger: b.logger,
+		AuditsToTopic: b.config.Audit.Destination == audit.Topic, Logger: b.logger, LowerShares: sharestate.Lower,
 	}
 	if store := b.config.Remote.Store; store != nil {
 		o.Copier = b.copier

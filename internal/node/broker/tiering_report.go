@@ -103,7 +103,7 @@ func (b *Broker) storeState() *nodeinfo.Store {
 	}
 	values := b.remoteValues(image)
 	bucket := &image.Bucket
-	s := &nodeinfo.Store{Folder: bucket.ID, LagMax: -1, DeletionMillis: deletionMillis(&values, bucket, time.Now())}
+	s := &nodeinfo.Store{Folder: bucket.ID, LagMax: -1, DeletionMillis: deletionMillis(&values, bucket)}
 	if bucket.Newest.Key != "" {
 		s.NewestPoint = int64(bucket.Newest.Time)
 		s.OldestPoint = int64(bucket.Oldest.Time)
@@ -139,6 +139,7 @@ func (b *Broker) storeState() *nodeinfo.Store {
 	}
 	reportDamage(s, t.copier.Damage())
 	points := b.points.Status()
+	s.DeletionMillis = max(s.DeletionMillis, time.Until(points.HeldUntil).Milliseconds()+2*values.SweepInterval.Milliseconds())
 	if points.Enabled {
 		s.LagMax = values.LagMax.Milliseconds()
 		s.LostMillis = points.Lost.Milliseconds()
@@ -181,7 +182,7 @@ func describeDamage(found []tiering.Damage) *nodeinfo.Failure {
 }
 
 // deletionMillis bounds how long deleted records stay in the store; docs/internals/restore-points.md derives it.
-func deletionMillis(v *settings.RemoteValues, bucket *meta.Bucket, now time.Time) int64 {
+func deletionMillis(v *settings.RemoteValues, bucket *meta.Bucket) int64 {
 	interval := v.CopyInterval.Milliseconds()
 	sweep := v.SweepInterval.Milliseconds()
 	kept := v.RestoreRetention.Milliseconds()
@@ -189,11 +190,7 @@ func deletionMillis(v *settings.RemoteValues, bucket *meta.Bucket, now time.Time
 		return max(interval, kept+sweep) + 2*sweep
 	}
 	if v.LagMax < 0 {
-		var spared int64 // for how much longer the sweep leaves the folders that were taken over whole
-		if slices.ContainsFunc(bucket.Sources, func(s meta.BucketSource) bool { return s.Owned }) {
-			spared = kept - max(now.UnixMilli()-int64(bucket.Restore.Began), 0)
-		}
-		return max(interval, spared) + 2*sweep
+		return interval + 2*sweep
 	}
 	return 2*interval + v.LagMax.Milliseconds() + kept + kept/32 + sweep
 }

@@ -83,6 +83,7 @@ func (b builds) movesRestored(c *harness.Check) {
 	s.runs(b.old, 1)
 	s.has("orders", "0", "1", "2", "3", "4")
 	s.runs(b.now, 1)
+	s.do("cluster restore --delete-old-points --yes --from", s.url())
 	s.sweepsOrders()
 	s.neverDoubted()
 }
@@ -105,6 +106,7 @@ func (b builds) movesRestoredAtOnce(c *harness.Check) {
 	s.has("orders", "0", "1", "2", "3")
 	s.flags = fastSweep()
 	s.runs(b.now, 1)
+	s.do("cluster restore --delete-old-points --yes --from", s.url())
 	s.sweepsOrders()
 	s.neverDoubted()
 }

@@ -193,6 +193,7 @@ const (
 	pointMagic  = "CKRP"
 	tailMagic   = "CKRT"
 	newestMagic = "CKRN"
+	holdMagic   = "CKRH"
 
 	format        = 1
 	headerBytes   = len(pointMagic) + 1

@@ -21,7 +21,7 @@ type Point struct {
 	Tails []Tail
 	// History lists the points that may become the oldest kept point. The last entry is this point.
 	History rules.History
-	// Defaults is DefaultsOf the node that wrote the point. It is nil in the points of earlier releases.
+	// Defaults is DefaultsOf the node that wrote the point, and its RestoreRetention. It is nil in the points of earlier releases.
 	Defaults map[string]string
 	// HeldBack lists the partitions that the point lacks the newest records of, although their settings ask for them.
 	HeldBack []HeldBack

@@ -31,7 +31,8 @@ func (p *Point) Write(ctx context.Context, store objstore.Store, secret string) 
 		err = store.Put(ctx, p.Key, data)
 	}
 	if err == nil {
-		err = p.writeNewest(ctx, store)
+		key := NewestKey(p.Folder) // if it stays as it is, the listing leads to the point
+		err = overwrite(ctx, store, key, seal(key, codec.Writer(header(newestMagic)).VarintText(p.Key).VarintText(p.Image.ClusterID)))
 	}
 	if err != nil {
 		return 0, fmt.Errorf("write a restore point: %w", err)
@@ -39,11 +40,9 @@ func (p *Point) Write(ctx context.Context, store objstore.Store, secret string) 
 	return len(data), nil
 }
 
-// writeNewest updates the object at NewestKey. It is no error if the store forbids overwriting it, since the listing
-// leads to the point too.
-func (p *Point) writeNewest(ctx context.Context, store objstore.Store) error {
-	key := NewestKey(p.Folder)
-	err := store.Put(ctx, key, seal(key, codec.Writer(header(newestMagic)).VarintText(p.Key).VarintText(p.Image.ClusterID)))
+// overwrite stores an object. It is no error if one exists, and the store forbids overwriting it.
+func overwrite(ctx context.Context, store objstore.Store, key string, data []byte) error {
+	err := store.Put(ctx, key, data)
 	_, refused := errors.AsType[*objstore.RefusedError](err)
 	if errors.Is(err, objstore.ErrImmutable) || refused && store.Get(ctx, key, 0, make([]byte, 1)) == nil {
 		return nil
@@ -215,8 +214,7 @@ func PointsPrefix(folder string) string { return folder + pointsKind }
 // TailsPrefix returns the prefix of the keys of a folder's tail objects.
 func TailsPrefix(folder string) string { return folder + tailsKind }
 
-// NewestKey returns the key of the object that points to a folder's newest restore point. No other object is ever
-// overwritten.
+// NewestKey returns the key of the object that points to a folder's newest restore point. It is overwritten.
 func NewestKey(folder string) string { return folder + "/newest" }
 
 // NewName returns a unique name for a point.

@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/extension"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/platform/jobs"
 )
@@ -52,8 +53,11 @@ type Restore struct {
 	TakeOver bool `json:"take_over,omitempty"`
 	// TakeFrom is the folder of a cluster that has taken the same folder over before, and is gone.
 	TakeFrom string `json:"take_from,omitempty"`
-	// AllowLoss consents to every exception in the account.
-	AllowLoss bool `json:"allow_loss,omitempty"`
+	// DeleteOldPoints ends a TakeOver by deleting the folders' restore points, which otherwise stay until they expire.
+	DeleteOldPoints bool `json:"delete_old_points,omitempty"`
+	// Accept consents to some exceptions in the account, and AllowLoss to all.
+	Accept    loss.Consent `json:"accept,omitempty"`
+	AllowLoss bool         `json:"allow_loss,omitempty"`
 	// WithoutUsers skips the users, which allows a restore if their encryption secret is lost.
 	WithoutUsers bool `json:"without_users,omitempty"`
 	// WithoutTopics names topics that are neither checked nor restored.

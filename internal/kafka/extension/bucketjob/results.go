@@ -42,7 +42,7 @@ type Restored struct {
 	Notes []string `json:"notes"`
 	// Account lists all that is lost, also after the point. Lost, WithoutTopics and Topic.LostOffsets are parts of it.
 	Account loss.Account `json:"account"`
-	// Refusal is set by a dry run if the account needs Restore.AllowLoss. It is the error that the restore would end with.
+	// Refusal is set by a dry run if the account needs more consent. It is the error that the restore would end with.
 	Refusal string `json:"refusal,omitempty"`
 }
 

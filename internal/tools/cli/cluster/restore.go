@@ -30,16 +30,17 @@ it names them and fails, unless you add --skip-damaged. If the store does not se
 objects, --without-topic leaves that topic out. Where this cluster's defaults would keep less
 than the lost cluster's did, the topics get the old values as settings of their own.
 
-It prints what is lost, and on a terminal asks first. It needs --allow-loss if the restore point
-holds a partition back, or if all records of a topic have expired.
+It prints what is lost, and on a terminal asks first. Some losses need --accept, as when the
+restore point holds a partition back, or all records of a topic have expired.
 
 The command returns when all partitions have leaders and are in sync. Ctrl+C does not stop the
 restore. To resume after an interruption or a failure, run the same command again.
 
 Old records stay in the lost cluster's folder. This cluster deletes objects there only after
 --take-over, which you can add now or later. That replaces the folder's owner file, which locks
-the lost cluster out for good, and reads all records back first. If it would delete records that
-are not restored, other than the last ones before the crash, it needs --allow-loss.
+the lost cluster out for good, and reads all records back. The old restore points stay for the
+lost cluster's remote.restore.retention.ms. --delete-old-points deletes them sooner, and makes
+room in a full store.
 Taking over is a preview: it is tested and will keep working, but rehearse it on a copy first.`
 
 // timeLayout shows restore points with milliseconds, so that --at can select any of them.
@@ -55,13 +56,14 @@ func restoreCommand(env *cli.Env) *cobra.Command {
   chronik cluster restore --from $URL --dry-run
   chronik cluster restore --from $URL --without-topic clicks --dry-run
   chronik cluster restore --from $URL
-  chronik cluster restore --from $URL --take-over --yes`,
+  chronik cluster restore --from $URL --take-over --yes
+  chronik cluster restore --from $URL --delete-old-points --dry-run`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) (err error) {
 			if r.From == "" && !cancel {
 				return cli.Usagef("--from needs the remote.storage.url of the lost cluster")
 			}
-			if !r.TakeOver && r.TakeFrom != "" {
+			if r.TakeOver = r.TakeOver || r.DeleteOldPoints; !r.TakeOver && r.TakeFrom != "" {
 				return cli.Usagef("--take-from needs --take-over")
 			}
 			if cmd.Flags().Changed("at") {
@@ -87,7 +89,9 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	f.StringVar(&at, "at", "", "restore the last point up to this `time`, such as 2026-12-18T10:00 or -1h (default: the newest)")
 	f.BoolVar(&r.TakeOver, "take-over", false, "become the owner of the lost cluster's folder, and delete there (preview)")
 	f.StringVar(&r.TakeFrom, "take-from", "", "with --take-over: the `folder` of a lost cluster that has taken it over before")
-	f.BoolVar(&r.AllowLoss, "allow-loss", false, "go on even if more is lost than the last records before the crash")
+	f.BoolVar(&r.DeleteOldPoints, "delete-old-points", false, "take over, and delete the lost cluster's restore points before they expire")
+	f.StringArrayVar((*[]string)(&r.Accept), "accept", nil, "go on despite the loss `KIND:NAME`, or all of a KIND; may be repeated")
+	f.BoolVar(&r.AllowLoss, "allow-loss", false, "accept every loss in the account")
 	f.BoolVar(&r.WithoutUsers, "without-users", false, "do not restore users, if their remote.restore.secret.key is lost")
 	f.StringSliceVar(&r.WithoutTopics, "without-topic", nil, "neither check nor restore this `topic`; may be repeated")
 	f.BoolVar(&r.ReadAll, "read-all", false, "first download every byte, and verify its checksum")
@@ -96,7 +100,9 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 	f.BoolVar(&r.DryRun, "dry-run", false, "only show what would be restored, and what would not")
 	f.BoolVar(&list, "list", false, "only list the restore points")
 	f.BoolVar(&cancel, "cancel", false, "cancel a restore that has not created anything yet")
-	for _, other := range []string{"at", "take-over", "without-users", "without-topic", "read-all", "skip-damaged", "keep-expired", "dry-run"} {
+	for _, other := range []string{
+		"at", "take-over", "delete-old-points", "without-users", "without-topic", "read-all", "skip-damaged", "keep-expired", "dry-run",
+	} {
 		c.MarkFlagsMutuallyExclusive("list", "cancel", other)
 	}
 	return c
@@ -162,7 +168,7 @@ func restore(ctx context.Context, env *cli.Env, r bucketjob.Restore) error {
 		trial.DryRun, trial.ReadAll = true, false
 		plan, err := run(trial)
 		if err == nil {
-			err = confirmRestore(env, plan, r.TakeOver)
+			err = confirmRestore(env, plan, r)
 		}
 		if err != nil {
 			return err
@@ -184,13 +190,15 @@ func restore(ctx context.Context, env *cli.Env, r bucketjob.Restore) error {
 	return errors.New(done.Refusal)
 }
 
-func confirmRestore(env *cli.Env, plan *bucketjob.Restored, takeOver bool) error {
+func confirmRestore(env *cli.Env, plan *bucketjob.Restored, r bucketjob.Restore) error {
+	folders := cmp.Or(strings.Join(plan.Fenced, " and "), plan.Point.Folder)
 	switch {
 	case plan.Refusal != "":
 		return errors.New(plan.Refusal)
-	case takeOver:
-		return env.ConfirmLoss(plan.Account, fmt.Sprintf("Take over folder %s? A cluster that still uses it, or was restored from it, "+
-			"will lose records. Its restore points will be deleted.", cmp.Or(strings.Join(plan.Fenced, " and "), plan.Point.Folder)), plan.Notes...)
+	case r.DeleteOldPoints:
+		return env.ConfirmLoss(plan.Account, fmt.Sprintf("Delete the restore points of folder %s for good, and lock its cluster out?", folders), plan.Notes...)
+	case r.TakeOver:
+		return env.ConfirmLoss(plan.Account, fmt.Sprintf("Take over folder %s, and lock its cluster out for good?", folders), plan.Notes...)
 	case plan.Already:
 		return nil
 	}

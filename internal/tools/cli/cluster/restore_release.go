@@ -29,9 +29,9 @@ func checkRestoreRelease(ctx context.Context, env *cli.Env, r bucketjob.Restore)
 	}) {
 		return err
 	}
-	if r.ReadAll || r.SkipDamaged || len(r.WithoutTopics) > 0 || r.KeepExpired || r.AllowLoss || r.TakeFrom != "" {
+	if r.ReadAll || r.SkipDamaged || len(r.WithoutTopics) > 0 || r.KeepExpired || r.AllowLoss || r.TakeFrom != "" || r.DeleteOldPoints {
 		return errors.New("the node runs an earlier release, which lacks --read-all, --skip-damaged, --without-topic, " +
-			"--keep-expired, --allow-loss and --take-from: upgrade the nodes first")
+			"--keep-expired, --allow-loss, --take-from and --delete-old-points: upgrade the nodes first")
 	}
 	env.Notef("The node runs an earlier release, which neither checks the objects nor replaces the owner file.")
 	return nil

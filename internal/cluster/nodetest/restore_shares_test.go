@@ -1,0 +1,83 @@
+package nodetest_test
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/objstore/memstore"
+	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/virtual"
+)
+
+func startQueueAt(t *testing.T, client *kgo.Client, group, topic string, start int64) {
+	require.Eventually(t, func() error {
+		resp, err := (&kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
+			Topic: topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: start}},
+		}}}).RequestWith(t.Context(), client)
+		if err != nil || resp.ErrorCode != 0 || resp.Topics[0].Partitions[0].ErrorCode != 0 {
+			return fmt.Errorf("%+v, %w", resp, err)
+		}
+		return nil
+	})
+}
+
+// The queues stand beyond what the point has of a partition, so their offsets are used again for new jobs.
+func TestAQueueSkipsNoJobAfterARestore(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		logger, _ := newLog(t)
+		var denied atomic.Bool
+		c := virtual.NewCluster(t, logger, store, settings(never, "auto.leader.rebalance.enable=false", "share.coordinator.state.topic.num.partitions=3")...)
+		c.Stores[2] = store.View(func(_ context.Context, call memstore.Call) memstore.Fault {
+			if denied.Load() && call.Op == objstore.OpPut && (strings.Contains(call.Key, "/tails/") || strings.Contains(call.Key, "/logs/")) {
+				return memstore.Fail
+			}
+			return memstore.None
+		})
+		client := startWithTwoTopics(t, c, store)
+		startQueueAt(t, client, "within", "alone", 0)
+		awaitPoint(t, store, "with the queue", func(p *point.Point) bool { return p.Image.Topics.ByName("__share_group_state") != nil && isSettled(p) })
+		denied.Store(true)
+		produce(t, client, "alone", 1, "lost")
+		var ahead []string
+		for i := range 6 { // some have their state on node 3, which no longer uploads
+			ahead = append(ahead, fmt.Sprint("ahead", i))
+			startQueueAt(t, client, ahead[i], "alone", 1000)
+		}
+		produce(t, client, "rest", 1, "later")
+		cut := partitionOf(awaitCut(t, store, "rest", 2), "alone", 0).Cut
+		c.Stop(1, 2, 3)
+
+		restored := startNode(t, store)
+		account := restored.restore(bucketjob.Restore{AllowLoss: true}).Account
+		lowered := 0
+		for _, e := range account {
+			if e.Kind != "group" {
+				continue
+			}
+			if lowered++; !slices.Contains(ahead, e.Name) {
+				t.Errorf("the account has %+v", e)
+			}
+			restored.write("alone", "job")
+			worker := restored.Client(kgo.ShareGroup(e.Name), kgo.ConsumeTopics("alone"))
+			if got := worker.PollFetches(restored.ctx()).Records(); len(got) == 0 || model.Offset(got[0].Offset) != cut {
+				t.Errorf("%s gets %v, want offset %d", e.Name, got, cut)
+			}
+			worker.Close()
+		}
+		if lowered == 0 {
+			t.Errorf("the account is %+v", account)
+		}
+	})
+}
