@@ -22,6 +22,10 @@ type ConfigResources struct {
 	// Node answers all requests. A single node, such as Cluster.Seed, has applied a change when it answers.
 	Node kmsg.Requestor
 	Type kmsg.ConfigResourceType
+	// Failed, unless it is nil, takes the error of each resource that cannot be read. Read then goes on with the others.
+	Failed map[string]error
+	// ValidateOnly makes Alter change nothing.
+	ValidateOnly bool
 }
 
 // Names lists the resources, sorted. The error may be ErrResourceType.
@@ -75,7 +79,9 @@ func (r ConfigResources) Read(ctx context.Context, names []string, settings ...s
 			return nil, err
 		}
 		for _, resource := range resp.Resources {
-			if err := ResponseError(resource.ErrorCode, resource.ErrorMessage); err != nil {
+			if err := ResponseError(resource.ErrorCode, resource.ErrorMessage); err != nil && r.Failed != nil {
+				r.Failed[resource.ResourceName] = err
+			} else if err != nil {
 				return nil, r.explain(ctx, err)
 			}
 			values := make(map[string]string)
@@ -103,7 +109,7 @@ func (r ConfigResources) Alter(ctx context.Context, name string, values map[stri
 		}
 		resource.Configs = append(resource.Configs, op)
 	}
-	ask := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}}
+	ask := kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{resource}, ValidateOnly: r.ValidateOnly}
 	resp, err := ask.RequestWith(ctx, r.Node)
 	if err != nil {
 		return err
@@ -112,6 +118,27 @@ func (r ConfigResources) Alter(ctx context.Context, name string, values map[stri
 		err = errors.Join(err, ResponseError(result.ErrorCode, result.ErrorMessage))
 	}
 	return r.explain(ctx, err)
+}
+
+// AlterEach is Alter, but a change that is refused does not cost the others. It returns the errors by setting.
+func (r ConfigResources) AlterEach(ctx context.Context, name string, values map[string]*string) (failed map[string]error) {
+	if len(values) == 0 || r.Alter(ctx, name, values) == nil {
+		return nil
+	}
+	failed, taken := map[string]error{}, map[string]*string{}
+	names := slices.Sorted(maps.Keys(values))
+	for _, setting := range slices.Concat(names, names) { // a value may be valid only together with a later one
+		if _, done := taken[setting]; done {
+			continue
+		}
+		taken[setting] = values[setting]
+		if failed[setting] = r.Alter(ctx, name, taken); failed[setting] == nil {
+			delete(failed, setting)
+		} else {
+			delete(taken, setting)
+		}
+	}
+	return failed
 }
 
 // Replace gives a resource exactly these settings, in one step. No settings delete it. The error may be ErrResourceType.

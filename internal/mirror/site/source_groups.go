@@ -8,9 +8,11 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/kafka/loss"
@@ -220,19 +222,9 @@ func (o GroupOffsets) add(g kmsg.OffsetFetchResponseGroup) error {
 
 // fetchShareStarts adds a share group's start offsets at the source to found. It returns an error if they are incomplete.
 func (m *Mirror) fetchShareStarts(ctx context.Context, id string, found GroupOffsets) error {
-	r := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
-	resp, err := r.RequestWith(ctx, m)
-	if err != nil || len(resp.Groups) == 0 {
-		return err
-	}
-	g := kmsg.OffsetFetchResponseGroup{Group: id, ErrorCode: resp.Groups[0].ErrorCode}
-	for _, t := range resp.Groups[0].Topics {
-		topic := kmsg.OffsetFetchResponseGroupTopic{Topic: t.Topic}
-		for _, p := range t.Partitions {
-			topic.Partitions = append(topic.Partitions,
-				kmsg.OffsetFetchResponseGroupTopicPartition{Partition: p.Partition, Offset: p.StartOffset, ErrorCode: p.ErrorCode})
-		}
-		g.Topics = append(g.Topics, topic)
-	}
-	return found.add(g)
+	starts, err := client.ShareStarts(ctx, m.Source, id)
+	starts.Each(func(o kadm.Offset) {
+		found.Set(id, model.TopicPartition{Topic: o.Topic, Partition: model.Partition(o.Partition)}, Committed{Offset: model.Offset(o.At)})
+	})
+	return err
 }
