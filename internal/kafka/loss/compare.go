@@ -89,10 +89,10 @@ func (s *Side) groups() (entries []Entry) {
 		if is < read {
 			how, change, from, to = "it will read records again", Commits, is, read
 		}
-		example, offsets := fmt.Sprintf("from offset %d to %d", from, to), Exactly(to-from)
+		example, offsets := fmt.Sprintf(", as in %s from offset %d to %d", key.TopicPartition, from, to), Exactly(to-from)
 		if !exists {
 			how, change = "it will have no offset, and begin where auto.offset.reset says", Commits
-			example, offsets = fmt.Sprintf("instead of at %d", was), Number{}
+			example, offsets = fmt.Sprintf(" (in %s it was at offset %d)", key.TopicPartition, was), Number{}
 		} else if to <= from {
 			continue
 		}
@@ -101,7 +101,7 @@ func (s *Side) groups() (entries []Entry) {
 			continue
 		}
 		indexes[[2]string{key.Group, how}] = len(entries)
-		e := Entry{Kind: KindGroup, Name: key.Group, Reason: fmt.Sprintf("%s, as in %s %s", how, key.TopicPartition, example), Offsets: &offsets}
+		e := Entry{Kind: KindGroup, Name: key.Group, Reason: how + example, Offsets: &offsets}
 		if cause := s.GroupCauses[key.Group]; cause != "" {
 			e.Reason += ", since " + cause
 		}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup"
@@ -25,6 +26,8 @@ type backupRun struct {
 	// ends has the committed end offsets at the backup's start, for the partitions without transactions, which could
 	// hold records back.
 	ends map[*partition]int64
+	// queued has the partitions in which the share group has accepted a record before.
+	queued map[*partition]bool
 	// calm is set if it has begun without faults. An object store may have some that the model does not count.
 	calm bool
 
@@ -41,8 +44,9 @@ func (w *world) backup(arguments) bool {
 		return false
 	}
 	s := &backupRun{dir: archive.Dir(filepath.Join(w.t.TempDir(), "backup")), ends: map[*partition]int64{}, done: make(chan struct{})}
-	s.calm = w.calm && w.store == nil
+	s.calm, s.queued = w.calm && w.store == nil, map[*partition]bool{}
 	for _, p := range w.partitions() {
+		s.queued[p] = w.share.partitions[p] != nil && len(w.share.partitions[p].accepted) > 0
 		if !slices.ContainsFunc(p.batches, func(b *batch) bool { return b.txn != nil }) {
 			s.ends[p] = p.end
 		}
@@ -154,6 +158,17 @@ func (w *world) readSaved(s *backupRun, topic int, p *partition, transactions ma
 	})
 	if err != nil {
 		w.fail(kindBackup, "%s cannot be read: %v", source, err)
+	}
+	for _, start := range got.Queues {
+		for _, e := range p.entries() { // a fetch without an answer may have used up a record's deliveries
+			if q := w.share.partitions[p]; got.entries[e] && e.offset < start.Offset && (q == nil || !q.delivered[e] && q.unanswered == 0) {
+				w.report(kindBackup, "%s lets the share group start at %d, which skips %s", source, start.Offset, e)
+			}
+		}
+	}
+	_, unread := s.manifest.Unsaved.Unknown[loss.KindQueue]
+	if s.queued[p] && !unread && len(got.Queues) == 0 {
+		w.report(kindBackup, "%s lacks the share group's start offset", source)
 	}
 	for _, commit := range got.Commits {
 		c := w.commits[commit.Offset]

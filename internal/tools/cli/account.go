@@ -36,7 +36,7 @@ func accountLines(a loss.Account) (lines []string) {
 	for len(a) > 0 {
 		e := a[0]
 		n := 1
-		for ; n < len(a) && e.Notice && a[n].Notice && e.Side == a[n].Side && e.Reason == a[n].Reason; n++ {
+		for ; n < len(a) && e.Notice && a[n].Notice && e.Side == a[n].Side && e.Reason == a[n].Reason && (e.Kind == a[n].Kind || e.Name == loss.All); n++ {
 			switch {
 			case e.Name == loss.All:
 				e.Kind += ", " + a[n].Kind

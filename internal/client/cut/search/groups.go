@@ -8,11 +8,14 @@ import (
 	"maps"
 	"slices"
 	"sync"
+	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/cut"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -23,6 +26,8 @@ const (
 	requestsMax          = 8
 	groupsPerRequest     = 64
 	partitionsPerRequest = 16 << 10
+	// startsWaitMax keeps a share group whose state is offline from holding up the search.
+	startsWaitMax = 10 * time.Second
 )
 
 // Groups holds the offsets that consumer groups have committed for the covered partitions.
@@ -31,11 +36,14 @@ type Groups struct {
 	// Behind has the groups whose offsets may lack commits of the cut's transactions, because __consumer_offsets cannot be
 	// read. Their offsets are never ahead of the cut.
 	Behind map[string]bool
-	// Shared lists the share groups, and Refused the groups that the user may list but not describe. Neither kind
-	// appears in Offsets.
-	Shared, Refused []string
+	// Refused lists the consumer groups that the user may list but not describe.
+	Refused []string
+	// Starts has the start offsets of share groups. They are from before the cut, so it has all that the finished jobs have
+	// produced. Unread has the share groups whose start offsets are not known.
+	Starts map[cut.GroupPartition]model.Offset
+	Unread map[string]error
 
-	names              []string // the selected groups, sorted, without share groups
+	names, shared      []string // the selected consumer groups and share groups, sorted
 	explicitPartitions bool     // the OffsetFetch requests have listed the partitions, instead of asking for all
 }
 
@@ -53,7 +61,7 @@ func (s *Searcher) listGroups(ctx context.Context) (g Groups, _ error) {
 		switch {
 		case !s.Groups(one.Group):
 		case one.ProtocolType == "share":
-			g.Shared = append(g.Shared, one.Group)
+			g.shared = append(g.shared, one.Group)
 		default:
 			g.names = append(g.names, one.Group)
 		}
@@ -82,6 +90,34 @@ func (s *Searcher) fetchGroups(ctx context.Context) (Groups, error) {
 		return g, err
 	}
 	return g, s.fetchInto(ctx, &g, slices.Collect(maps.Keys(g.Behind)), false)
+}
+
+// fetchStarts sets g.Starts and g.Unread.
+func (s *Searcher) fetchStarts(ctx context.Context, g *Groups) {
+	g.Starts, g.Unread = map[cut.GroupPartition]model.Offset{}, map[string]error{}
+	ctx, cancel := context.WithTimeout(ctx, startsWaitMax)
+	defer cancel()
+	var mu sync.Mutex
+	var workers errgroup.Group
+	workers.SetLimit(requestsMax)
+	for _, id := range g.shared {
+		workers.Go(func() error {
+			starts, err := client.ShareStarts(ctx, s.Cluster, id)
+			mu.Lock()
+			defer mu.Unlock()
+			if err != nil {
+				g.Unread[id] = err
+				return nil
+			}
+			starts.Each(func(o kadm.Offset) {
+				if name := (model.TopicPartition{Topic: o.Topic, Partition: model.Partition(o.Partition)}); s.tracksOffsets(name) {
+					g.Starts[cut.GroupPartition{Group: id, TopicPartition: name}] = model.Offset(o.At)
+				}
+			})
+			return nil
+		})
+	}
+	_ = workers.Wait() // none fails
 }
 
 // fetchInto fetches the offsets of the given groups into g, with concurrent OffsetFetch requests.

@@ -84,6 +84,7 @@ func (s *Searcher) Find(ctx context.Context) (r Result, err error) {
 	if r.Groups, err = s.fetchGroups(ctx); err != nil {
 		return r, err
 	}
+	s.fetchStarts(ctx, &r.Groups)
 	var commitEnds Offsets
 	if s.readsCommits() {
 		// A sample is not atomic. So a non-transactional offset commit counts only if it is below commitEnds, and thus

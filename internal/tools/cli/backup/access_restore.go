@@ -40,8 +40,6 @@ func (r *restorer) readAccess(m archive.Manifest) (a archive.Access, err error) 
 		return a, nil
 	case len(m.Topics) == 0 && !r.hasAccess():
 		return a, errors.New("the backup has no topics; choose among --users, --acls and --quotas")
-	case m.Access != nil && !r.hasAccess():
-		r.env.Notef("The backup also has users, ACLs or quotas, which --users, --acls and --quotas restore.")
 	}
 	if !r.Users {
 		a.Users = nil
@@ -92,9 +90,6 @@ func (r *restorer) checkUsers(ctx context.Context) error {
 	a.Users = slices.DeleteFunc(a.Users, exists)
 	a.Keys = slices.DeleteFunc(a.Keys, func(k model.SCRAMKeys) bool { return exists(k.User) })
 	if len(a.Keys) == 0 {
-		if len(a.Users) > 0 {
-			r.env.Notef("The backup has only the names of these users, so they need chronik user create: %s.", firstOf(a.Users))
-		}
 		a.Users = a.Users[:0]
 		return nil
 	}
@@ -117,21 +112,11 @@ func (r *restorer) checkQuotas(ctx context.Context) error {
 		return err
 	}
 	key := func(q access.Quota) string { return fmt.Sprintf("%#v %s", q.Entity, q.Name) }
-	values := make(map[string]float64, len(existing))
+	exists := make(map[string]bool, len(existing))
 	for _, q := range existing {
-		values[key(q)] = q.Value
+		exists[key(q)] = true
 	}
-	var kept []string
-	r.access.Quotas = slices.DeleteFunc(r.access.Quotas, func(q access.Quota) bool {
-		value, exists := values[key(q)]
-		if exists && value != q.Value {
-			kept = append(kept, fmt.Sprintf("%s of %s", q.Name, q.Entity))
-		}
-		return exists
-	})
-	if len(kept) > 0 {
-		r.env.Notef("These quotas have other values now, and keep them: %s.", firstOf(kept))
-	}
+	r.access.Quotas = slices.DeleteFunc(r.access.Quotas, func(q access.Quota) bool { return exists[key(q)] })
 	return r.sendQuotas(ctx, true)
 }
 

@@ -46,10 +46,7 @@ func (p Parts) check(topics []string) error {
 }
 
 func allACLs(ctx context.Context, c kmsg.Requestor) ([]access.Binding, error) {
-	return access.FindACLs(ctx, c, []access.Binding{{
-		Type: kmsg.ACLResourceTypeAny, Pattern: kmsg.ACLResourcePatternTypeAny,
-		Operation: kmsg.ACLOperationAny, Permission: kmsg.ACLPermissionTypeAny,
-	}})
+	return access.FindACLs(ctx, c, []access.Binding{access.AnyACL()})
 }
 
 // fetchAccess reads the chosen parts from the cluster.

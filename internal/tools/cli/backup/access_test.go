@@ -99,7 +99,7 @@ func TestUsersACLsAndQuotasComeBack(t *testing.T) {
 		t.Error("a dry run has created a user")
 	}
 	to.run(0, "keep their passwords: bob.", "restore", dir, "--users", "--acls", "--quotas")
-	to.run(0, "Lost: nothing", "restore", dir, "--users", "--acls", "--quotas")
+	to.run(0, `producer_byte_rate: it is "2", and will be "3"`, "restore", dir, "--users", "--acls", "--quotas")
 	gotACLs, err := allACLs(ctx, to.root)
 	require.NoError(t, err)
 	gotQuotas, err := access.FindQuotas(ctx, to.root, nil)
@@ -150,7 +150,7 @@ func TestKeysAreNeitherGivenNorTakenWithoutSupport(t *testing.T) {
 	require.NoError(t, dir.Begin())
 	file, err := dir.WriteAccess(archive.Access{Users: []string{"alice", "carol"}})
 	require.NoError(t, errors.Join(err, dir.Finish(archive.Manifest{Access: file})))
-	s.run(0, "need chronik user create: carol.", "restore", string(dir), "--users")
+	s.run(0, "user carol: it is not carried over; chronik user create", "restore", string(dir), "--users")
 	s.run(1, "made without --acls", "restore", string(dir), "--acls")
 }
 

@@ -227,7 +227,7 @@ func rightsAccount(added archive.Access) loss.Account {
 		}
 	}
 	for _, b := range added.ACLs {
-		add(loss.KindACL, fmt.Sprintf("%s %s from %s to %s %s:%s:%s", b.Permission, b.Principal, b.Host, b.Operation, b.Type, b.Pattern, b.Name))
+		add(loss.KindACL, b.ACL().String())
 	}
 	for _, q := range added.Quotas {
 		add(loss.KindQuota, fmt.Sprintf("%s of %s", q.Name, q.Entity))
@@ -266,7 +266,7 @@ func (r *restorer) confirm(account loss.Account) error {
 	case r.dryRun:
 	case len(flags) > 0:
 		return r.env.ConfirmLoss(account, "Restore, and lose records that "+strings.Join(flags, " ")+" would keep?")
-	case len(account) > 0 && cli.IsTerminal(r.env.In):
+	case account.NeedsQuestion() && cli.IsTerminal(r.env.In):
 		return r.env.ConfirmLoss(account, "Restore with these losses?")
 	}
 	return nil

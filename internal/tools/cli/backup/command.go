@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -24,8 +25,8 @@ func backupCommand(env *cli.Env) *cobra.Command {
 		Long: `Save the named topics, or all non-internal topics, to a new or empty directory. Producers and
 consumers can keep running. The backup contains everything that was committed when it began, only
 complete transactions, and the matching consumer group offsets; otherwise the command fails.
-It also has all schemas of the cluster's registry, and unless topics are named, the settings of
-groups. The state of share groups is not saved.
+It also has the start offsets of share groups, the settings of groups, and all schemas of the
+cluster's registry. The command lists what the cluster holds and the backup lacks.
 
 Users, ACLs and quotas are saved if their flags are given. A backup with --users has keys that
 allow guessing passwords: keep it secret. Apache Kafka gives out only its users' names.`,
@@ -47,6 +48,7 @@ allow guessing passwords: keep it secret. Apache Kafka gives out only its users'
 				return err
 			}
 			result := summary{Directory: args[0], Status: "saved", Time: manifest.Time, Topics: []topicSummary{}}
+			result.Account = leftBehind(*manifest.Unsaved, loss.Holdings{}, *manifest.Unsaved, o.Parts, o.NoGroups)
 			if manifest.Access != nil {
 				access, err := archive.Dir(args[0]).ReadAccess(*manifest.Access)
 				if err != nil {
@@ -64,7 +66,7 @@ allow guessing passwords: keep it secret. Apache Kafka gives out only its users'
 		},
 	}
 	o.addFlags(cmd, "save")
-	cmd.Flags().BoolVar(&o.NoGroups, "no-groups", false, "leave out the consumer group offsets")
+	cmd.Flags().BoolVar(&o.NoGroups, "no-groups", false, "leave out the offsets and settings of groups")
 	cmd.Flags().Uint32Var(&o.MiBPerSecond, "rate", 100, "limit the read throughput, in `MiB` per second; 0 is no limit")
 	cmd.Flags().DurationVar(&o.Wait, "wait", defaultWait, "fail after this `duration` without a consistent cut across all partitions")
 	return cmd
@@ -78,7 +80,8 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 changes nothing if a topic exists, or if one of its groups has members or offsets for it.
 
 Records keep their partitions, order and timestamps. Their offsets start at 0 and have no gaps.
-Each consumer group gets the offset of the record that it would have consumed next.
+Each consumer group gets the offset of the record that it would have consumed next, and each share
+group that of its oldest unfinished record. A share group that has members is left alone, and listed.
 
 The command lists what the cluster will not keep, and on a terminal asks first. A script needs --yes
 only if the next retention check would delete restored records.
@@ -99,7 +102,7 @@ Users, ACLs and quotas are restored if their flags are given. Those that exist s
 	f := cmd.Flags()
 	f.BoolVar(&r.verifyOnly, "verify", false, "only check the backup's files; this needs no cluster")
 	f.BoolVar(&r.dryRun, "dry-run", false, "check the backup and the cluster, and change nothing")
-	f.BoolVar(&r.noGroups, "no-groups", false, "leave out the consumer group offsets")
+	f.BoolVar(&r.noGroups, "no-groups", false, "leave out the offsets and settings of groups")
 	f.StringToStringVar(&r.renames, "rename", nil, "give topics other names, as `old=new,...`")
 	f.Int16VarP(&r.replicas, "replicas", "r", 0, "replication `factor` (default: as saved)")
 	f.StringArrayVarP(&r.set, "config", "c", nil, "a setting for all topics, as `name=value`; may be repeated")

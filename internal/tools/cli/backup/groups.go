@@ -124,9 +124,13 @@ func (r *restorer) commitGroups(ctx context.Context) (failed error) {
 			continue
 		}
 		failed = cmp.Or(failed, fmt.Errorf("commit for group %q: %w", group, err))
-		for _, o := range groups[group].Sorted() {
-			r.env.Notef("Not committed: group %q, topic %s, partition %d, offset %d", group, o.Topic, o.Partition, o.At)
-		}
+		r.noteUncommitted(group, groups[group])
 	}
 	return failed
+}
+
+func (r *restorer) noteUncommitted(group string, offsets kadm.Offsets) {
+	for _, o := range offsets.Sorted() {
+		r.env.Notef("Not committed: group %q, topic %s, partition %d, offset %d", group, o.Topic, o.Partition, o.At)
+	}
 }

@@ -144,11 +144,16 @@ func (l *loader) send(ctx context.Context, batch record.Batch) (offset int64, er
 func withRetries(ctx context.Context, timeout time.Duration, try func(context.Context) error) error {
 	var firstFailure time.Time
 	retriable := func(err error) bool {
-		if kafkaErr, ok := errors.AsType[*kerr.Error](err); ok && !kafkaErr.Retriable {
+		if isRefusal(err) {
 			return false
 		}
 		firstFailure = cmp.Or(firstFailure, time.Now())
 		return time.Since(firstFailure) < timeout
 	}
 	return retry.Every(retryPause).Do(ctx, retriable, func() error { return try(ctx) })
+}
+
+func isRefusal(err error) bool {
+	kafkaErr, ok := errors.AsType[*kerr.Error](err)
+	return ok && !kafkaErr.Retriable
 }

@@ -39,8 +39,8 @@ func TestGroupsPoliciesAndGroupSettingsComeBack(t *testing.T) {
 	for _, s := range []secured{from, to} {
 		s.put(extension.PrincipalGroupResource, "b", map[string]string{"User:bob": "true"})
 	}
-	to.run(0, "Lost:\n  member User:alice of Group:a: it is not in force now, and will be afterwards\nThe", "restore", dir, "--acls", "--dry-run")
-	to.run(0, "stay as they are: b.", "restore", dir, "--acls", "--quotas")
+	to.run(0, "Lost:\n  member User:alice of Group:a: it is not in force now, and will be afterwards\n", "restore", dir, "--acls", "--dry-run")
+	to.run(0, "member User:gone in Group:b: it is not carried over", "restore", dir, "--acls", "--quotas")
 	for _, of := range []kmsg.ConfigResourceType{extension.PrincipalGroupResource, extension.TopicPolicyResource, kmsg.ConfigResourceTypeGroupConfig} {
 		if want, got := from.all(of), to.all(of); len(want) == 0 || !reflect.DeepEqual(got, want) {
 			t.Errorf("type %d: %v, want %v", of, got, want)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -13,6 +14,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/schemacopy"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/tools/cli"
@@ -37,6 +39,8 @@ type restorer struct {
 	usage   *schemaUsage   // selects the schemas that the targets need; nil if all are restored
 	records int64          // the number of records in all targets
 	created []string       // the topics created so far
+	// from is what the backup's cluster held, and to what this one will hold, apart from new settings of groups.
+	from, to loss.Holdings
 }
 
 // run restores the named topics, or all topics. It checks the backup and the cluster before it changes anything, and
@@ -55,6 +59,8 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 	if r.NoTopics {
 		m.Topics = nil
 	}
+	chosen := slices.DeleteFunc(slices.Clone(m.Topics), func(t archive.Topic) bool { return len(names) > 0 && !slices.Contains(names, t.Name) })
+	about := scopeOf(r.Parts, chosen, len(names) > 0)
 	if r.targets, err = r.selectTargets(m, names); err != nil {
 		return err
 	}
@@ -83,8 +89,24 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 	} else if schemas != nil {
 		result.Schemas = new(schemas.Count(stored.KindSchema))
 	}
+	var records loss.Account
+	restoreGroups := func(checkOnly bool) error {
+		to, refusals := r.restoreGroupSettings(ctx, checkOnly)
+		queues, err := r.restoreQueues(ctx, checkOnly)
+		result.Account = loss.Join(records, queues, leftBehind(r.from, to, *cmp.Or(m.Unsaved, new(loss.Holdings)), r.Parts, r.noGroups))
+		for i, e := range result.Account {
+			if why := refusals[e.Name]; why != nil && e.Kind == loss.KindGroupSetting {
+				result.Account[i].Reason = fmt.Sprintf("the cluster does not take %.100q: %v", r.from.Items[e.Kind][e.Name], why)
+			}
+		}
+		return err
+	}
 	if !r.verifyOnly {
-		result.Status, result.Account = "restorable", r.account(ctx, m)
+		r.compareHoldings(ctx, m, about)
+		result.Status, records = "restorable", r.account(ctx, m)
+		if err := restoreGroups(true); err != nil {
+			return err
+		}
 		if err := r.confirm(result.Account); err != nil {
 			return err
 		}
@@ -100,11 +122,8 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 			}
 			return err
 		}
-		if err = r.commitGroups(ctx); err != nil {
+		if err = errors.Join(r.commitGroups(ctx), restoreGroups(false)); err != nil {
 			err = fmt.Errorf("the topics are restored, but not all groups; chronik group seek sets their offsets: %w", err)
-		}
-		if len(names) == 0 && !r.NoTopics && !r.noGroups {
-			r.restoreGroupSettings(ctx, m.GroupSettings)
 		}
 		if failure := r.restoreAccess(ctx); failure != nil { // last, since ACLs and quotas also limit this client
 			err = errors.Join(err, fmt.Errorf("not all users, ACLs and quotas are restored; --no-topics adds the rest: %w",
@@ -174,10 +193,11 @@ func (r *restorer) eachPartition(ctx context.Context, label string, do func(cont
 
 // checkAndTranslate verifies a partition's file, translates its group offsets, and notes its shape.
 func (r *restorer) checkAndTranslate(ctx context.Context, t *target, p int, progress *cli.Progress) error {
-	offsets := newOffsetTranslator(t.Partitions[p].Commits)
+	offsets, starts := newOffsetTranslator(t.Partitions[p].Commits), newOffsetTranslator(t.Partitions[p].Queues)
 	segmentBytes, segmentMillis := t.limit("segment.bytes"), t.limit("segment.ms")
 	err := r.dir.Read(t.index, p, t.Partitions[p].Content, func(saved record.Record) error {
 		offsets.addRecord(int64(saved.Offset))
+		starts.addRecord(int64(saved.Offset))
 		t.shapes[p].add(saved, segmentBytes, segmentMillis)
 		if r.usage != nil {
 			r.usage.addRecord(t.savedName, saved)
@@ -189,6 +209,7 @@ func (r *restorer) checkAndTranslate(ctx context.Context, t *target, p int, prog
 		return fmt.Errorf("topic %s: %w", t.Name, err)
 	}
 	offsets.finish()
+	starts.finish()
 	return nil
 }
 

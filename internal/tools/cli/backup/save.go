@@ -86,9 +86,10 @@ func Save(ctx context.Context, env *cli.Env, cluster *client.Cluster, dir archiv
 	if err := s.checkTopics(ctx); err != nil {
 		return archive.Manifest{}, err
 	}
-	if err := s.fetchGroupSettings(ctx); err != nil {
-		return archive.Manifest{}, fmt.Errorf("read the settings of groups: %w", err)
-	}
+	s.manifest.Unsaved = new(readHoldings(ctx, env, cluster, func(kind string) bool {
+		_, saved := s.flagOf(kind)
+		return !saved && !s.NoTopics
+	}))
 	access, err := s.fetchAccess(ctx)
 	if err != nil {
 		return archive.Manifest{}, err
@@ -218,7 +219,7 @@ func (s *saver) save(ctx context.Context) error {
 			return err
 		}
 		s.manifest.ClusterID = m.Cluster
-		return s.dir.Finish(s.manifest)
+		return s.finish(ctx, search.Result{})
 	}
 	if _, _, err := s.awaitStable(ctx); err != nil { // fail sooner than Wait if a partition is offline
 		return err
@@ -247,7 +248,7 @@ func (s *saver) save(ctx context.Context) error {
 			if len(end.Groups.Offsets) > 0 {
 				_, s.manifest.OffsetsRetentionMinutes = readNodeSettings(ctx, s.cluster).bounds(offsetsRetention)
 			}
-			return s.finish(end)
+			return s.finish(ctx, end)
 		case !errors.As(err, new(search.TransientError)):
 			return err
 		case !time.Now().Before(s.search.Deadline):
@@ -260,12 +261,23 @@ func (s *saver) save(ctx context.Context) error {
 }
 
 // finish fsyncs the files, and writes the manifest with the group offsets.
-func (s *saver) finish(end search.Result) error {
+func (s *saver) finish(ctx context.Context, end search.Result) error {
 	byGroup := func(a, b cut.GroupPartition) int { return strings.Compare(a.Group, b.Group) }
 	for _, key := range slices.SortedFunc(maps.Keys(end.Groups.Offsets), byGroup) {
 		p := s.partition(key.TopicPartition)
 		o := end.Groups.Offsets[key]
 		p.Commits = append(p.Commits, archive.Commit{Group: key.Group, Offset: int64(o.Offset), Metadata: []byte(o.Metadata)})
+	}
+	for _, key := range slices.SortedFunc(maps.Keys(end.Groups.Starts), byGroup) {
+		p := s.partition(key.TopicPartition)
+		p.Queues = append(p.Queues, archive.Commit{Group: key.Group, Offset: int64(min(end.Groups.Starts[key], end.Cut.Partitions[key.TopicPartition].End))})
+	}
+	unsaved := s.manifest.Unsaved
+	for _, id := range slices.Sorted(maps.Keys(end.Groups.Unread)) {
+		unsaved.Doubt(loss.KindQueue, fmt.Sprintf("share group %q: %v", id, end.Groups.Unread[id]))
+	}
+	if s.NoGroups && len(s.topics) > 0 {
+		addPositions(ctx, s.cluster, unsaved)
 	}
 	progress := s.env.Progress("syncing", int64(len(s.copies)))
 	defer progress.Done()
@@ -280,11 +292,15 @@ func (s *saver) finish(end search.Result) error {
 		p.StartOffset = int64(c.start)
 		p.EndOffset = int64(bound.End)
 		p.Content = content
-		withheld += bound.Withheld
+		if withheld += bound.Withheld; bound.Withheld > 0 {
+			unsaved.Add(loss.KindTransaction, c.name.Topic, "")
+		}
 		progress.Add(1)
 	}
-	for _, group := range end.Groups.Shared {
-		s.env.Notef("Share group %q is not saved.", group)
+	scopeOf(s.Parts, s.manifest.Topics, len(s.Topics) > 0).narrow(*unsaved)
+	if !s.NoGroups {
+		s.manifest.GroupSettings = groupSettingsIn(*unsaved)
+		delete(unsaved.Items, loss.KindGroupSetting)
 	}
 	if withheld > 0 {
 		s.env.Notef("Open transactions hold back %d offsets, which are not saved.", withheld)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/client/schemacopy"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/schema/serde"
 	"github.com/chronik/chronik/internal/schema/stored"
@@ -23,6 +24,7 @@ const withoutSchemas = "--no-schemas leaves the schemas out"
 // every schema id that a saved record uses.
 func (s *saver) saveSchemas(ctx context.Context) error {
 	if s.NoSchemas {
+		s.manifest.Unsaved.Doubt(loss.KindSchema, withoutSchemas)
 		return nil
 	}
 	progress := s.env.Progress("saving schemas", 0)
@@ -39,6 +41,7 @@ func (s *saver) saveSchemas(ctx context.Context) error {
 	}
 	for _, note := range state.Notes {
 		s.env.Notef("Schemas: %s. DESCRIBE_CONFIGS on the cluster and DESCRIBE on all subjects allow all.", note)
+		s.manifest.Unsaved.Doubt(loss.KindSchema, note)
 	}
 	if len(state.Entries) == 0 {
 		return nil

@@ -31,6 +31,12 @@ func (s *saver) findEnd(ctx context.Context) (end search.Result, err error) {
 		err = fmt.Errorf("%w: group %q: %w", search.ErrGroups, end.Groups.Refused[0], kerr.GroupAuthorizationFailed)
 	case len(end.Groups.Behind) > 0:
 		err = search.TransientError{Err: search.ErrOffsetsMove}
+	case time.Now().Before(s.search.Deadline): // afterwards the account names them
+		for id, failure := range end.Groups.Unread {
+			if !isRefusal(failure) {
+				err = search.Transientf("share group %q: %w", id, failure)
+			}
+		}
 	}
 	return end, err
 }

@@ -25,7 +25,7 @@ type summary struct {
 	Secrets         bool `json:"secrets,omitempty"` // the users' SCRAM keys are included
 	// Schemas counts the schema versions that were saved, or that a restore adds. It is nil if the backup has none.
 	Schemas *int `json:"schemas,omitempty"`
-	// Account is what a restore loses of the backup. It is nil for a backup, and with --verify.
+	// Account is what a backup lacks, or a restore loses. It is nil with --verify.
 	Account loss.Account `json:"account,omitzero"`
 }
 
@@ -42,7 +42,7 @@ func summaryOf(t archive.Topic) topicSummary {
 	for _, p := range t.Partitions {
 		s.Records += p.Records
 		s.Bytes += p.Bytes
-		for _, c := range p.Commits {
+		for _, c := range slices.Concat(p.Commits, p.Queues) {
 			s.Groups = append(s.Groups, c.Group)
 		}
 	}

@@ -36,6 +36,8 @@ type target struct {
 	effective map[string]kadm.Config // all settings that the restored topic will have, including defaults
 	loading   map[string]string      // those of loadingSettings that it gets
 	id        kadm.TopicID           // once it is created
+	// leftOutQueues has the share groups, with --no-groups.
+	leftOutQueues []string
 	// leastDefaults has the defaults that keep the least among the cluster's nodes, as far as they are known.
 	leastDefaults map[string]string
 }
@@ -82,7 +84,10 @@ func (c overrides) selectTargets(m archive.Manifest, names []string) ([]*target,
 		if c.noGroups {
 			for p := range t.Partitions {
 				t.leftOut = append(t.leftOut, t.Partitions[p].Commits)
-				t.Partitions[p].Commits = nil
+				for _, c := range t.Partitions[p].Queues {
+					t.leftOutQueues = append(t.leftOutQueues, c.Group)
+				}
+				t.Partitions[p].Commits, t.Partitions[p].Queues = nil, nil
 			}
 		}
 		targets = append(targets, t)

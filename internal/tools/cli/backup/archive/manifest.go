@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -40,6 +41,8 @@ type Manifest struct {
 	Schemas   *SchemasFile `json:"schemas,omitempty"` // likewise
 	// GroupSettings has the settings of consumer, share and Streams groups.
 	GroupSettings Resources `json:"group_settings,omitempty"`
+	// Unsaved is what the cluster held, and the backup lacks. It is nil in backups before release 0.7.
+	Unsaved *loss.Holdings `json:"unsaved,omitempty"`
 	// OffsetsRetentionMinutes is the cluster's offsets.retention.minutes, or 0 if that is unknown.
 	OffsetsRetentionMinutes int64 `json:"offsets_retention_minutes,omitempty"`
 }
@@ -60,6 +63,8 @@ type Partition struct {
 	EndOffset   int64 `json:"end_offset"`
 	Content
 	Commits []Commit `json:"commits"`
+	// Queues has the start offsets of share groups.
+	Queues []Commit `json:"queues,omitempty"`
 }
 
 // Content describes a file of records.
@@ -70,7 +75,7 @@ type Content struct {
 	SHA256          string `json:"sha256"`
 }
 
-// Commit is a consumer group's committed offset in a partition.
+// Commit is a group's offset in a partition.
 type Commit struct {
 	Group    string `json:"group"`
 	Offset   int64  `json:"offset"`
