@@ -35,6 +35,7 @@ func (j *job) account(ctx context.Context, p *plan) (_ site.Commits, err error) 
 	}
 	stored := site.Commits{Phase: model.MirrorHeld, Offsets: facts.Local.Offsets, ShareStarts: facts.Local.ShareStarts}
 	facts.Wanted, facts.Unknown, facts.Uncopied = rewind(stored, logsOf(p.topics...)), j.unknownGroups(p), j.uncopied(p)
+	j.restartQueues(facts.Wanted.ShareStarts, logsOf(p.topics...))
 	compared, _ := account.Of(ctx, j.Mirror, facts)
 	p.account = loss.Join(p.exceptions, compared, j.unfollowed)
 	changed := func(wanted, had site.GroupOffsets) site.GroupOffsets {
@@ -335,10 +336,10 @@ func (j *job) rewindGroups(ctx context.Context, p *plan) error {
 
 // rewind returns the offsets that groups must have in the logs after the failover. If the checkpoint covers the group
 // and the partition, that is the checkpoint's offset, or model.NoOffset if it has none. Otherwise the stored offset
-// stays. All are capped at the new log end. Checkpoints cover only consumer groups, and no share groups.
+// stays. All are capped at the new log end.
 //
 // Example: a log is truncated to 100. A group at 120 that was at 95 in the checkpoint returns to 95. A group whose
-// first commit came after the checkpoint loses its offset. A share group at 120 moves to 100.
+// first commit came after the checkpoint loses its offset. For such a share group, see restartQueues.
 func rewind(stored site.Commits, logs []logPlan) site.Commits {
 	byName := map[model.TopicPartition]logPlan{}
 	for _, l := range logs {
@@ -352,7 +353,7 @@ func rewind(stored site.Commits, logs []logPlan) site.Commits {
 		return c, planned
 	})
 	for at := range site.Each(wanted.Offsets) {
-		if l := byName[at.TopicPartition]; l.restores() && !l.of.to.NoGroups && l.of.to.filter.Group(at.Group) && !slices.Contains(l.of.to.Refused, at.Group) {
+		if l := byName[at.TopicPartition]; l.restoresGroup(at.Group) {
 			wanted.Offsets.Set(at.Group, at.TopicPartition, site.Committed{Offset: model.NoOffset})
 		}
 	}
@@ -360,16 +361,40 @@ func rewind(stored site.Commits, logs []logPlan) site.Commits {
 		if !l.restores() {
 			continue
 		}
-		for id, group := range l.of.detail().Groups {
-			offset, ok := group.Offsets[l.Partition]
-			if group.Missing != 0 { // what was deleted or lowered here stays so
-				c, exists := stored.Offsets[id][l.log.Name]
-				offset, ok = min(offset, c.Offset), ok && exists
+		restore := func(groups map[string]groupDetail, stored, wanted site.GroupOffsets) {
+			for id, group := range groups {
+				offset, ok := group.Offsets[l.Partition]
+				if group.Missing != 0 { // what was deleted or lowered here stays so
+					c, exists := stored[id][l.log.Name]
+					offset, ok = min(offset, c.Offset), ok && exists
+				}
+				if ok {
+					wanted.Set(id, l.log.Name, site.Committed{Offset: min(offset, l.End), Metadata: string(group.Metadata[l.Partition])})
+				}
 			}
-			if ok {
-				wanted.Offsets.Set(id, l.log.Name, site.Committed{Offset: min(offset, l.End), Metadata: string(group.Metadata[l.Partition])})
+		}
+		restore(l.of.detail().Groups, stored.Offsets, wanted.Offsets)
+		restore(l.of.detail().Queues, stored.ShareStarts, wanted.ShareStarts)
+	}
+	return wanted
+}
+
+// restoresGroup reports whether the log returns to a checkpoint that would have a group's offset in it.
+func (l logPlan) restoresGroup(id string) bool {
+	return l.restores() && !l.of.to.NoGroups && l.of.to.filter.Group(id) && !slices.Contains(l.of.to.Refused, id)
+}
+
+// restartQueues changes the start offsets of the share groups that have begun after the checkpoint.
+func (j *job) restartQueues(starts site.GroupOffsets, logs []logPlan) {
+	for _, l := range logs {
+		for id := range starts {
+			c, exists := starts[id][l.log.Name]
+			if !exists || !l.restoresGroup(id) || l.of.detail().Queues == nil {
+				continue
+			}
+			if _, known := l.of.detail().Queues[id].Offsets[l.Partition]; !known {
+				starts.Set(id, l.log.Name, site.Committed{Offset: j.FirstStart(id, c.Offset, l.End)})
 			}
 		}
 	}
-	return wanted
 }

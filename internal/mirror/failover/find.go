@@ -170,6 +170,11 @@ func (c *candidate) checkLayout(layout search.Layout) error {
 func (c *candidate) convert(found *search.Result, layout search.Layout) {
 	c.time = model.TimestampOf(found.Time)
 	c.checkpoint = &model.MirrorCheckpoint{Time: c.time, Topics: model.CheckpointTopics{}}
+	for id, err := range found.Groups.Unread {
+		if site.Refused(err) {
+			found.Groups.Refused = append(found.Groups.Refused, id)
+		}
+	}
 	c.Behind, c.Refused = slices.Sorted(maps.Keys(found.Groups.Behind)), slices.Sorted(slices.Values(found.Groups.Refused))
 	for _, ours := range c.local {
 		name := ours.Name
@@ -186,7 +191,7 @@ func (c *candidate) convert(found *search.Result, layout search.Layout) {
 		bounds := model.CheckpointTopic{Starts: none, Ends: slices.Clone(none)}
 		topic := topicDetail{
 			Epochs: make([]model.LeaderEpoch, partitions), Commit: map[model.Partition][]model.ProducerID{},
-			Groups: map[string]groupDetail{},
+			Groups: map[string]groupDetail{}, Queues: map[string]groupDetail{},
 		}
 		for index, leader := range layout.Topics[name].Partitions {
 			p := model.TopicPartition{Topic: name, Partition: model.Partition(index)}
@@ -203,6 +208,13 @@ func (c *candidate) convert(found *search.Result, layout search.Layout) {
 		c.checkpoint.Topics[ours.ID], c.Topics[name] = bounds, topic
 	}
 	slices.Sort(c.Absent)
+	for key, start := range found.Groups.Starts {
+		queues := c.Topics[key.Topic].Queues
+		if queues[key.Group].Offsets == nil {
+			queues[key.Group] = groupDetail{Offsets: map[model.Partition]model.Offset{}}
+		}
+		queues[key.Group].Offsets[key.Partition] = start
+	}
 	for key, offset := range found.Groups.Offsets {
 		groups := c.Topics[key.Topic].Groups
 		if groups[key.Group].Offsets == nil {

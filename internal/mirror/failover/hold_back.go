@@ -163,6 +163,9 @@ func (c *candidate) revert(topic *meta.Topic, earlier *target, held map[model.To
 	if _, same := earlier.checkpoint.Topics[topic.ID]; !same {
 		then = topicDetail{}
 	}
+	if then.Queues != nil { // any job may have produced records in a held partition
+		now.Queues = then.Queues
+	}
 	now.HeldBack = map[model.Partition]model.Timestamp{}
 	names := site.Partitions([]*meta.Topic{topic})
 	for _, name := range names {

@@ -210,9 +210,11 @@ func (j *job) result(p *plan) *mirrorjob.FailoverResult {
 		if at := t.Checkpoint.Time(); r.Checkpoint.IsZero() || at.Before(r.Checkpoint) {
 			r.Checkpoint = at
 		}
-		for id, group := range t.detail().Groups {
-			if group.Missing == 0 {
-				groups[id] = true
+		for _, ofKind := range []map[string]groupDetail{t.detail().Groups, t.detail().Queues} {
+			for id, group := range ofKind {
+				if group.Missing == 0 {
+					groups[id] = true
+				}
 			}
 		}
 	}

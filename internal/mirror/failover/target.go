@@ -56,6 +56,8 @@ type topicDetail struct {
 	// the partition's end. A failover writes these markers itself.
 	Commit map[model.Partition][]model.ProducerID `json:"commit,omitempty"`
 	Groups map[string]groupDetail                 `json:"groups,omitempty"`
+	// Queues has the start offsets of share groups. It is nil if the checkpoint does not cover them, as before release 0.7.
+	Queues map[string]groupDetail `json:"queues,omitzero"`
 	// Gaps is true if offsets near the ends have no record, and compaction may be the cause; see gaps.
 	Gaps bool `json:"gaps,omitempty"`
 	// HeldBack has the partitions that are at an earlier cut than the others, with the time since when they are at it.
@@ -164,16 +166,20 @@ func (t *target) withMissingGroups(stored *target) *detail {
 	if stored == nil {
 		return t.detail
 	}
+	keep := func(now, earlier map[string]groupDetail) map[string]groupDetail {
+		now = maps.Clone(now)
+		for id, group := range earlier {
+			group.Missing = cmp.Or(group.Missing, t.time)
+			if now != nil && now[id].Offsets == nil && t.time.Time().Sub(group.Missing.Time()) < missingKeptFor {
+				now[id] = group
+			}
+		}
+		return now
+	}
 	d := *t.detail
 	d.Topics = map[string]topicDetail{}
 	for name, topic := range t.Topics {
-		topic.Groups = maps.Clone(topic.Groups)
-		for id, group := range stored.Topics[name].Groups {
-			group.Missing = cmp.Or(group.Missing, t.time)
-			if topic.Groups[id].Offsets == nil && t.time.Time().Sub(group.Missing.Time()) < missingKeptFor {
-				topic.Groups[id] = group
-			}
-		}
+		topic.Groups, topic.Queues = keep(topic.Groups, stored.Topics[name].Groups), keep(topic.Queues, stored.Topics[name].Queues)
 		d.Topics[name] = topic
 	}
 	return &d

@@ -152,6 +152,7 @@ func PlanReversedRights(ctx context.Context, m *site.Mirror, topics []string, fo
 	}
 	grants := grantsOf(mirror).Reversed()
 	r := &mirrorjob.ReverseResult{Account: reversedInventory(ctx, m, grants, follows), Shared: mirrorjob.SharedRights{Grants: grants}}
+	r.Shared.GroupSettings = maps.Collect(note.GroupSettings.All(mirror))
 	if reversal.Whole && !mirror.Spec.NoQuotas {
 		r.Shared.Quotas = slices.Sorted(maps.Keys(maps.Collect(note.CopiedQuota.All(mirror))))
 	}
@@ -186,6 +187,9 @@ func ShareRights(ctx context.Context, m *site.Mirror, shared mirrorjob.SharedRig
 	}
 	for key, g := range shared.Grants {
 		notes = append(notes, note.Grant.Set(key, g))
+	}
+	for id, values := range shared.GroupSettings {
+		notes = append(notes, note.GroupSettings.Set(id, values))
 	}
 	for _, key := range shared.Quotas {
 		notes = append(notes, note.CopiedQuota.Set(key, true))

@@ -22,7 +22,7 @@ const (
 	// slowFactor is how many of the mirror's intervals pass between comparisons of settings, ACLs and quotas.
 	slowFactor = 10
 	// settingsRate and settingsPauseMax pace the comparisons of settings while the source's metadata may have changed. The source
-	// sends about settingsBytes for each topic.
+	// sends about settingsBytes for each topic and group.
 	settingsRate     = 6000
 	settingsPauseMax = 2 * time.Minute
 	settingsBytes    = 1300
@@ -48,7 +48,9 @@ type leftOut = []loss.Entry
 // Follower keeps this cluster's metadata and group offsets in sync with one mirror's source. Its methods may be called
 // concurrently.
 type Follower struct {
-	topics, groups, settings, grants, acls, quotas *step
+	topics, groups, settings, groupSettings, grants, acls, quotas *step
+	// groupsAsked is how many groups' settings were last read from the source.
+	groupsAsked atomic.Int64
 	// loop is the Mirror of Run, or nil.
 	loop atomic.Pointer[site.Mirror]
 	// described is the last listing of the source's topics that was judged, and link is from before the loop's last one. The
@@ -73,12 +75,13 @@ type Follower struct {
 func New() *Follower {
 	named := func(name string) *step { return &step{name: name, lock: semaphore.NewWeighted(1)} }
 	return &Follower{
-		topics: named("topics"), groups: named("groups"), settings: named("settings"), grants: named("users"), acls: named("ACLs"), quotas: named("quotas"),
+		topics: named("topics"), groups: named("groups"), settings: named("settings"), groupSettings: named("groups' settings"),
+		grants: named("users"), acls: named("ACLs"), quotas: named("quotas"),
 	}
 }
 
 func (f *Follower) steps() []*step {
-	return []*step{f.topics, f.groups, f.settings, f.grants, f.acls, f.quotas}
+	return []*step{f.topics, f.groups, f.settings, f.groupSettings, f.grants, f.acls, f.quotas}
 }
 
 // Findings are the latest results of all steps, for the mirror's status.
@@ -98,7 +101,7 @@ func (f *Follower) Findings() Findings {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	found := Findings{Synced: f.synced, Groups: f.count, LeftOutGroups: f.groups.leftOut, moved: f.moved}
-	found.LeftOut = slices.Concat(f.topics.leftOut, f.settings.leftOut, f.acls.leftOut, f.quotas.leftOut)
+	found.LeftOut = slices.Concat(f.topics.leftOut, f.settings.leftOut, f.groupSettings.leftOut, f.acls.leftOut, f.quotas.leftOut)
 	for _, s := range f.steps() {
 		if s.err != nil && !slices.Contains(found.Errors, s.err.Error()) {
 			found.Errors = append(found.Errors, s.err.Error())
@@ -173,12 +176,12 @@ func (f *Follower) SyncTopics(ctx context.Context, m *site.Mirror) error {
 	return f.runStep(ctx, m, f.topics, f.syncTopics(false))
 }
 
-// Sync copies topics, settings, ACLs and quotas once. The last three steps run even if one of them fails.
+// Sync copies topics, settings, ACLs and quotas once. The later steps run even if one of them fails.
 func (f *Follower) Sync(ctx context.Context, m *site.Mirror) error {
 	if err := f.SyncTopics(ctx, m); err != nil {
 		return err
 	}
-	return cmp.Or(f.runStep(ctx, m, f.settings, copySettings), f.copyRights(ctx, m))
+	return cmp.Or(f.runStep(ctx, m, f.settings, copySettings), f.SyncGroupSettings(ctx, m), f.copyRights(ctx, m))
 }
 
 // pollConfiguration copies ACLs and quotas, and the settings if they are due. Findings reports the failures.
@@ -187,8 +190,8 @@ func (f *Follower) pollConfiguration(ctx context.Context, m *site.Mirror, settin
 		return
 	}
 	mark, began := m.MetadataMark(ctx), time.Now()
-	if settings.Due(mark, began) && f.runStep(ctx, m, f.settings, copySettings) == nil {
-		settings.Done(mark, began, settingsBytes*len(m.Topics(model.MirrorFollowing)))
+	if settings.Due(mark, began) && cmp.Or(f.runStep(ctx, m, f.settings, copySettings), f.SyncGroupSettings(ctx, m)) == nil {
+		settings.Done(mark, began, settingsBytes*(len(m.Topics(model.MirrorFollowing))+int(f.groupsAsked.Load())))
 	}
 	_ = f.copyRights(ctx, m)
 }

@@ -39,6 +39,9 @@ var (
 	// CopiedQuota marks a quota, by its entity and key in JSON, as the mirror's copy. The follower writes it before the quota,
 	// and removes it after. A reversal writes it for those that the source had copied from here.
 	CopiedQuota = Keyed[string, bool]{"quota/", text[string](), flag}
+	// GroupSettings has the values of a group's settings that both clusters last had in common. The follower writes it after the
+	// settings, and removes it with the last of them. A reversal passes it to the old side.
+	GroupSettings = Keyed[string, map[string]string]{"group-settings/", groupID, values}
 	// Withheld summarizes what is not copied without all rights, for "acl" and for "quota". The follower writes it while there is any.
 	Withheld = Keyed[string, string]{"withheld/", text[string](), text[string]()}
 	// FirstStarts has where the source's logs of a topic started before its partitions were created here. The follower writes
@@ -173,6 +176,17 @@ var (
 			return key
 		},
 	}
+	groupID = codec[string]{url.PathEscape, func(s string) string {
+		id, _ := url.PathUnescape(s)
+		return id
+	}}
+	// values stores no note for an empty map.
+	values = codec[map[string]string]{func(all map[string]string) string {
+		if len(all) == 0 {
+			return ""
+		}
+		return jsonOf[map[string]string]().encode(all)
+	}, jsonOf[map[string]string]().decode}
 	topicID = codec[model.TopicID]{model.TopicID.String, func(s string) model.TopicID {
 		id, _ := model.ParseUUID(s)
 		return id

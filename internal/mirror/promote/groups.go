@@ -75,6 +75,9 @@ func (p *promotion) tryMoveGroups(ctx context.Context) error {
 	if err := p.Leaders.Await(ctx, goalsOf(topics, goals)); err != nil {
 		return err
 	}
+	if err := p.Follower.SyncGroupSettings(ctx, p.Mirror); err != nil {
+		return retriable(err)
+	}
 	skipped, err := p.Commit(ctx, site.Commits{
 		Phase: model.MirrorFollowing, Offsets: last.groups.Offsets, ShareStarts: last.groups.ShareStarts, Moves: p.moves(last.positions),
 	})

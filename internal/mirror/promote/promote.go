@@ -269,7 +269,7 @@ func (p *promotion) attempt(ctx context.Context) error {
 		err = cmp.Or(idle.compare(last), p.compareTopics(ctx, described, atSource(topics)))
 	}
 	if err == nil {
-		err = p.copySchemas(ctx, false)
+		err = cmp.Or(p.copySchemas(ctx, false), p.Follower.SyncGroupSettings(ctx, p.Mirror))
 	}
 	if err != nil {
 		return retriable(err)

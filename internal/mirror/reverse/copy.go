@@ -109,7 +109,9 @@ func (r *Reversal) planCopy(ctx context.Context, selected []kadm.TopicDetail) er
 		return err
 	}
 	r.Plan.Account = append(r.Plan.Account, slices.Concat(r.Plan.Copy.Account, survey.LeftOut)...)
-	_, err = r.planRights(ctx, names)
+	rights, err := r.planRights(ctx, names)
+	r.groupSettings = rights.GroupSettings
+	r.Plan.Account = append(r.Plan.Account, r.copier.CopyGroupSettings(ctx, r.groupSettings, true)...)
 	return err
 }
 
@@ -143,6 +145,11 @@ func (r *Reversal) handOver(ctx context.Context, result *Result) (err error) {
 	}
 	if result.Groups, err = r.copier.CommitGroups(ctx); err != nil {
 		return err
+	}
+	for _, e := range r.copier.CopyGroupSettings(ctx, r.groupSettings, false) {
+		if !slices.ContainsFunc(r.Plan.Account, func(planned loss.Entry) bool { return planned.Kind == e.Kind && planned.Name == e.Name }) {
+			r.Plan.Account = append(r.Plan.Account, e)
+		}
 	}
 	if err := r.checkNothingNew(ctx, names); err != nil {
 		return err

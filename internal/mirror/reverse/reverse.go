@@ -88,6 +88,8 @@ type Reversal struct {
 	copier *copyback.Copier
 	// deleted has the topics that were deleted here, and that the old side keeps by consent.
 	deleted []string
+	// groupSettings has the values that both sides last had in common, for a copy.
+	groupSettings map[string]map[string]string
 }
 
 // open connects to the promoted cluster, and describes its mirror.

@@ -19,6 +19,7 @@ import (
 	groupservice "github.com/chronik/chronik/internal/coordinator/group/service"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -271,9 +272,6 @@ func (g *Groups) alterShareStarts(ctx context.Context, id string, changes []shar
 }
 
 // changedStarts returns the copied start offsets that have to be written, sorted, and the topics that are skipped.
-//
-// The state does not record whether the mirror or an operator has set a start. So starts normally only move forward.
-// They move back only while the topic is held, as in a failover, or with Overwrite.
 func changedStarts(
 	image *meta.Image, states []sharestate.Result, inUse []string, w group.MirrorWrite,
 ) (changes []sharestate.State, kept group.KeptTopics) {
@@ -291,7 +289,7 @@ func changedStarts(
 		case slices.Contains(inUse, c.Topic):
 			kept.InUse = append(kept.InUse, c.Topic)
 		case !exists && c.Offset == model.NoOffset:
-		case !exists, w.Overwrite, states[i].Start < c.Offset, states[i].Start > c.Offset && t.Mirror.Phase == model.MirrorHeld:
+		case !exists, w.Overwrite, states[i].Start != c.Offset:
 			changes = append(changes, sharestate.State{Key: key, Start: c.Offset})
 		}
 	}
@@ -299,4 +297,14 @@ func changedStarts(
 	slices.Sort(kept.Committed)
 	slices.Sort(kept.InUse)
 	return changes, group.KeptTopics{Committed: slices.Compact(kept.Committed), InUse: slices.Compact(kept.InUse)}
+}
+
+// FirstStart returns where a share group goes on in a log that is cut at end, if it has begun only after that cut, and has
+// reached stored since. Its records after the cut are lost, so it starts again. With no start at all, it could skip all that is
+// produced until its members are back.
+func (c *Cluster) FirstStart(id string, stored, end model.Offset) model.Offset {
+	if stored >= end && c.Image().GroupLayers(id, c.Node, c.Static).GroupValues().Share.Reset == (settings.OffsetReset{}) {
+		return end
+	}
+	return 0
 }

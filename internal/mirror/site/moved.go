@@ -280,6 +280,8 @@ type Return struct {
 	// Replace returns what a stored offset becomes. model.NoOffset deletes it. The mirror overwrites only the offsets
 	// that the source has, so this is the caller's chance to remove the others.
 	Replace func(group string, p model.TopicPartition, stored Committed) Committed
+	// Cuts, if set, has the offsets at which the topics' logs are cut. A share group then gets its FirstStart instead of none.
+	Cuts map[string][]model.Offset
 }
 
 // GiveBack makes the source the owner of groups' offsets in topics again: whatever clients have committed here so far
@@ -307,7 +309,14 @@ func (m *Mirror) GiveBack(ctx context.Context, r Return) (skipped map[string]str
 			return err
 		}
 		var notes []note.Change
-		skipped, notes, err = m.write(ctx, Commits{Phase: r.Phase, Offsets: stored.Offsets, ShareStarts: stored.ShareStarts}.Map(replace), true)
+		replaced := Commits{Phase: r.Phase, Offsets: stored.Offsets, ShareStarts: stored.ShareStarts}.Map(replace)
+		for at, c := range Each(replaced.ShareStarts) {
+			if cuts := r.Cuts[at.Topic]; c.Offset == model.NoOffset && int(at.Partition) < len(cuts) {
+				c.Offset = m.FirstStart(at.Group, stored.ShareStarts[at.Group][at.TopicPartition].Offset, cuts[at.Partition])
+				replaced.ShareStarts.Set(at.Group, at.TopicPartition, c)
+			}
+		}
+		skipped, notes, err = m.write(ctx, replaced, true)
 		given := func(id string) bool { return selects(id) && skipped[id] == "" }
 		notes = append(notes, ForgetMoves(m.Meta(), slices.Collect(maps.Keys(topics)), given)...)
 		return cmp.Or(m.Note(ctx, notes...), err)

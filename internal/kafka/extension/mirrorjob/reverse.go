@@ -162,6 +162,8 @@ type SharedRights struct {
 	ACLs   []string         `json:"acls,omitempty"`
 	Quotas []string         `json:"quotas,omitempty"`
 	Grants map[string]Grant `json:"grants,omitempty"`
+	// GroupSettings has, by group, the values that both clusters last had in common.
+	GroupSettings map[string]map[string]string `json:"group_settings,omitempty"`
 }
 
 // Grant is the note on a user or a member that both clusters have had. Its fields are versions, which change with a password.

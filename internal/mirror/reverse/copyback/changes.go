@@ -248,7 +248,7 @@ func (c *Copier) restoreOffsets(ctx context.Context, u *Undone) error {
 	for _, p := range c.all {
 		for id, earlier := range p.commits {
 			if byID[id] == nil {
-				byID[id] = &groupPlan{id: id}
+				byID[id] = &groupPlan{id: id, share: earlier.Share}
 			}
 			byID[id].commits = append(byID[id].commits, &commit{journaledCommit: *earlier, partition: p})
 		}
@@ -261,7 +261,7 @@ func (c *Copier) restoreOffsets(ctx context.Context, u *Undone) error {
 	var entries []entry
 	for _, g := range plans {
 		if len(g.problems) == 0 && g.wentOn {
-			u.Staying.Add(loss.KindGroup, g.id, "it has gone on at Kafka, and keeps its offsets")
+			u.Staying.Add(g.kind(), g.id, "it has gone on at Kafka, and keeps its offsets")
 		}
 		for _, o := range g.commits {
 			delete(o.partition.commits, g.id)
@@ -274,7 +274,7 @@ func (c *Copier) restoreOffsets(ctx context.Context, u *Undone) error {
 
 // restoreGroup undoes g's commits. It drops those from g after which the group has gone on at Kafka.
 func (c *Copier) restoreGroup(ctx context.Context, g *groupPlan) error {
-	atKafka, err := fetchOffsets(kadm.RequireStable(ctx), c.kafka, g.id, c.copies)
+	atKafka, err := fetchOffsets(kadm.RequireStable(ctx), c.kafka, g, c.copies)
 	if err != nil {
 		return err
 	}
@@ -286,14 +286,14 @@ func (c *Copier) restoreGroup(ctx context.Context, g *groupPlan) error {
 		case now.At != o.Kafka:
 			g.wentOn = true
 			return true
-		case o.Before == noOffset:
+		case o.Before == noOffset && !g.share:
 			removed.Add(p.topic, p.index)
 		default:
 			restored.Add(kadm.Offset{Topic: p.topic, Partition: p.index, At: o.Before, LeaderEpoch: -1, Metadata: o.BeforeMetadata})
 		}
 		return false
 	})
-	if err := c.commit(ctx, g.id, restored); err != nil || len(removed) == 0 {
+	if err := c.commit(ctx, g, restored); err != nil || len(removed) == 0 {
 		return err
 	}
 	deleted, err := c.kafka.DeleteOffsets(ctx, g.id, removed)

@@ -43,10 +43,17 @@ func summarize(plans []*groupPlan) (groups []Group, exceptions loss.Account) {
 			groups = append(groups, Group{Group: g.id, Offsets: len(g.commits), Problem: problem})
 		}
 		if problem != "" {
-			exceptions.Add(loss.KindGroup, g.id, "%s", problem).Offsets = g.shifted()
+			exceptions.Add(g.kind(), g.id, "%s", problem).Offsets = g.shifted()
 		}
 	}
 	return groups, exceptions
+}
+
+func (g *groupPlan) kind() string {
+	if g.share {
+		return loss.KindQueue
+	}
+	return loss.KindGroup
 }
 
 // shifted returns how many offsets a group skips or repeats because it keeps its offsets at Kafka, or nil if it keeps none.
@@ -96,7 +103,7 @@ func (c *Copier) CommitGroups(ctx context.Context) ([]Group, error) {
 			// Kafka knows none of chronik's leader epochs.
 			offsets.Add(kadm.Offset{Topic: o.partition.topic, Partition: o.partition.index, At: o.Kafka, LeaderEpoch: -1, Metadata: o.metadata})
 		}
-		return c.commit(ctx, g.id, offsets)
+		return c.commit(ctx, g, offsets)
 	})
 	if err != nil {
 		return nil, fmt.Errorf("commit the groups' offsets at Kafka: %w", err)
@@ -125,8 +132,18 @@ func forEachGroup(ctx context.Context, plans []*groupPlan, do func(context.Conte
 }
 
 // fetchOffsets returns those of a group's committed offsets that are wanted. An unknown group has none.
-func fetchOffsets(ctx context.Context, c *client.Cluster, group string, wanted func(partitionKey) bool) (kadm.OffsetResponses, error) {
-	offsets, err := c.FetchOffsets(ctx, group)
+func fetchOffsets(ctx context.Context, c *client.Cluster, g *groupPlan, wanted func(partitionKey) bool) (offsets kadm.OffsetResponses, err error) {
+	if g.share {
+		var starts kadm.Offsets
+		starts, err = client.ShareStarts(ctx, c, g.id)
+		offsets = kadm.OffsetResponses{}
+		starts.Each(func(o kadm.Offset) { offsets.Add(kadm.OffsetResponse{Offset: o}) })
+	} else {
+		offsets, err = c.FetchOffsets(ctx, g.id)
+	}
+	if errors.Is(err, kerr.UnsupportedVersion) && g.share {
+		return nil, fmt.Errorf("Kafka keeps the start offsets of share groups only from version 4.1: %w", err)
+	}
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
 	}
@@ -138,7 +155,8 @@ func fetchOffsets(ctx context.Context, c *client.Cluster, group string, wanted f
 
 // groupPlan is what a copy does about one group.
 type groupPlan struct {
-	id string
+	id    string
+	share bool // its offsets are start offsets
 	// local says where the group has committed in chronik, by topic.
 	local map[string]mirrorjob.LocalCommits
 	// atPromotion is mirrorjob.CopyBackResult.AtPromotion.
@@ -235,8 +253,9 @@ func (c *Copier) movedGroups(ctx context.Context, listed kadm.ListedGroups) (pla
 		return nil, fmt.Errorf("find the groups that have committed here: %w", err)
 	}
 	local := map[string]map[string]mirrorjob.LocalCommits{}
-	if slices.ContainsFunc(c.all, (*partition).isNew) {
-		for id := range listed {
+	anyNew := slices.ContainsFunc(c.all, (*partition).isNew)
+	for id, g := range listed {
+		if anyNew || g.ProtocolType == "share" { // a start offset that an operator has set does not count as committed
 			local[id] = nil
 		}
 	}
@@ -248,7 +267,7 @@ func (c *Copier) movedGroups(ctx context.Context, listed kadm.ListedGroups) (pla
 	}
 	for _, id := range slices.Sorted(maps.Keys(local)) {
 		if c.Groups(id) {
-			plans = append(plans, &groupPlan{id: id, local: local[id], atPromotion: found.AtPromotion})
+			plans = append(plans, &groupPlan{id: id, share: listed[id].ProtocolType == "share", local: local[id], atPromotion: found.AtPromotion})
 		}
 	}
 	return plans, nil
@@ -257,25 +276,24 @@ func (c *Copier) movedGroups(ctx context.Context, listed kadm.ListedGroups) (pla
 // planGroup sets a group's commits and problems.
 func (c *Copier) planGroup(ctx context.Context, g *groupPlan, listed, listedAtKafka kadm.ListedGroups, final bool) error {
 	g.commits, g.problems, g.offsets = nil, nil, loss.NewSide(loss.Applications, nil)
-	if listed[g.id].ProtocolType == "share" {
-		if len(g.local) > 0 {
-			g.problems = []string{"a share group's state is not copied, so it gets records again at Kafka"}
-		}
-		return nil
-	}
 	stable := ctx
 	if final {
 		stable = kadm.RequireStable(ctx)
 	}
-	atChronik, err := fetchOffsets(stable, c.Chronik, g.id, func(key partitionKey) bool {
+	atChronik, err := fetchOffsets(stable, c.Chronik, g, func(key partitionKey) bool {
 		_, moved := g.local[key.topic]
 		p := c.partitions[key]
-		return p != nil && (moved || p.isNew())
+		return p != nil && (moved || p.isNew() || g.share)
 	})
 	if err != nil || len(atChronik) == 0 {
 		return err
 	}
-	atKafka, err := fetchOffsets(ctx, c.kafka, g.id, c.copies)
+	for _, p := range c.all { // where a share group has no start offset, it begins at 0 here, and perhaps at the end at Kafka
+		if _, exists := atChronik.Lookup(p.topic, p.index); g.share && !exists && len(atChronik[p.topic]) > 0 {
+			atChronik.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: p.topic, Partition: p.index}})
+		}
+	}
+	atKafka, err := fetchOffsets(ctx, c.kafka, g, c.copies)
 	if err != nil {
 		return err
 	}
@@ -329,7 +347,7 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 		commits, bothSides := o.decide()
 		if commits {
 			next := &commit{partition: p, metadata: ours.Metadata, journaledCommit: journaledCommit{
-				Group: g.id, Chronik: o.chronik, Kafka: o.translated, Before: o.kafka, BeforeMetadata: theirs.Metadata,
+				Group: g.id, Share: g.share, Chronik: o.chronik, Kafka: o.translated, Before: o.kafka, BeforeMetadata: theirs.Metadata,
 			}}
 			if o.earlier != nil && o.earlier.Kafka == o.kafka {
 				next.Before, next.BeforeMetadata = o.earlier.Before, o.earlier.BeforeMetadata
@@ -350,7 +368,7 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 // ranAtKafka returns positions.ranAtKafka. The commits of earlier runs do not count.
 func (c *Copier) ranAtKafka(g *groupPlan, topic string, atKafka kadm.OffsetResponses) *bool {
 	sums := g.atPromotion[topic]
-	if sums == nil || sums[g.id] < 0 {
+	if sums == nil || sums[g.id] < 0 || g.share {
 		return nil
 	}
 	var sum int64

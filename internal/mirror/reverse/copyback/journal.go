@@ -48,6 +48,7 @@ type beginEntry struct {
 // journaledCommit is a group's offset in one partition. The group's last entry counts.
 type journaledCommit struct {
 	Group string `json:"group"`
+	Share bool   `json:"share,omitempty"`
 	// Chronik is the group's offset there, and Kafka its translation. If Kafka is noOffset, the commit has been undone.
 	Chronik int64 `json:"chronik"`
 	Kafka   int64 `json:"kafka"`

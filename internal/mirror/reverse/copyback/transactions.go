@@ -184,9 +184,12 @@ func subscriptionOf(ctx context.Context, c *client.Cluster, listed kadm.ListedGr
 }
 
 // commit commits offsets at Kafka, unless the group's members there consume one of their topics.
-func (c *Copier) commit(ctx context.Context, group string, offsets kadm.Offsets) error {
+func (c *Copier) commit(ctx context.Context, g *groupPlan, offsets kadm.Offsets) error {
+	group := g.id
 	if len(offsets) == 0 {
 		return nil
+	} else if g.share {
+		return client.SetShareStarts(ctx, c.kafka, group, offsets)
 	}
 	committed, err := c.kafka.CommitOffsets(ctx, group, offsets)
 	err = cmp.Or(err, committed.Error())
@@ -244,7 +247,7 @@ func (c *Copier) commitBesideMembers(ctx context.Context, group string, offsets 
 		return errors.Join(failure, err)
 	}
 	return withRetries(ctx, func() error { // the offsets take effect with the marker
-		_, err := fetchOffsets(kadm.RequireStable(ctx), c.kafka, group, func(key partitionKey) bool { return offsets[key.topic] != nil })
+		_, err := fetchOffsets(kadm.RequireStable(ctx), c.kafka, &groupPlan{id: group}, func(key partitionKey) bool { return offsets[key.topic] != nil })
 		return err
 	})
 }

@@ -279,7 +279,7 @@ func resetOffsets(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse) e
 	}
 	// Groups that are in use are skipped. The operator has accepted those for which that matters.
 	_, err := m.GiveBack(ctx, site.Return{
-		Phase: model.MirrorHeld, Topics: slices.Collect(maps.Keys(step.Points)),
+		Phase: model.MirrorHeld, Topics: slices.Collect(maps.Keys(step.Points)), Cuts: step.Points,
 		Replace: func(group string, p model.TopicPartition, stored site.Committed) site.Committed {
 			if to, ok := changes[mirrorjob.GroupPartition{Group: group, Topic: p.Topic, Partition: p.Partition}]; ok {
 				stored.Offset = to

@@ -1,0 +1,200 @@
+package reverse_test
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+func withQueues(t *testing.T, eastSettings ...string) *sites {
+	return mirroredWith(t, []string{"share.coordinator.state.topic.num.partitions=1"}, eastSettings)
+}
+
+func (s *sites) setStart(b *brokertest.Broker, queue string, start int64) {
+	s.Helper()
+	starts, c := kadm.Offsets{"orders": {0: {At: start}}}, b.Client()
+	require.Eventually(s, func() error { return client.SetShareStarts(s.ctx, c, queue, starts) })
+}
+
+func (s *sites) expectStart(b *brokertest.Broker, queue string, want int64) {
+	s.Helper()
+	c := b.Client()
+	require.Eventually(s, func() error {
+		starts, err := client.ShareStarts(s.ctx, c, queue)
+		if got, exists := starts.Lookup("orders", 0); err != nil || !exists || got.At != want {
+			return fmt.Errorf("%s starts at %v, want %d: %v", queue, starts, want, err)
+		}
+		return nil
+	})
+}
+
+// work checks the jobs that the queue "q" gets next. It accepts all but the one to release.
+func (s *sites) work(b *brokertest.Broker, want, release string) {
+	s.Helper()
+	worker := b.Client(kgo.ShareGroup("q"), kgo.ConsumeTopics("orders"))
+	defer worker.Close()
+	var got []string
+	for len(got) < len(strings.Fields(want)) && s.ctx.Err() == nil {
+		worker.PollFetches(s.ctx).EachRecord(func(r *kgo.Record) {
+			if got = append(got, string(r.Value)); string(r.Value) == release {
+				r.Ack(kgo.AckRelease)
+			} else {
+				r.Ack(kgo.AckAccept)
+			}
+		})
+	}
+	require.NoError(s, worker.FlushAcks(s.ctx))
+	if strings.Join(got, " ") != want {
+		s.Fatalf("the queue delivers %v, want %s", got, want)
+	}
+}
+
+func groupSettings(b *brokertest.Broker) client.ConfigResources {
+	return client.ConfigResources{Node: b.Client(), Type: kmsg.ConfigResourceTypeGroupConfig}
+}
+
+// configure sets a group's settings, each name=value, and unsets those without a value.
+func (s *sites) configure(b *brokertest.Broker, group string, settings ...string) {
+	s.Helper()
+	values := map[string]*string{}
+	for _, setting := range settings {
+		name, value, sets := strings.Cut(setting, "=")
+		if values[name] = nil; sets {
+			values[name] = &value
+		}
+	}
+	require.NoError(s, groupSettings(b).Alter(s.ctx, group, values))
+}
+
+func (s *sites) expectSettings(b *brokertest.Broker, group, want string) {
+	s.Helper()
+	cluster := groupSettings(b)
+	require.Eventually(s, func() error {
+		all, err := cluster.Read(s.ctx, []string{group})
+		var got []string
+		for _, name := range slices.Sorted(maps.Keys(all[group])) {
+			got = append(got, name+"="+all[group][name])
+		}
+		if err != nil || strings.Join(got, " ") != want {
+			return fmt.Errorf("%s has %q, want %q: %v", group, got, want, err)
+		}
+		return nil
+	})
+}
+
+func TestAQueueSkipsNoJobThereAndBack(t *testing.T) {
+	s := withQueues(t)
+	s.setStart(s.east, "q", 2)
+	s.expectStart(s.west, "q", 2)
+	s.setStart(s.east, "q", 1)
+	s.expectStart(s.west, "q", 1)
+
+	require.Eventually(t, func() error {
+		_, err := brokertest.Mirrors(t, s.west.Addr).Run(s.ctx, mirrorjob.Request{Mirror: "m", Drill: &mirrorjob.Drill{}})
+		return err
+	})
+	s.setStart(s.west, "q", 1) // the checkpoint may be older
+	s.write(s.west.Client(), "orders", "drill")
+	s.work(s.west, "b c drill", "b")
+	s.runJob(s.west, mirrorjob.Request{Drill: &mirrorjob.Drill{End: true}})
+	s.write(s.east.Client(), "orders", "d")
+	s.promote(s.west, false)
+
+	// The old side finishes jobs above its start, and beyond the common point. Another queue begins there.
+	s.write(s.east.Client(), "orders", "stray", "stray")
+	s.work(s.east, "b c d stray stray", "b")
+	s.setStart(s.east, "late", 6)
+	s.write(s.west.Client(), "orders", "e", "f")
+	_, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir(), Accept: loss.Consent{loss.AcceptAll}})
+	require.NoError(t, err)
+	s.promote(s.east, false)
+	s.work(s.east, "b c d e f", "")
+	s.expectStart(s.east, "late", 4)
+}
+
+func TestAFailoverTakesQueuesBackToTheCheckpoint(t *testing.T) {
+	s := withQueues(t)
+	s.setStart(s.east, "q", 1)
+	s.write(s.east.Client(), "orders", "d")
+	require.Until(t, "a checkpoint has the record", func() bool {
+		image := s.west.Image()
+		if topic := image.Topics.ByName("orders"); topic != nil {
+			_, end, _ := image.Mirrors.ByName("m").Checkpoint.Bounds(topic.ID, 0)
+			return end == 4
+		}
+		return false
+	})
+	s.east.Stop()
+	// These stand for starts that were copied after the checkpoint. What their jobs have produced is lost.
+	s.configure(s.west, "earliest", "share.auto.offset.reset=earliest")
+	for _, queue := range []string{"q", "latest", "earliest"} {
+		s.setStart(s.west, queue, 4)
+	}
+	s.runJob(s.west, mirrorjob.Request{Failover: &mirrorjob.Failover{}})
+	s.expectStart(s.west, "latest", 4)
+	s.expectStart(s.west, "earliest", 0)
+	s.work(s.west, "b c d", "")
+}
+
+func TestGroupSettingsFollowTheSideInUse(t *testing.T) {
+	const reset, limit, backoff = "share.auto.offset.reset", "share.delivery.count.limit", "share.retry.backoff.ms"
+	s := withQueues(t, "group.share.max.delivery.count.limit=20")
+	s.west.CreateTopic(s, "dlq.own", 1)
+	s.configure(s.west, "own", limit+"=3")
+	s.configure(s.east, "own", limit+"=4", reset+"=earliest")
+	s.configure(s.east, "unfit", limit+"=20", backoff+"=5000", "errors.deadletterqueue.topic.name=dlq.own")
+	s.configure(s.east, "q", reset+"=earliest", limit+"=7", backoff+"=1000", "errors.deadletterqueue.topic.name=dlq.q")
+	s.configure(s.east, "g", "consumer.session.timeout.ms=50000")
+	s.expectSettings(s.west, "g", "consumer.session.timeout.ms=50000")
+	s.expectSettings(s.west, "own", reset+"=earliest "+limit+"=3")
+	s.expectSettings(s.west, "unfit", backoff+"=5000")
+	s.expectSettings(s.west, "q", "errors.deadletterqueue.topic.name=dlq.q "+reset+"=earliest "+limit+"=7 "+backoff+"=1000")
+	require.Until(t, "three settings are left out", func() bool {
+		return len(slices.DeleteFunc(s.westStatus().LeftOut, func(e loss.Entry) bool { return e.Kind != loss.KindGroupSetting })) == 3
+	})
+
+	s.runJob(s.west, mirrorjob.Request{Promote: &mirrorjob.Promote{Groups: []string{"g"}, IdleMs: 20}})
+	s.configure(s.east, "g", "consumer.session.timeout.ms")
+	s.configure(s.east, "q", limit+"=8", "errors.deadletterqueue.topic.name")
+	s.promote(s.west, false)
+	s.expectSettings(s.west, "q", reset+"=earliest "+limit+"=8 "+backoff+"=1000")
+	s.expectSettings(s.west, "g", "consumer.session.timeout.ms=50000")
+
+	s.configure(s.west, "q", limit+"=9", backoff)
+	_, _, err := s.reverse(s.west, reverse.Options{Accept: loss.Consent{loss.AcceptAll}})
+	require.NoError(t, err)
+	s.expectSettings(s.east, "q", reset+"=earliest "+limit+"=9")
+	s.expectSettings(s.east, "own", reset+"=earliest "+limit+"=4")
+}
+
+func TestAQueueGoesBackToKafka(t *testing.T) {
+	s := withQueues(t, "group.share.max.delivery.count.limit=6")
+	s.setStart(s.east, "q", 1)
+	s.configure(s.east, "q", "share.record.lock.duration.ms=20000")
+	s.promote(s.west, true)
+	s.write(s.west.Client(), "orders", "d", "e")
+	s.work(s.west, "b c d e", "e")
+	s.setStart(s.west, "new", 2)
+	s.configure(s.west, "q", "share.record.lock.duration.ms=25000", "share.delivery.count.limit=9")
+	plan, _, err := s.copyBack(reverse.Options{})
+	require.NoError(t, err)
+	if !slices.ContainsFunc(plan.Account, func(e loss.Entry) bool { return e.Name == "share.delivery.count.limit of q" }) {
+		t.Errorf("the account is %v", plan.Account)
+	}
+	s.expectSettings(s.east, "q", "share.record.lock.duration.ms=25000")
+	s.expectStart(s.east, "new", 2)
+	s.work(s.east, "e", "")
+}
