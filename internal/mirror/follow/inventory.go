@@ -83,7 +83,7 @@ func sourceHoldings(ctx context.Context, m *site.Mirror) (loss.Holdings, acl.Set
 // compare returns what the mirror's applications regain and leave behind if they move. It changes from.
 func compare(m *site.Mirror, side string, grants rights.Grants, from, to loss.Holdings) loss.Account {
 	_, regained := grants.Review(from, to)
-	for _, kind := range []string{loss.KindUser, loss.KindMember} { // what was removed on purpose is not missed
+	for _, kind := range []string{loss.KindUser, loss.KindMember} { // Review has named these, without advising to add them
 		from.Drop(kind, func(name string) bool {
 			return !to.Has(kind, name) && grants[rights.GrantKey(kind, name)] != rights.Grant{}
 		})

@@ -51,7 +51,7 @@ func (all Grants) Reversed() Grants {
 }
 
 // Review compares the grants of the side in use with those of the other side. It returns the new notes, and the account of the
-// rights that applications would get back by moving. If a row of from is unknown, the notes stand in for it.
+// rights that applications would get back or lose by moving. If a row of from is unknown, the notes stand in for it.
 func (all Grants) Review(from, to loss.Holdings) (next Grants, regained loss.Account) {
 	next = Grants{}
 	for _, kind := range []string{loss.KindUser, loss.KindMember} {
@@ -75,6 +75,7 @@ func (all Grants) Review(from, to loss.Holdings) (next Grants, regained loss.Acc
 			case !shared:
 				continue
 			case here == "":
+				regained.Expect(kind, name, "the other side has removed it, and only the side in use still has it").Notice = true
 			case there == "":
 				regained.Add(kind, name, "it was removed at the side in use, and the other side still has it; remove it there too")
 			case there != g.From:

@@ -23,7 +23,7 @@ func having(password string) (h loss.Holdings) {
 }
 
 func TestOnlyWhatBothSidesHaveHadCountsAsRevoked(t *testing.T) {
-	const removed, changed = "it was removed", "its password"
+	const removed, changed, lacking = "it was removed", "its password", "the other side"
 	// Each look has the side in use, and then the other side. "|" is a reversal.
 	for looks, want := range map[string]string{
 		"ab":             "",
@@ -35,7 +35,7 @@ func TestOnlyWhatBothSidesHaveHadCountsAsRevoked(t *testing.T) {
 		"ab .b .. .b":    "",
 		"ab ?b":          "",
 		"ab ?b .b":       removed,
-		"ab a.":          "",
+		"ab a.":          lacking,
 		"ab | .a":        removed,
 		"ab a. | .a":     removed,
 		"ab | ba":        "",
@@ -62,7 +62,7 @@ func TestOnlyWhatBothSidesHaveHadCountsAsRevoked(t *testing.T) {
 			}
 			notes, got = notes.Review(having(look[:1]), having(look[1:]))
 		}
-		if (len(got) == 0) != (want == "") || want != "" && (!strings.HasPrefix(got[0].Reason, want) || got[0].Expected != (want == changed)) {
+		if (len(got) == 0) != (want == "") || want != "" && (!strings.HasPrefix(got[0].Reason, want) || got[0].Expected != (want != removed)) {
 			t.Errorf("%s: got %+v, want %q", looks, got, want)
 		}
 	}
