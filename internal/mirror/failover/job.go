@@ -190,13 +190,7 @@ func (j *job) begin(ctx context.Context) (p *plan, err error) {
 
 // finish runs the steps of the package comment that follow the plan.
 func (j *job) finish(ctx context.Context, p *plan) error {
-	commit := map[fetch.ID][]model.ProducerID{}
-	for _, l := range logsOf(p.topics...) {
-		commit[l.log.ID] = nil
-		if l.restores() {
-			commit[l.log.ID] = l.of.detail().Commit[l.Partition]
-		}
-	}
+	commit := p.commits()
 	j.step(ctx, "truncating the logs")
 	if err := j.truncate(ctx, slices.DeleteFunc(slices.Clone(p.topics), func(t *topicPlan) bool { return t.Truncated }), commit); err != nil {
 		return err

@@ -109,9 +109,42 @@ func (j *job) plan(ctx context.Context) (*plan, error) {
 		return nil, err
 	}
 	p.exceptions = slices.Concat(j.closedTopics(), j.topicExceptions(p), j.transactionExceptions(ctx, p), j.schemaExceptions(ctx, p),
-		site.RevokedRights(j.Meta()))
+		j.abortedTransactions(ctx, p), site.RevokedRights(j.Meta()))
 	_, err = j.account(ctx, p)
 	return p, err
+}
+
+// commits returns, for every partition, the producers whose open transactions the failover commits.
+func (p *plan) commits() map[fetch.ID][]model.ProducerID {
+	commit := map[fetch.ID][]model.ProducerID{}
+	for _, l := range logsOf(p.topics...) {
+		commit[l.log.ID] = nil
+		if l.restores() {
+			commit[l.log.ID] = l.of.detail().Commit[l.Partition]
+		}
+	}
+	return commit
+}
+
+// abortedTransactions names the transactions that begin before the checkpoint, and whose commit was copied after it.
+func (j *job) abortedTransactions(ctx context.Context, p *plan) (all loss.Account) {
+	ends := map[fetch.ID]model.Offset{}
+	logs := slices.DeleteFunc(logsOf(p.topics...), func(l logPlan) bool { return l.of.Truncated || l.End >= p.states[l.log.ID].End })
+	for _, l := range logs {
+		ends[l.log.ID] = l.End
+	}
+	aborts := j.Leaders.Aborts(ctx, ends, p.commits())
+	for _, l := range logs {
+		if _, told := aborts[l.log.ID]; !told {
+			all.Expect("transaction", l.log.Name.String(), "its leader does not tell whether committed ones are aborted").Uncounted().Side = loss.Here
+		}
+		for _, t := range aborts[l.log.ID] {
+			e := all.Expect("transaction", l.log.Name.String(), "it was committed after the checkpoint, and is aborted")
+			e.Side, e.Committed = loss.Here, &t.Records
+			e.Records = &loss.Records{Topic: l.Topic, Partition: l.Partition, From: loss.Exactly(t.First), End: loss.Exactly(t.End)}
+		}
+	}
+	return all
 }
 
 // awaitLeaders returns the states of the mirror's partitions, once each partition of the topics has a leader.

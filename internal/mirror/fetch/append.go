@@ -314,38 +314,54 @@ func (s *Service) prepareTruncation(ctx context.Context, t *task, from, end mode
 	if err != nil {
 		return change, fmt.Errorf("%s; %w", cause, err)
 	}
-	if reopened > 0 {
-		cause += fmt.Sprintf("; %d records below offset %d are no longer committed, and are saved too", reopened, from)
+	if len(reopened) > 0 {
+		cause += fmt.Sprintf("; %d transactions have lost their commit markers, and are saved too", len(reopened))
 	}
 	change.noteLoss(fmt.Sprintf("%s; the records from offset %d to %d were truncated, and node %d has saved them in %s",
 		cause, from, end, s.Relay.Node, file))
 	return change, nil
 }
 
-// save durably writes a log's batches from an offset on to a file in segment format. Before them come the transactions that are
-// open at the offset, unless their producers are listed as committing. reopened counts the committed records of those.
+// openAt returns the transactions that are open at an offset, unless their producers are listed as committing, and those of them
+// that the log commits later. None begins below stable.
+func openAt(ctx context.Context, p *partition.Partition, offset model.Offset, commit []model.ProducerID) (
+	stable model.Offset, open record.OpenTransactions, committed []record.Transaction, err error,
+) {
+	if stable, err = p.Mirror().StableAt(ctx, offset); err != nil || stable >= offset {
+		return offset, nil, nil, err
+	}
+	open, ended := record.OpenTransactions{}, map[model.ProducerID]bool{}
+	err = p.Mirror().EachBatch(ctx, stable, p.Offsets().End, func(b record.Batch) error {
+		switch id := b.ProducerID(); {
+		case slices.Contains(commit, id) || ended[id]:
+		case b.NextOffset() <= offset:
+			open.Add(b)
+		case b.Attributes().Control() && open.Has(b):
+			if ended[id] = true; !b.Aborts() {
+				committed = append(committed, open[id])
+			}
+		}
+		return nil
+	})
+	return stable, open, committed, err
+}
+
+// save durably writes a log's batches from an offset on to a file in segment format, after those of the open transactions of openAt.
+// It returns the committed ones.
 //
 // The path includes the leader epoch, which every truncation raises. So the file replaces only that of an attempt that has cut nothing.
-func (s *Service) save(ctx context.Context, p *partition.Partition, from model.Offset, commit []model.ProducerID) (path string, reopened int64, err error) {
+func (s *Service) save(ctx context.Context, p *partition.Partition, from model.Offset, commit []model.ProducerID) (
+	path string, committed []record.Transaction, err error,
+) {
 	dir := filepath.Join(s.Dir, SavedDir, p.TopicID().String(), fmt.Sprintf("%d.%d", p.Name().Partition, p.State().LeaderEpoch))
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("save the records from offset %d in %s: %w", from, dir, err)
 		}
 	}()
-	first, err := p.Mirror().StableAt(ctx, from)
-	if err != nil {
-		return "", 0, err
-	}
-	open := record.OpenTransactions{}
-	err = p.Mirror().EachBatch(ctx, first, from, func(b record.Batch) error {
-		if !slices.Contains(commit, b.ProducerID()) {
-			open.Add(b)
-		}
-		return nil
-	})
+	first, open, committed, err := openAt(ctx, p, from, commit)
 	if err := cmp.Or(err, vfs.MkdirAllSynced(s.FS, dir)); err != nil {
-		return "", 0, err
+		return "", nil, err
 	}
 	if len(open) == 0 {
 		first = from
@@ -353,23 +369,17 @@ func (s *Service) save(ctx context.Context, p *partition.Partition, from model.O
 	path = filepath.Join(dir, fmt.Sprintf("%020d.log", first))
 	f, err := s.FS.Create(path)
 	if err != nil {
-		return "", 0, err
+		return "", nil, err
 	}
 	out := bufio.NewWriterSize(io.NewOffsetWriter(f, 0), 1<<20)
-	err = p.Mirror().EachBatch(ctx, first, p.Offsets().End, func(b record.Batch) error {
-		if b.NextOffset() <= from && !open.Has(b) {
-			return nil
+	err = p.Mirror().EachBatch(ctx, first, p.Offsets().End, func(b record.Batch) (err error) {
+		if b.NextOffset() > from || open.Has(b) {
+			_, err = out.Write(b)
 		}
-		if b.Attributes().Control() {
-			if t := open.Add(b); !b.Aborts() {
-				reopened += t.Records
-			}
-		}
-		_, err := out.Write(b)
 		return err
 	})
 	if err = errors.Join(err, out.Flush(), f.Sync(), f.Close(), s.FS.SyncDir(dir)); err != nil {
 		_ = s.FS.Remove(path) // it may have filled the disk
 	}
-	return path, reopened, err
+	return path, committed, err
 }

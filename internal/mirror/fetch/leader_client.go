@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/kafka/codec"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -83,6 +84,19 @@ func (s *Service) Save(ctx context.Context, image *meta.Image, offsets map[ID]mo
 		}
 	}
 	return paths, nil
+}
+
+// Aborts asks each leader once for the committed transactions that Truncate would leave open, and that will not commit again. The
+// result lacks the partitions whose leaders do not tell.
+func (s *Service) Aborts(ctx context.Context, offsets map[ID]model.Offset, commit map[ID][]model.ProducerID) map[ID][]record.Transaction {
+	found := map[ID][]record.Transaction{}
+	for id, o := range s.askLeaders(ctx, s.Relay.Image(), opCheckAborts, cutItems(offsets, commit)) {
+		var transactions []record.Transaction
+		if json.Unmarshal([]byte(o.detail), &transactions) == nil {
+			found[id] = transactions
+		}
+	}
+	return found
 }
 
 func cutItems(offsets map[ID]model.Offset, commit map[ID][]model.ProducerID) []item {
@@ -261,6 +275,7 @@ const (
 	opCheckNoTransactions operation = 21
 	opCheckNoSchemaIDs    operation = 22
 	opSave                operation = 23
+	opCheckAborts         operation = 24
 )
 
 // request asks a node to run an operation on partitions that it leads. The response has one outcome for each item.
@@ -275,7 +290,7 @@ type request struct {
 type item struct {
 	ID
 	goal   Goal               // for opAwait; the others use only End
-	commit []model.ProducerID // for opEndTransactions, opTruncate and opSave
+	commit []model.ProducerID // the producers whose open transactions commit
 }
 
 // status says whether a leader has completed an operation on a partition. The values are part of the wire format.
@@ -291,7 +306,7 @@ const (
 type outcome struct {
 	State
 	status status
-	detail string // for opCheckNoTransactions, the producers in JSON; for opSave, the path
+	detail string // the result of opCheckNoTransactions or opCheckAborts in JSON, or the path of opSave
 }
 
 // Numbers are encoded as varints, and strings with a length prefix. A later release may append fields.

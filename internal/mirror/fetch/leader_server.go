@@ -49,6 +49,11 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 			*o = outcome{State: s.stateOf(p), status: statusDone}
 		case r.op == opAwait:
 			*o = s.await(ctx, p, it.goal)
+		case r.op == opCheckAborts:
+			_, _, committed, err := openAt(ctx, p, it.goal.End, it.commit)
+			if listed, _ := json.Marshal(committed); err == nil {
+				*o = outcome{status: statusDone, detail: string(listed)}
+			}
 		case r.op != opEndTransactions && r.op != opEnds && r.op != opTruncate && r.op != opSave:
 			*o = check(ctx, r.op, p, it.goal.End)
 		case !inPhase(p.State(), model.MirrorHeld):

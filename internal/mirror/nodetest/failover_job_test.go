@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/node/broker"
@@ -158,6 +159,31 @@ func TestAFailoverCutsNothingThatItCannotSave(t *testing.T) {
 		s.target.awaitEnd("t", 0, 4)
 		require.NoError(t, disk.Remove(obstacle))
 		s.checkRewound(t, s.target.mustFailover(mirrorjob.Failover{}))
+	})
+}
+
+func TestAFailoverNamesAndSavesACommittedTransactionThatItAborts(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		s := newSites(t)
+		s.transactor = sideOf(t, s.sourceNode.Options(), kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
+		s.source.create("t", 1)
+		s.openTransaction(t)
+		s.source.write("t", 0, "stays")
+		s.startTarget(t, slog.DiscardHandler)
+		s.target.mirror(s.sourceNode.Addr, noSchemas)
+		s.target.awaitCheckpoint(s.targetNode, "t", 2)
+		require.NoError(t, s.transactor.kafka.EndTransaction(t.Context(), kgo.TryCommit))
+		s.target.awaitEnd("t", 0, 3)
+		s.sourceNode.Stop()
+		r := s.target.mustFailover(mirrorjob.Failover{})
+		if !slices.ContainsFunc(r.Account, func(e loss.Entry) bool { return e.Kind == "transaction" && e.Committed != nil && *e.Committed == 1 }) {
+			t.Errorf("account: %+v", r.Account)
+		}
+		saved := r.Partitions[0].Saved
+		file, err := vfs.ReadFile(s.targetNode.Disk, saved[strings.LastIndex(saved, " ")+1:], 1<<20)
+		if err != nil || !strings.Contains(string(file), "open") || strings.Contains(string(file), "stays") {
+			t.Errorf("%s: %q, %v", saved, file, err)
+		}
 	})
 }
 

@@ -10,7 +10,7 @@ import (
 )
 
 // reverse makes the former source a mirror. The operator first deletes the topics there that have no counterpart, and waits until
-// they are purged. The command may refuse only for a log that cannot be cut back, whose topic the operator then deletes too.
+// they are purged. The command may refuse only for a log that starts too late, whose topic the operator then deletes too.
 func (w *world) reverse(arguments) bool {
 	if w.mirror.state != switched {
 		return false
@@ -75,8 +75,7 @@ func (w *world) discardUncuttable(known []*partition) bool {
 	return len(found) > 0
 }
 
-// mayRefuseCut reports whether the former source has records beyond the common point that it may be unable to truncate. It may
-// have deleted, compacted or tiered them, or deleted the beginning of a transaction that would be open again.
+// mayRefuseCut reports whether the former source has deleted records beyond the common point. Its log's start cannot go back.
 func (w *world) mayRefuseCut(p *partition) bool {
 	t, number := w.standbyTopic(p.topic), model.Partition(p.number)
 	if t == nil || int(number) >= len(t.Partitions) {
@@ -88,8 +87,7 @@ func (w *world) mayRefuseCut(p *partition) bool {
 	if p.diverged {
 		common = 0
 	}
-	reopens := slices.ContainsFunc(p.batches, func(b *batch) bool { return b.txn != nil && b.entries[0].offset < old.start })
-	return old.end > common && (old.start > common || p.compacted() || int64(t.RemoteOf(number).End) > common || reopens)
+	return old.start > common
 }
 
 // mirrorAnew makes a cluster that has replaced the source a mirror. It has nothing to reverse.

@@ -124,6 +124,9 @@ func failoverPage(p *cli.Page, name string, r *mirrorjob.FailoverResult, planned
 			deleted = append(deleted, one.Topic)
 		}
 	}
+	if slices.ContainsFunc(r.Partitions, func(one mirrorjob.FailoverPartition) bool { return one.Saved != "" }) {
+		p.Line("Read a file on its node with: chronik log dump --records --committed FILE")
+	}
 	if len(deleted) > 0 {
 		p.Line("Deleted at the source, and kept with all records: %s.", joinNames(deleted))
 	}
