@@ -220,7 +220,8 @@ func (m Mirror) StableAt(ctx context.Context, offset model.Offset) (model.Offset
 		return nil
 	})
 	for to, window := offset, model.Offset(1000); err == nil && to > o.Start; to, window = to-window, 2*window {
-		if maps.DeleteFunc(began, func(_ model.ProducerID, known bool) bool { return known }); len(began) == 0 {
+		maps.DeleteFunc(began, func(_ model.ProducerID, known bool) bool { return known })
+		if len(began) == 0 {
 			break
 		}
 		open := record.OpenTransactions{}
@@ -242,7 +243,8 @@ func (m Mirror) StableAt(ctx context.Context, offset model.Offset) (model.Offset
 func (m Mirror) EachBatch(ctx context.Context, from, to model.Offset, visit func(record.Batch) error) error {
 	r := Read{From: from, MaxBytes: 1 << 20, MinOneBatch: true, Isolation: ReadLogEnd, Epoch: m.p.State().LeaderEpoch, LastEpoch: model.NoLeaderEpoch}
 	for {
-		if r.From = max(r.From, m.p.Offsets().Start); r.From >= to {
+		r.From = max(r.From, m.p.Offsets().Start)
+		if r.From >= to {
 			return nil
 		}
 		read, err := m.p.ReadWait(ctx, r)

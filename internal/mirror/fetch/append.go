@@ -4,6 +4,7 @@ import (
 	"bufio"
 	"cmp"
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -337,7 +338,8 @@ func openAt(ctx context.Context, p *partition.Partition, offset model.Offset, co
 		case b.NextOffset() <= offset:
 			open.Add(b)
 		case b.Attributes().Control() && open.Has(b):
-			if ended[id] = true; !b.Aborts() {
+			ended[id] = true
+			if !b.Aborts() {
 				committed = append(committed, open[id])
 			}
 		}
@@ -353,7 +355,8 @@ func openAt(ctx context.Context, p *partition.Partition, offset model.Offset, co
 func (s *Service) save(ctx context.Context, p *partition.Partition, from model.Offset, commit []model.ProducerID) (
 	path string, committed []record.Transaction, err error,
 ) {
-	dir := filepath.Join(s.Dir, SavedDir, p.TopicID().String(), fmt.Sprintf("%d.%d", p.Name().Partition, p.State().LeaderEpoch))
+	epoch := p.State().LeaderEpoch
+	dir := filepath.Join(s.Dir, SavedDir, p.TopicID().String(), fmt.Sprintf("%d.%d", p.Name().Partition, epoch))
 	defer func() {
 		if err != nil {
 			err = fmt.Errorf("save the records from offset %d in %s: %w", from, dir, err)
@@ -367,7 +370,8 @@ func (s *Service) save(ctx context.Context, p *partition.Partition, from model.O
 		first = from
 	}
 	path = filepath.Join(dir, fmt.Sprintf("%020d.log", first))
-	f, err := s.FS.Create(path)
+	temporary := filepath.Join(dir, "saving-"+rand.Text())
+	f, err := s.FS.Create(temporary)
 	if err != nil {
 		return "", nil, err
 	}
@@ -378,8 +382,8 @@ func (s *Service) save(ctx context.Context, p *partition.Partition, from model.O
 		}
 		return err
 	})
-	if err = errors.Join(err, out.Flush(), f.Sync(), f.Close(), s.FS.SyncDir(dir)); err != nil {
-		_ = s.FS.Remove(path) // it may have filled the disk
+	if err := errors.Join(err, out.Flush(), f.Sync(), f.Close(), p.CheckLeader(epoch)); err != nil {
+		return "", nil, errors.Join(err, s.FS.Remove(temporary))
 	}
-	return path, committed, err
+	return path, committed, errors.Join(s.FS.Rename(temporary, path), s.FS.SyncDir(dir))
 }

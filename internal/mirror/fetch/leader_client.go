@@ -79,7 +79,8 @@ func (s *Service) Truncate(ctx context.Context, offsets map[ID]model.Offset, com
 func (s *Service) Save(ctx context.Context, image *meta.Image, offsets map[ID]model.Offset, commit map[ID][]model.ProducerID) (map[ID]string, error) {
 	paths := map[ID]string{}
 	for id, o := range s.askLeaders(ctx, image, opSave, cutItems(offsets, commit)) {
-		if paths[id] = o.detail; o.status != statusDone {
+		paths[id] = o.detail
+		if o.status != statusDone {
 			return nil, fmt.Errorf("%s: %s", id.nameIn(image), o.Error)
 		}
 	}

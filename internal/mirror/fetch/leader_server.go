@@ -65,7 +65,8 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 		case r.op == opSave:
 			path, _, err := s.save(ctx, p, it.goal.End, it.commit)
 			path, _ = filepath.Abs(path)
-			if *o = (outcome{status: statusDone, detail: path}); err != nil {
+			*o = outcome{status: statusDone, detail: path}
+			if err != nil {
 				*o = refusal(err.Error())
 			}
 		default:

@@ -110,7 +110,8 @@ func (s *commonPointSearch) findings() (findings loss.Account) {
 		t := s.open[id]
 		e := s.entry("transaction", int64(t.First), int64(t.End), "it has aborted the transaction, and this cluster has committed it")
 		was, ended := s.oldCommits[id]
-		if e.Offsets = nil; was { // the offsets stay
+		e.Offsets = nil // they stay
+		if was {
 			e.Reason, e.Committed = "it has committed the transaction, and this cluster has aborted it", &t.Records
 		}
 		if ended && was != s.promotedCommits[id] && s.promotedStart <= s.common {

@@ -210,7 +210,7 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := &Result{Truncations: c.truncations, Offsets: c.offsets}
+	result := &Result{Truncations: c.truncations, Offsets: c.offsets, CutEarlier: c.cutEarlier}
 	if result.Saved, err = r.save(ctx, c); err != nil {
 		return nil, fmt.Errorf("nothing was truncated: %w", err)
 	}

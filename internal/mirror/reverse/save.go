@@ -46,7 +46,8 @@ func (r *Reversal) readTaken(ctx context.Context, c *comparison, unsettled map[s
 		case s.anew:
 			s.lostFrom, s.stable = s.nextStart, s.nextStart
 		case open:
-			if s.stable = int64(stable); s.promotedStart > s.common || recopied && s.promotedStart > max(s.stable, s.nextStart) {
+			s.stable = int64(stable)
+			if s.promotedStart > s.common || recopied && s.promotedStart > max(s.stable, s.nextStart) {
 				s.lostFrom = s.stable
 			}
 		}

@@ -52,7 +52,8 @@ func (s *sites) expectLoss(a loss.Account, r *reverse.Result, entries, batches s
 	s.Helper()
 	var got []string
 	for _, e := range a {
-		if got = append(got, fmt.Sprint(e.Kind, " ", e.Records.From, "-", e.Records.End)); e.Committed != nil {
+		got = append(got, fmt.Sprint(e.Kind, " ", e.Records.From, "-", e.Records.End))
+		if e.Committed != nil {
 			got[len(got)-1] += fmt.Sprint(" ", *e.Committed)
 		}
 	}
