@@ -107,7 +107,7 @@ func (w *world) awaitSweep(arguments) bool {
 		copyInterval = 0
 	}
 	stated := 2*copyInterval + max(w.cluster.duration("bucket-lag-ms"), sweepInterval) + w.cluster.duration("points-ms") + sweepInterval
-	limit := stated + time.Second + max(time.Until(w.store.recoveredAt()), 0)
+	limit := stated + time.Second + max(time.Until(w.store.recoveredAt()), time.Until(w.store.freedFrom), 0)
 	garbage, err := w.garbage(), error(nil)
 	if !w.within(limit, func() bool { err = w.findLeak(garbage, deleted); return err == nil }) {
 		w.report(kindLeak, "after %s without faults: %v", limit, err)

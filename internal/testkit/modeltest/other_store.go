@@ -71,6 +71,7 @@ func (w *world) copyStore() *store {
 	w.store.mu.Unlock()
 	copied := w.newStore(w.store.Clone())
 	copied.foreign, copied.wholeFrom = foreign, w.store.wholeFrom
+	copied.heldUntil, copied.freedFrom = w.store.heldUntil, w.store.freedFrom
 	copied.everHarmed.Store(w.store.everHarmed.Load())
 	return copied
 }

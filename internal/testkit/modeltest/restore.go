@@ -86,9 +86,14 @@ func (w *world) restore(a arguments) bool {
 		former = w.copyDisks(w.store)
 	}
 	audit := w.beginAudit(change{name: "a restore", from: w.site, rewinds: true})
-	if asked.At.Before(w.image().Bucket.Oldest.Time.Time()) { // points have expired while the audit read
-		asked.At = time.Time{}
+	kept := w.pointsKept()
+	if oldest := w.image().Bucket.Oldest.Time.Time(); !asked.At.IsZero() && asked.At.Before(oldest) { // it has expired while the audit read
+		if asked.At = oldest; time.Since(oldest) < kept {
+			w.report(kindRestore, "the oldest point is of %d, and points are kept for %s", oldest.UnixMilli(), kept)
+		}
 	}
+	faultless := w.faultlessSince()
+	w.keepPoints(!asked.TakeOver || kept == 0) // so that only the old cluster's retention protects its points
 	w.destroyDisks()
 	if old != nil && calm {
 		w.runOutdated(old)
@@ -97,7 +102,14 @@ func (w *world) restore(a arguments) bool {
 	if a["with"] == lostObject && calm {
 		asked = w.loseBeforeRestore(asked, bucket.ID)
 	}
+	if asked.TakeOver {
+		w.store.hold(time.Now().Add(kept))
+	}
 	p, report := w.runRestore(asked)
+	w.store.freedFrom = time.Now().Add(kept)
+	if len(p.HeldBack) > 0 && !faultless.IsZero() && p.Time.Time().After(faultless) {
+		w.checkHeldBack(p)
+	}
 	if !asked.At.IsZero() && int64(p.Time) > asked.At.UnixMilli() {
 		w.report(kindRestore, "the restore to %d has taken %s", asked.At.UnixMilli(), p.Key)
 	}
@@ -113,6 +125,28 @@ func (w *world) restore(a arguments) bool {
 		w.runOutdated(former)
 	}
 	return w.check(nil)
+}
+
+// pointsKept returns the present cluster's remote.restore.retention.ms.
+func (w *world) pointsKept() time.Duration {
+	if w.defaults[point.RestoreRetention] != nil {
+		return 0
+	}
+	return w.cluster.duration("points-ms")
+}
+
+// keepPoints has the nodes keep restore points as the scenario says, or none, from their next start on.
+func (w *world) keepPoints(keep bool) {
+	if keep == (w.defaults[point.RestoreRetention] == nil) {
+		return
+	}
+	w.defaults = map[string]any{point.RestoreRetention: 0}
+	if keep {
+		w.defaults = nil
+	}
+	for _, n := range w.nodes {
+		n.config = w.configFor(n, w.store)
+	}
 }
 
 // doubtMax is how long a node in doubt may wait before it looks at the store again.
@@ -248,7 +282,7 @@ func (w *world) goBack(to *point.Point, calm bool) {
 		}
 		for _, p := range t.partitions {
 			n := model.Partition(p.number)
-			w.cutOff(p, int64(restored.StartOf(n)), &to.Partitions[t.id][n], restored.RemoteOf(n).Exists())
+			w.cutOff(p, int64(restored.StartOf(n)), &to.Partitions[t.id][n], restored.RemoteOf(n).Exists(), heldBackIn(to, p) >= 0)
 		}
 		w.share.topicDeleted(t)
 	}
@@ -283,7 +317,7 @@ func (w *world) doubtCommits() {
 
 // cutOff takes a partition back to what a point has of it. A transaction that has lost a record must not commit, and no
 // offset may be restored that was committed after a lost record.
-func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemoteLog bool) {
+func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemoteLog, held bool) {
 	start, end := restoredRange(start, has, hasRemoteLog)
 	covered := has.Coverage == point.Covered
 	switch {
@@ -315,7 +349,7 @@ func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemot
 			if covered && c.after > end {
 				c.txn = &transaction{outcome: aborted}
 			}
-			if !covered && c.offset > int64(has.Cut) {
+			if held && c.offset > int64(has.Cut) {
 				c.restoredAs = new(int64(has.Cut))
 			}
 			c.after = min(c.after, end)

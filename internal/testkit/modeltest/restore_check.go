@@ -27,6 +27,30 @@ func (w *world) promised() time.Time {
 	return shown
 }
 
+// faultlessSince returns the time from which no point may hold a partition back, or zero if there may have been a fault since.
+func (w *world) faultlessSince() time.Time {
+	if !w.calm || !w.store.healthySince(w.checkedAt) {
+		return time.Time{}
+	}
+	return w.checkedAt.Add(w.cluster.duration("bucket-lag-ms"))
+}
+
+// heldBackIn returns a partition's index in a point's HeldBack, or -1.
+func heldBackIn(from *point.Point, p *partition) int {
+	return slices.IndexFunc(from.HeldBack, func(h point.HeldBack) bool { return h.Topic == p.topic.id && h.Partition == model.Partition(p.number) })
+}
+
+// checkHeldBack checks a point of a time without faults. Only a compacted log, whose copy is being rewritten, may be held back then.
+func (w *world) checkHeldBack(from *point.Point) {
+	for _, t := range w.created {
+		for _, p := range t.partitions {
+			if i := heldBackIn(from, p); i >= 0 && !p.compacted() {
+				w.report(kindRestore, "%s holds %s back without a fault: %s", from.Key, p, from.HeldBack[i].Reason)
+			}
+		}
+	}
+}
+
 // checkPoint checks that a point has the topics and records of which clients knew before a time, and that the report of its
 // restore counts those that it need not have.
 func (w *world) checkPoint(from *point.Point, before time.Time, calm bool, report *bucketjob.Restored) {
@@ -54,7 +78,7 @@ func (w *world) checkPartitionOf(from *point.Point, p *partition, before time.Ti
 	// The copy of a compacted log may have to be rewritten before a point can cover it, which a calm leaves time for.
 	rewritten := p.compacted() && has.Coverage == point.FirstCopy && !calm
 	// After a fault, a point may hold a partition back. It then promises only the records up to an earlier time.
-	held := slices.IndexFunc(from.HeldBack, func(h point.HeldBack) bool { return h.Topic == p.topic.id && h.Partition == number })
+	held := heldBackIn(from, p)
 	copied := !rewritten && held < 0 && p.since.Before(before) && !p.topic.had(before, func(s *settings) bool { return !s.copiesAtOnce() })
 	copied = copied || calm && p.topic.settings[len(p.topic.settings)-1].copiesAtOnce()
 	if copied && has.Coverage != point.Covered {

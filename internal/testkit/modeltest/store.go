@@ -43,6 +43,8 @@ type store struct {
 	harmed     bool
 	everHarmed atomic.Bool
 	wholeFrom  time.Time
+	// freedFrom is when the points of the earlier clusters have expired at the latest.
+	freedFrom time.Time
 	// swept counts the calls that have deleted objects of logs or points, by node.
 	swept [inprocess.Machines]atomic.Int64
 	// quota is the size from which it takes no writes; 0: none.
@@ -52,6 +54,8 @@ type store struct {
 	faults []*storeFault
 	// foreign has the folders of earlier clusters, and whether the present one has taken each over.
 	foreign map[string]bool
+	// heldUntil is the time up to which their points have to stay whole.
+	heldUntil time.Time
 }
 
 // storeFault makes every so many calls of some kinds go wrong.
@@ -150,6 +154,22 @@ func (w *world) seeCall(s *store, node int, p *process, call memstore.Call) {
 	if (call.Op == objstore.OpPut || call.Op == objstore.OpDelete) && (s != p.store || !s.owns(folder)) {
 		w.report(kindBucket, "node %d changes what is not its cluster's: %s %s/%s", node, call.Op, s.url, call.Key)
 	}
+	if sweeps && s.holds(folder) {
+		w.report(kindBucket, "node %d deletes %s, although the points of the cluster that was taken over have not expired", node, call.Key)
+	}
+}
+
+func (s *store) hold(until time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.heldUntil = until
+}
+
+func (s *store) holds(folder string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	_, foreign := s.foreign[folder]
+	return foreign && time.Now().Before(s.heldUntil)
 }
 
 func (s *store) owns(folder string) bool {
