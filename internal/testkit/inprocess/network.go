@@ -47,6 +47,7 @@ const (
 	clientPort  = 26100
 	clusterPort = 26200
 	dialerPort  = 26300
+	loginPort   = 26400
 )
 
 // addressOf returns the address of a machine's port. No socket is ever opened for it.
@@ -56,6 +57,9 @@ func addressOf(machine int, port uint16) netip.AddrPort {
 
 // ClientAddress returns the address at which a node listens for clients.
 func ClientAddress(node int) string { return addressOf(node, clientPort).String() }
+
+// LoginAddress returns an address for a node's second listener.
+func LoginAddress(node int) string { return addressOf(node, loginPort).String() }
 
 func machineOf(address netip.AddrPort) int { return int(address.Port() % Machines) }
 

@@ -49,8 +49,7 @@ func (c comparison) namesTopic(account loss.Account, topic string) bool {
 	return names(account, loss.KindTopic, topic) || c.was == c.is && names(account, "erasure", topic)
 }
 
-// namesRecord reports whether an account has a record: by its topic, or by a range of offsets. A transaction's record is also lost
-// with its marker, which follows it.
+// namesRecord reports whether an account has a record: by its topic, or by a range of offsets.
 func (c comparison) namesRecord(account loss.Account, r *heldRecord) bool {
 	partition := fmt.Sprintf("%s-%d", r.Topic, r.Partition)
 	return c.namesTopic(account, r.Topic) || slices.ContainsFunc(account, func(e loss.Entry) bool {
@@ -59,14 +58,14 @@ func (c comparison) namesRecord(account loss.Account, r *heldRecord) bool {
 			return e.Name == r.Topic
 		case e.Kind == loss.KindRetention: // "later" may have come
 			return e.Name == r.Topic && c.expiredMeanwhile(r)
-		case e.Kind != loss.KindPartition || e.Name != partition:
+		case e.Name != partition, e.Kind != loss.KindPartition && (e.Kind != loss.KindTransaction || e.Records == nil):
 			return false
 		case e.Records == nil:
 			return true
 		}
 		from, _ := e.Records.From.Value()
 		end, known := e.Records.End.Value()
-		return (from <= r.Offset || r.Attrs.IsTransactional()) && (r.Offset < end || !known)
+		return from <= r.Offset && (r.Offset < end || !known)
 	})
 }
 
@@ -87,13 +86,9 @@ func (c comparison) expiredMeanwhile(r *heldRecord) bool {
 	return t != nil && (t.retention.bytes >= 0 || t.retention.compacts || c.before[c.was].at.Sub(r.Timestamp).Milliseconds() < t.retention.millis)
 }
 
-// namesRight reports whether an account has an ACL.
-func namesRight(account loss.Account, held string) bool {
-	principal, topic, _ := strings.Cut(held, " ")
-	return slices.ContainsFunc(account, func(e loss.Entry) bool {
-		text := e.Name + " " + e.Reason
-		return e.Kind == loss.KindACL && strings.Contains(text, principal) && strings.Contains(text, topic)
-	})
+// saysLeftBehind reports whether the last attempt's account has an item as one that does not come along.
+func (a *audit) saysLeftBehind(i item) bool {
+	return slices.ContainsFunc(a.final, func(e loss.Entry) bool { return e.Notice && e.Kind == i.kind && e.Name == i.name })
 }
 
 // admitsUnknown reports whether an account says that a loss of unknown size is to be expected.

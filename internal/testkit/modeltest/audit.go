@@ -142,15 +142,9 @@ func (w *world) finishAudit(a *audit) {
 		if before.topics == nil || after.topics == nil {
 			continue
 		}
-		for _, name := range slices.Sorted(maps.Keys(before.topics)) {
-			if c.includes(name) && (c.was == c.is || w.sides == nil || !w.sides.excluded[name]) {
-				w.compareRetention(c, name)
-				w.compareDurability(c, name)
-				w.compareRecords(c, name)
-			}
+		for _, row := range loss.Inventory() {
+			subjectFor(row).compare(w, c, row)
 		}
-		w.compareOffsets(c)
-		w.compareRights(c)
 	}
 	w.checkCounts(a)
 }
@@ -163,6 +157,13 @@ func (a *audit) comparisons() (all []comparison) {
 		all = append(all, comparison{a, a.from, a.other})
 	}
 	return all
+}
+
+// topicsOf returns the names of the topics that a comparison is about.
+func (w *world) topicsOf(c comparison) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.before[c.was].topics)), func(name string) bool {
+		return !c.includes(name) || c.was != c.is && w.sides != nil && w.sides.excluded[name]
+	})
 }
 
 func (c comparison) includes(topic string) bool {
@@ -214,6 +215,12 @@ func (w *world) retentionsOf(c comparison, name string) (all []retention) {
 	return all
 }
 
+func (w *world) compareLogs(c comparison, _ loss.Row) {
+	for _, name := range w.topicsOf(c) {
+		w.compareRecords(c, name)
+	}
+}
+
 // compareRecords checks that the account has each record of a topic that is gone.
 func (w *world) compareRecords(c comparison, name string) {
 	was, is := c.before[c.was].topics[name], c.after[c.is].topics[name]
@@ -238,7 +245,7 @@ func (w *world) compareRecords(c comparison, name string) {
 				w.report(kindAccount, "%s, and the account is: %s", what, describe(c.told))
 			}
 			// On the way back, the copies count towards the old side's own retention.bytes.
-			exempt := r.erased || inTail(c.told, r, l) || c.moves && !c.follows && names(c.told, loss.KindRetention, name)
+			exempt := r.erased || inTail(c.told, r, l) || c.refilled() && was.retention.bytes >= 0 && names(c.told, loss.KindRetention, name)
 			if c.was == c.is && c.other != nil && now != nil && is.id == was.id && r.Offset < now.start && !exempt {
 				w.report(kindHistory, "%s: its start has moved from %d to %d", what, l.start, now.start)
 			}
@@ -301,17 +308,17 @@ func (c comparison) mayBeUnknown(r *heldRecord) bool {
 }
 
 // compareOffsets checks that the account has each group that has lost an offset, or goes back.
-func (w *world) compareOffsets(c comparison) {
+func (w *world) compareOffsets(c comparison, row loss.Row) {
 	before, after := c.before[c.was], c.after[c.is]
 	for key, was := range before.offsets {
 		is, exists := after.offsets[key]
 		t, now := before.topics[key.topic], after.topics[key.topic]
 		switch l := now.log(int(key.partition)); {
-		case t == nil, !c.includes(key.topic), exists && is >= was, !exists && !after.allOffsets:
+		case t == nil, !c.includes(key.topic), exists && is >= was, !exists && !after.knows(row.Kind):
 		case exists && l != nil && was <= l.start: // it reads the same records
 		case c.mirrors(c.was) && !c.sourceHas(key, was):
 		case names(c.told, loss.KindGroup, key.group), c.namesTopic(c.told, key.topic), c.finishedEarlier():
-		case c.rewound() && !c.settled && admitsUnknown(c.told):
+		case c.mayLag():
 		default:
 			w.report(kindAccount, "%s has the offset %d (%t) for %v instead of %d, and the account is: %s", c, is, exists, key, was, describe(c.told))
 		}
@@ -322,21 +329,6 @@ func (w *world) compareOffsets(c comparison) {
 func (a *audit) sourceHas(key groupPartition, offset int64) bool {
 	has, exists := a.before[a.from].offsets[key]
 	return exists && has >= offset
-}
-
-// compareRights checks that the account has each right that is gone.
-func (w *world) compareRights(c comparison) {
-	for held := range c.before[c.was].rights {
-		_, topic, _ := strings.Cut(held, " ")
-		switch {
-		case c.after[c.is].rights == nil, c.after[c.is].rights[held], namesRight(c.told, held), c.namesTopic(c.told, topic):
-		case c.mirrors(c.was) && !c.before[c.from].rights[held]:
-		case c.before[c.from].topics[topic] == nil && c.is == c.other && c.follows && w.sides.narrow: // such a mirror is only about its topics
-		case c.rewound() && !c.settled && admitsUnknown(c.told):
-		default:
-			w.report(kindAccount, "%s lacks the right %q, and the account is: %s", c, held, describe(c.told))
-		}
-	}
 }
 
 // checkCounts checks that the account's known numbers do not say more than is lost. compareRecords has checked that they do not say less.
@@ -350,10 +342,28 @@ func (w *world) checkCounts(a *audit) {
 		if count, counted := e.Offsets.Value(); !known || counted && (!exact || count != end-from) || count > end-from {
 			w.report(kindAccount, "%s counts %s offsets from %s to %s of %s", a.name, e.Offsets, e.Records.From, e.Records.End, e.Name)
 		}
+		w.checkCommitted(a, e, from, end)
 		earlier := strings.HasPrefix(e.Side, "folder ") // of a cluster before the last, whose offsets were used again
 		if r := a.survivor(e.Records.Topic, int(e.Records.Partition), from, end); r != nil && !earlier {
 			w.report(kindAccount, "%s says that %s loses offset %d, which is still there: %s", a.name, e.Name, r.Offset, e.Detail())
 		}
+	}
+}
+
+// checkCommitted checks the number of committed records that a reversal takes from the old side. Where sides differ, no client
+// writes meanwhile.
+func (w *world) checkCommitted(a *audit, e loss.Entry, from, end int64) {
+	if e.Committed == nil || e.Kind != loss.KindPartition || e.Side != loss.OldSide || w.sides == nil {
+		return
+	}
+	t := a.before[a.other].topics[e.Records.Topic]
+	l := t.log(int(e.Records.Partition))
+	if l == nil || l.open >= 0 || t.retention.compacts || t.retention.bytes >= 0 || t.retention.millis >= 0 && t.retention.millis < 60_000 {
+		return
+	}
+	lost := slices.DeleteFunc(slices.Clone(l.records), func(r *heldRecord) bool { return r.Offset < from || r.Offset >= end })
+	if int64(len(lost)) != *e.Committed {
+		w.report(kindAccount, "%s counts %d committed records of %s, and consumers could read %d: %s", a.name, *e.Committed, e.Name, len(lost), e.Detail())
 	}
 }
 

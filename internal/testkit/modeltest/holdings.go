@@ -2,7 +2,6 @@ package modeltest
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -14,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
@@ -23,16 +23,30 @@ type holdings struct {
 	at      time.Time
 	topics  map[string]*heldTopic // nil: the cluster has not listed them
 	offsets map[groupPartition]int64
-	rights  map[string]bool // see right
-	// allOffsets is set if offsets lacks none, and err is the first failure of a request.
-	allOffsets bool
-	err        error
+	queues  map[groupPartition]int64 // the start offsets of share groups
+	// Holdings has the items of the other rows, and says which rows were not read completely.
+	loss.Holdings
+	err error // the first failure of a request
+}
+
+func (h *holdings) knows(kind string) bool {
+	_, unknown := h.Unknown[kind]
+	return h.topics != nil && !unknown
+}
+
+// state returns an item's value for a comparison or a message.
+func (h *holdings) state(i item) string {
+	if !h.Has(i.kind, i.name) {
+		return "absent"
+	}
+	return strconv.Quote(h.Items[i.kind][i.name])
 }
 
 type heldTopic struct {
-	id        [16]byte
-	retention retention
-	logs      []*heldLog // by partition; nil: it cannot be read
+	id         [16]byte
+	retention  retention
+	partitions []kmsg.MetadataResponseTopicPartition
+	logs       []*heldLog // by partition; nil: it cannot be read
 }
 
 // retention is the settings in effect that decide which records a topic keeps. A limit of -1 is none.
@@ -45,6 +59,7 @@ type retention struct {
 // heldLog has the records that consumers get under read_committed, or will get when the open transactions have ended.
 type heldLog struct {
 	start, end int64
+	open       int64 // where the first open transaction begins; -1: there is none
 	records    []*heldRecord
 	identities map[string]bool
 	batchBytes map[int64]int // by last offset
@@ -78,6 +93,10 @@ func (t *heldTopic) log(partition int) *heldLog {
 // has reports whether a log has a record, at any offset. l may be nil.
 func (l *heldLog) has(r *heldRecord) bool { return l != nil && l.identities[r.identity()] }
 
+func (l *heldLog) hasKey(key string) bool {
+	return slices.ContainsFunc(l.records, func(r *heldRecord) bool { return string(r.Key) == key })
+}
+
 // readHoldings reads all of a cluster, with one attempt for each request. Without faults that takes no time.
 func (w *world) readHoldings(s *site) *holdings {
 	h := &holdings{at: time.Now()}
@@ -87,8 +106,16 @@ func (w *world) readHoldings(s *site) *holdings {
 			h.err = errNotSent
 			return
 		}
-		topicsErr, offsetsErr := w.readTopics(h, serving[0]), w.readOffsets(h)
-		h.allOffsets, h.err = offsetsErr == nil, cmp.Or(topicsErr, offsetsErr, w.readRights(h, serving[0]))
+		h.err = w.readListed(h)
+		for _, row := range loss.Inventory() {
+			if row.Listed {
+				continue
+			}
+			if err := subjectFor(row).read(w, h, serving[0]); err != nil {
+				h.Doubt(row.Kind, err.Error())
+				h.err = cmp.Or(h.err, err)
+			}
+		}
 	})
 	return h
 }
@@ -102,7 +129,7 @@ func (w *world) mustReadHoldings(s *site) (h *holdings) {
 	return h
 }
 
-func (w *world) readTopics(h *holdings, n *node) (failure error) {
+func (w *world) readTopics(h *holdings, n *node) error {
 	resp, err := w.metadata(n)
 	if err != nil {
 		return err
@@ -112,25 +139,32 @@ func (w *world) readTopics(h *holdings, n *node) (failure error) {
 		if strings.HasPrefix(*t.Topic, "__") {
 			continue
 		}
-		held := &heldTopic{id: t.TopicID, logs: make([]*heldLog, len(t.Partitions))}
+		held := &heldTopic{id: t.TopicID, partitions: t.Partitions, logs: make([]*heldLog, len(t.Partitions))}
 		if held.retention, err = w.readRetention(n, *t.Topic); err != nil {
 			return err
 		}
 		topics[*t.Topic] = held
-		for _, p := range t.Partitions {
+	}
+	h.topics = topics
+	return nil
+}
+
+func (w *world) readLogs(h *holdings, _ *node) (failure error) {
+	for _, name := range slices.Sorted(maps.Keys(h.topics)) {
+		t := h.topics[name]
+		for _, p := range t.partitions {
 			if p.Leader < 0 {
-				failure = cmp.Or(failure, fmt.Errorf("%s-%d has no leader", *t.Topic, p.Partition))
+				failure = cmp.Or(failure, fmt.Errorf("%s-%d has no leader", name, p.Partition))
 				continue
 			}
-			v := &view{
+			var err error
+			t.logs[p.Partition], err = w.readHeldLog(&view{
 				leader:    leader{node: w.node(int(p.Leader)), epoch: p.LeaderEpoch},
-				partition: newPartition(&topic{name: *t.Topic, id: t.TopicID}, p.Partition),
-			}
-			held.logs[p.Partition], err = w.readHeldLog(v)
+				partition: newPartition(&topic{name: name, id: t.id}, p.Partition),
+			})
 			failure = cmp.Or(failure, err)
 		}
 	}
-	h.topics = topics
 	return failure
 }
 
@@ -171,7 +205,10 @@ func (w *world) readHeldLog(v *view) (*heldLog, error) {
 	if err := w.listBounds(v); err != nil {
 		return nil, err
 	}
-	l := &heldLog{start: v.start, end: v.end, identities: map[string]bool{}, batchBytes: map[int64]int{}}
+	l := &heldLog{start: v.start, end: v.end, open: -1, identities: map[string]bool{}, batchBytes: map[int64]int{}}
+	if v.stable < v.end {
+		l.open = v.stable
+	}
 	for from := v.start; from < v.end; {
 		isolation := int8(readUncommitted)
 		options := kgo.ProcessFetchPartitionOpts{Topic: v.partition.topic.name, Partition: v.partition.number, Offset: from}
@@ -200,9 +237,18 @@ func (w *world) readHeldLog(v *view) (*heldLog, error) {
 	return l, nil
 }
 
-// readOffsets reads the offsets of all groups that a node lists.
-func (w *world) readOffsets(h *holdings) (failure error) {
+func (w *world) readOffsets(h *holdings, _ *node) error {
 	h.offsets = map[groupPartition]int64{}
+	return w.readGroups(h, false, w.readGroup)
+}
+
+func (w *world) readQueues(h *holdings, _ *node) error {
+	h.queues = map[groupPartition]int64{}
+	return w.readGroups(h, true, w.readQueue)
+}
+
+// readGroups reads the share groups that the nodes list, or the others.
+func (w *world) readGroups(h *holdings, share bool, read func(*holdings, *node, string) error) (failure error) {
 	for _, n := range w.nodes {
 		listed, err := ask[*kmsg.ListGroupsResponse](w, n, 4, &kmsg.ListGroupsRequest{})
 		if err != nil {
@@ -210,8 +256,8 @@ func (w *world) readOffsets(h *holdings) (failure error) {
 			continue
 		}
 		for _, g := range listed.Groups {
-			if g.ProtocolType != "share" {
-				failure = cmp.Or(failure, w.readGroup(h, n, g.Group))
+			if (g.ProtocolType == "share") == share {
+				failure = cmp.Or(failure, read(h, n, g.Group))
 			}
 		}
 	}
@@ -236,31 +282,24 @@ func (w *world) readGroup(h *holdings, n *node, group string) error {
 	return nil
 }
 
-// userPrefix begins the principals of the scenario's ACLs. Those of a write fence are the mirror's own.
-const userPrefix = "User:user-"
-
-// right names an ACL of the scenario, all of which allow reading a topic.
-func right(principal, topic string) string { return principal + " " + topic }
-
-func (w *world) readRights(h *holdings, n *node) error {
-	resp, err := ask[*kmsg.DescribeACLsResponse](w, n, 3, &kmsg.DescribeACLsRequest{
-		ResourceType: kmsg.ACLResourceTypeAny, ResourcePatternType: kmsg.ACLResourcePatternTypeAny,
-		Operation: kmsg.ACLOperationAny, PermissionType: kmsg.ACLPermissionTypeAny,
+func (w *world) readQueue(h *holdings, n *node, group string) error {
+	resp, err := ask[*kmsg.DescribeShareGroupOffsetsResponse](w, n, 0, &kmsg.DescribeShareGroupOffsetsRequest{
+		Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}},
 	})
-	if errors.Is(err, kerr.SecurityDisabled) {
-		return nil
-	} else if err != nil {
+	if err != nil {
 		return err
 	}
-	h.rights = map[string]bool{}
-	for _, resource := range resp.Resources {
-		for _, a := range resource.ACLs {
-			if strings.HasPrefix(a.Principal, userPrefix) {
-				h.rights[right(a.Principal, resource.ResourceName)] = true
+	for _, t := range resp.Groups[0].Topics {
+		for _, p := range t.Partitions {
+			if err := kerr.ErrorForCode(p.ErrorCode); err != nil {
+				return err
+			}
+			if p.StartOffset >= 0 {
+				h.queues[groupPartition{group, t.Topic, p.Partition}] = p.StartOffset
 			}
 		}
 	}
-	return nil
+	return kerr.ErrorForCode(resp.Groups[0].ErrorCode)
 }
 
 // String summarizes the holdings for the trace.
@@ -276,5 +315,5 @@ func (h *holdings) String() string {
 		}
 		text.WriteString("; ")
 	}
-	return fmt.Sprintf("%soffsets %v; rights %q; %v", &text, h.offsets, slices.Sorted(maps.Keys(h.rights)), h.err)
+	return fmt.Sprintf("%soffsets %v; queues %v; %q; %v", &text, h.offsets, h.queues, h.Items, h.err)
 }

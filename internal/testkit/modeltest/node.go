@@ -127,6 +127,9 @@ func configure(id int, cluster arguments, s *store, defaults map[string]any) (*c
 	if cluster["sides"] > 0 {
 		values["authorizer.class.name"], values["super.users"] = "org.apache.kafka.metadata.authorizer.StandardAuthorizer", "User:ANONYMOUS"
 	}
+	if cluster["logins"] == 1 {
+		maps.Copy(values, loginSettings(id))
+	}
 	maps.Copy(values, defaults)
 	return inprocess.Configure(id, ids, values)
 }

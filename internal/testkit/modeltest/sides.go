@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 )
@@ -27,7 +28,17 @@ import (
 type sides struct {
 	erased map[erasure]int64 // the greatest offset of a DeleteRecords
 	// revoked has the rights that the operator has revoked where clients were, and has neither granted again nor seen in an account.
-	revoked map[string]bool
+	// removed has all that either side has ever taken away.
+	revoked, removed map[item]bool
+	// own has the items that the operator has last changed at a side while clients did not use it.
+	own map[*site]map[item]bool
+	// overrides has the mirror's --set, and reversed is set once the mirror has changed its direction.
+	overrides map[string]string
+	reversed  bool
+	// hasSchemas is set once a registry was written to, and twoRegistries if that has happened where clients were not.
+	hasSchemas, twoRegistries bool
+	// openUntil is when the last transaction that was left open has timed out.
+	openUntil time.Time
 	// abandoned has the topics that the operator has left out of a way back, and deleted. The mirror does not copy them again.
 	// excluded has those that a reversal has left out with consent. Each side has another topic of that name.
 	abandoned, excluded map[string]bool
@@ -64,7 +75,10 @@ const (
 )
 
 func (w *world) beginSides() {
-	w.sides = &sides{erased: map[erasure]int64{}, revoked: map[string]bool{}, abandoned: map[string]bool{}, excluded: map[string]bool{}}
+	w.sides = &sides{
+		erased: map[erasure]int64{}, revoked: map[item]bool{}, removed: map[item]bool{}, own: map[*site]map[item]bool{},
+		abandoned: map[string]bool{}, excluded: map[string]bool{},
+	}
 	if w.cluster["sides"] != restoringSide {
 		w.beginMirrored()
 	}
@@ -298,40 +312,16 @@ func (w *world) erase(a arguments) bool {
 
 // grant lets a user read a topic, on either side. With revoke=1 it takes a right away that the side has.
 func (w *world) grant(a arguments) bool {
-	s, principal, topic := w.side(a), fmt.Sprint(userPrefix, a["user"]), sideTopic(a)
+	put := arguments{"side": a["side"], "item": a["user"], "topic": a["topic"], "value": 1 - a["revoke"]}
 	if a["revoke"] == 1 {
-		held := slices.Sorted(maps.Keys(w.mustReadHoldings(s).rights))
+		held := slices.Sorted(maps.Keys(w.mustReadHoldings(w.side(a)).Items[loss.KindACL]))
 		if len(held) == 0 {
 			return false
 		}
-		principal, topic, _ = strings.Cut(held[a["user"]%len(held)], " ")
+		acl := held[a["user"]%len(held)]
+		put["item"], put["topic"] = int(acl[strings.Index(acl, userPrefix)+len(userPrefix)]-'0'), int(acl[len(acl)-1]-'0')
 	}
-	acl := kadm.NewACLs().Allow(principal).AllowHosts("*").Topics(topic).Operations(kadm.OpRead).ResourcePatternType(kadm.ACLPatternLiteral)
-	w.asAdmin(s, "change a right", func(ctx context.Context, c *kadm.Client) (err error) {
-		if a["revoke"] == 1 {
-			_, err = c.DeleteACLs(ctx, acl)
-		} else {
-			_, err = c.CreateACLs(ctx, acl)
-		}
-		return err
-	})
-	if a["revoke"] == 0 {
-		delete(w.sides.revoked, right(principal, topic))
-	} else if s == w.site {
-		w.sides.revoked[right(principal, topic)] = true
-	}
-	w.awaitSettings()
-	return true
-}
-
-// checkRevoked checks that no revoked right is in force where clients are, unless the last command's account has named it.
-func (w *world) checkRevoked(last *audit) {
-	for held := range w.mustReadHoldings(w.site).rights {
-		if w.sides.revoked[held] && !namesRight(last.told, held) {
-			w.report(kindRevoked, "after %s, the revoked right %q is in force, and the account is: %s", last.name, held, describe(last.told))
-		}
-		delete(w.sides.revoked, held)
-	}
+	return w.putItem(loss.Row{Kind: loss.KindACL}, put)
 }
 
 // restartSide stops or kills one node of a cluster or all, and starts them after down-ms.

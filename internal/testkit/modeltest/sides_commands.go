@@ -35,6 +35,11 @@ func (w *world) decide(c change, run attempt) (*audit, error) {
 			if missing := consent.Require(account); missing != nil {
 				w.report(kindConsent, "%s succeeds with the consent %q: %v", c.name, consent, missing)
 			}
+			for _, e := range account.Exceptions() {
+				if (e.Kind == loss.KindUser || e.Kind == loss.KindMember) && !w.removedRights(a).Covers(e) {
+					w.report(kindAccount, "%s needs consent for the %s %s, which nobody has removed: %s", c.name, e.Kind, e.Name, e.Detail())
+				}
+			}
 			w.tell(account, nil)
 			return a, nil
 		}
@@ -111,12 +116,14 @@ func (w *world) mirrorSides(a arguments) bool {
 		return err
 	})
 	w.mirror.state, w.sides.narrow, w.sides.slow = following, spec.Rights.Narrow(), spec.Rate > 0
+	w.sides.overrides = spec.Settings
 	w.awaitSettings()
 	return true
 }
 
 // settleMirror gives the mirror time to copy everything, and to take a checkpoint. It reports whether the mirror has done what it can.
 func (w *world) settleMirror() bool {
+	time.Sleep(time.Until(w.sides.openUntil))
 	_, _ = w.command(mirrorjob.Request{Resume: &mirrorjob.Resume{SkipGaps: true}}) // the status shows what it has left
 	time.Sleep(2 * sidesInterval)
 	settled := w.within(healthyTimeout, func() bool {
@@ -145,6 +152,7 @@ func (w *world) mirrorSummary() (s mirrorjob.Summary) {
 func (w *world) finishOnSides(a *audit) {
 	w.awaitSettings()
 	w.finishAudit(a)
+	w.checkFollower(a)
 	w.checkRevoked(a)
 	w.checkTransactions(a)
 }
@@ -246,7 +254,7 @@ func (w *world) reverseSides(a arguments) bool {
 		return false
 	}
 	if !c.moves {
-		w.mirror.state = following
+		w.mirror.state, w.sides.reversed = following, true
 		w.within(healthyTimeout, func() bool { return w.mirrorSummary().LagRecords == 0 })
 		w.finishOnSides(audit)
 		for _, e := range audit.told.Exceptions() {
@@ -282,6 +290,9 @@ func (w *world) restoreSide(a arguments) bool {
 	}
 	const restorePointAgeMax = 8 * time.Second
 	settled := a["settle"] == 1 || a["offline"] > 0
+	if settled {
+		time.Sleep(time.Until(w.sides.openUntil))
+	}
 	if settled || w.image().Bucket.Newest.Key == "" {
 		time.Sleep(restorePointAgeMax)
 	}

@@ -4,6 +4,7 @@ import (
 	"math/rand/v2"
 	"slices"
 
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 )
 
@@ -28,7 +29,7 @@ func sidesOperations() []*operation {
 		}
 		settle, offline = oneOf("settle", 0, 1), oneOf("offline", 0, 0, 0, plainlyOffline, offlineInTransaction)
 	)
-	return []*operation{
+	return append(itemOperations(), []*operation{
 		row("side-defaults", 30, 1, (*world).setDefaults, with(oneOf("side", 0, 1))...),
 		row("side-topic", 100, 3, (*world).createSideTopic, with(append(durabilityParameters(), topic, side, oneOf("partitions", 1, 1, 2))...)...),
 		row("side-write", 100, 6, (*world).writeToSide, topic, oneOf("records", 3, 1, 8), oneOf("bytes", 0, 0, 600)),
@@ -49,7 +50,7 @@ func sidesOperations() []*operation {
 		row("side-restore", 0, 0, (*world).restoreSide, with(settle, offline, oneOf("take-over", 0, 1))...),
 		row("deny-store", 0, 0, (*world).denyStore, node, storeFaults(memstore.Fail, memstore.Hang), oneOf("restart", 0, 1)),
 		row("fill-bucket", 0, 0, (*world).fillBucket),
-	}
+	}...)
 }
 
 // generateSides returns the scenario of a seed with sides. One mirrored seed in three has only routine events.
@@ -100,7 +101,29 @@ func generateSides(seed uint64) Scenario {
 	add("side-write")
 	some(5)
 	g.sidesRounds(kind, add, some)
+	s.steps = g.withItems(s.steps)
+	if s.has("item-" + loss.KindToken) {
+		s.cluster.args["logins"] = 1
+	}
 	return s
+}
+
+// withItems adds the life of an item of up to three rows: it is made on one side or both, and changed or removed later.
+func (g *generator) withItems(steps []step) []step {
+	all := itemOperations()
+	for range g.rand.IntN(4) {
+		o, at := all[g.rand.IntN(len(all))], 2
+		for i := range 2 + g.rand.IntN(2) {
+			s := g.step(o)
+			s.args["value"] = g.rand.IntN(2) * 2
+			if i == 0 {
+				s.args["value"], s.args["side"] = 1, g.rand.IntN(2)*bothSides
+			}
+			at += 1 + g.rand.IntN(max((len(steps)-at)*2/3, 1))
+			steps = slices.Insert(steps, min(at, len(steps)), s)
+		}
+	}
+	return steps
 }
 
 func (g *generator) sidesRounds(kind int, add func(...string), some func(int)) {

@@ -46,26 +46,24 @@ func (w *world) transactOnSide(commits bool, topics ...string) {
 	w.sides.transactions = append(w.sides.transactions, t)
 }
 
-// checkTransactions checks those since the last command: clients find no aborted one, and none in part. Only a failover or the way back
-// may split one, with consent.
+// checkTransactions checks those since the last command: clients find no aborted one, and none in part. Only a failover may split
+// one, with consent.
 func (w *world) checkTransactions(last *audit) {
 	h := w.mustReadHoldings(w.site)
 	for _, t := range w.sides.transactions {
 		var has, lacks []string
 		for _, name := range t.topics {
-			switch l := h.topics[name].log(0); {
+			l, used := h.topics[name].log(0), last.before[last.from].topics[name].log(0)
+			switch {
 			case l == nil:
-			case slices.ContainsFunc(l.records, func(r *heldRecord) bool { return string(r.Key) == t.key }):
+			case l.hasKey(t.key):
 				has = append(has, name)
-			case l.start == 0: // otherwise retention or an erasure may have taken it
+			case l.start == 0 && (used == nil || used.start == 0 || used.hasKey(t.key)): // or else retention or an erasure may have taken it
 				lacks = append(lacks, name)
 			}
 		}
 		consented := last.rewinds && last.other != nil && slices.ContainsFunc(last.told.Exceptions(), func(e loss.Entry) bool {
 			return e.Kind == "transaction" || e.Kind == loss.KindPartition && slices.Contains(t.topics, strings.TrimSuffix(e.Name, "-0"))
-		})
-		consented = consented || slices.ContainsFunc(last.told.Exceptions(), func(e loss.Entry) bool {
-			return e.Kind == "records" && slices.Contains(lacks, e.Name) // they had expired before the way back
 		})
 		switch {
 		case len(has) > 0 && !t.committed:

@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/health"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 )
@@ -28,6 +29,7 @@ func (w *world) finishSides() {
 	if w.cluster["sides"] != routineOnly || !w.following() {
 		return
 	}
+	time.Sleep(time.Until(w.sides.openUntil))
 	const firstCopyMax = 3 * healthyTimeout
 	var err error
 	if !w.within(firstCopyMax, func() bool { err = w.incompleteCopy(); return err == nil }) {
@@ -46,7 +48,7 @@ func (w *world) finishSides() {
 	})
 	time.Sleep(settingsLagMax) // settings that are still under way would look like the command's doing
 	a := w.beginAudit(w.switchOver("a promotion"))
-	if _, err := w.command(mirrorjob.Request{Promote: &mirrorjob.Promote{}}); err != nil {
+	if _, err := w.audited(mirrorjob.Request{Promote: &mirrorjob.Promote{Accept: w.removedRights(a)}}); err != nil {
 		w.fail(kindRoutine, "a promotion without consent fails: %v", err)
 	}
 	w.finishAudit(a)
@@ -59,7 +61,7 @@ func (w *world) noLongerCompacted(topic string) bool {
 	return w.sides.compacted && err == nil && !now.compacts
 }
 
-// incompleteCopy returns an error while the mirror lacks a record, an offset or a right of its source.
+// incompleteCopy returns an error while the mirror lacks a record, an offset or a carried item of its source.
 func (w *world) incompleteCopy() error {
 	source, copied := w.readHoldings(w.site), w.readHoldings(w.mirror.standby)
 	if err := errors.Join(source.err, copied.err); err != nil {
@@ -85,10 +87,13 @@ func (w *world) incompleteCopy() error {
 			return fmt.Errorf("the mirror has the offset %d (%t) for %v instead of %d", has, exists, key, offset)
 		}
 	}
-	for held := range source.rights {
-		_, topic, _ := strings.Cut(held, " ")
-		if !copied.rights[held] && (!w.sides.narrow || source.topics[topic] != nil) {
-			return fmt.Errorf("the mirror lacks the right %q", held)
+	for _, row := range loss.Inventory() {
+		for name := range source.Items[row.Kind] {
+			i, topic := item{row.Kind, name}, name[strings.LastIndex(name, ":")+1:]
+			due := row.Listed && w.carries(&audit{change: w.switchOver("")}, row) || row.Kind == loss.KindACL && source.topics[topic] != nil
+			if due && copied.state(i) != source.state(i) && !w.sides.own[w.mirror.standby][i] {
+				return fmt.Errorf("the mirror has %s as %s instead of %s", i, copied.state(i), source.state(i))
+			}
 		}
 	}
 	return nil

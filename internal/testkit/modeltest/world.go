@@ -57,6 +57,7 @@ const (
 	kindSchemaID     Kind = "schema-id"     // two schemas get the same id
 	kindValidation   Kind = "validation"    // a topic takes a record that does not fit its schema, or refuses one that does
 	kindAccount      Kind = "account"       // a command loses what its account does not have, or the account has a wrong count
+	kindCarried      Kind = "carried"       // a command leaves behind what the inventory says it carries
 	kindConsent      Kind = "consent"       // a command goes on without consent, or changes something although it is refused
 	kindHistory      Kind = "history"       // a change of direction shortens a side's retention, or moves its start
 	kindRevoked      Kind = "revoked"       // a revoked right is in force again
@@ -140,6 +141,7 @@ type world struct {
 	stalls       *stalls     // nil: the scenario has no slow disk
 	harmsDisks   bool        // the scenario may damage or replace a disk
 	harmless     bool        // the scenario has only the work of clients and operators
+	hasItems     bool        // the scenario has an operation that changes a Listed row of the inventory, without sides
 	losesRecords atomic.Bool // the test has destroyed the only copy of some records
 
 	topics        [topicsMax]*topic // by the number in their names; nil: none
@@ -176,7 +178,7 @@ func Run(t *testing.T, s Scenario, trace io.Writer) Result {
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, cluster: s.cluster.args, began: time.Now(), trace: trace, result: &result}
 		w.stalls, w.harmsDisks = stalled, s.has("damage", "replace-disk", "lose-replica") || s.losesSourceDisk()
-		w.harmless = s.harmless()
+		w.harmless, w.hasItems = s.harmless(), s.has("tune", "policy", "consume-shared", "retry-shared")
 		if stalled != nil {
 			defer stalled.enter()()
 		}
