@@ -161,9 +161,7 @@ func (a *audit) comparisons() (all []comparison) {
 
 // topicsOf returns the names of the topics that a comparison is about.
 func (w *world) topicsOf(c comparison) []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.before[c.was].topics)), func(name string) bool {
-		return !c.includes(name) || c.was != c.is && w.sides != nil && w.sides.excluded[name]
-	})
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(c.before[c.was].topics)), func(name string) bool { return !c.includes(name) })
 }
 
 func (c comparison) includes(topic string) bool {
@@ -197,6 +195,11 @@ func (w *world) compareRetention(c comparison, name string) {
 	}
 }
 
+// related reports whether two topics of one name are the same, or one is the other's copy.
+func (w *world) related(a, b *heldTopic) bool {
+	return a.id == b.id || w.sides != nil && (w.sides.returned[a.id] || w.sides.returned[b.id])
+}
+
 // retentionsOf returns the settings that would have applied to a topic without the command. Only scenarios with sides wait until a
 // mirror has its source's last settings.
 func (w *world) retentionsOf(c comparison, name string) (all []retention) {
@@ -208,7 +211,7 @@ func (w *world) retentionsOf(c comparison, name string) (all []retention) {
 		}
 	}
 	for _, s := range sites {
-		if t := c.before[s].topics[name]; t != nil {
+		if t := c.before[s].topics[name]; t != nil && w.related(t, c.before[c.was].topics[name]) {
 			all = append(all, t.retention)
 		}
 	}
@@ -233,7 +236,7 @@ func (w *world) compareRecords(c comparison, name string) {
 			continue
 		}
 		for _, r := range l.records {
-			if now.has(r) || c.neverHad(r) || w.wouldHaveGone(c, r) {
+			if now.has(r) || w.neverHad(c, r) || w.wouldHaveGone(c, r) {
 				continue
 			}
 			w.count(auditFindsLoss)
@@ -255,17 +258,14 @@ func (w *world) compareRecords(c comparison, name string) {
 
 // neverHad reports whether a record lies below the start that a mirror had before the clients moved there, or whether their new side
 // had compacted it away. It stays where it is.
-func (c comparison) neverHad(r *heldRecord) bool {
+func (w *world) neverHad(c comparison, r *heldRecord) bool {
 	t := c.before[c.is].topics[r.Topic]
 	l := t.log(int(r.Partition))
-	if c.was == c.is || l == nil {
-		return false
-	}
 	original := c.before[c.was].topics[r.Topic]
-	shared := original.log(int(r.Partition)).has
-	if t.id != original.id && !slices.ContainsFunc(l.records, shared) { // a topic that was mirrored anew has another id too
+	if c.was == c.is || l == nil || !w.related(t, original) {
 		return false
 	}
+	shared := original.log(int(r.Partition)).has
 	replaced := slices.ContainsFunc(l.records, func(later *heldRecord) bool {
 		return later.Offset > r.Offset && string(later.Key) == string(r.Key) && shared(later)
 	})

@@ -180,6 +180,11 @@ func (w *world) carries(a *audit, row loss.Row) bool {
 	return row.Kind != loss.KindDeletedTopic
 }
 
+// setApart reports whether the operator has set an item where clients were not. Each side may then keep its own value.
+func (s *sides) setApart(i item) bool {
+	return slices.ContainsFunc(slices.Collect(maps.Values(s.own)), func(own map[item]bool) bool { return own[i] })
+}
+
 // compareItems checks a row whose items have names and values.
 func (w *world) compareItems(c comparison, row loss.Row) {
 	if !c.knows(row.Kind) {
@@ -194,7 +199,7 @@ func (w *world) compareItems(c comparison, row loss.Row) {
 			if c.replaces() && c.saysLeftBehind(i) {
 				w.report(kindAccount, "%s has %s, which the account calls lost: %s", c, i, describe(c.final))
 			}
-		case c.replaces() && w.carries(c.audit, row) && !w.sides.own[c.is][i]: // a value of its own stays, and is named
+		case c.replaces() && w.carries(c.audit, row) && !w.sides.setApart(i):
 			w.report(kindCarried, "%s; the account is: %s", what, describe(c.told))
 		case names(c.told, i.kind, i.name), c.finishedEarlier(), c.mayLag() && (c.other == nil || row.Fates[c.way()].Carried):
 		case c.replaces() && names(c.told, i.kind, loss.All) && w.mayNotKnow(c, i.kind):
@@ -231,7 +236,7 @@ func (w *world) checkFollower(a *audit) {
 			continue
 		}
 		for name := range a.before[a.from].Items[row.Kind] {
-			if i := (item{row.Kind, name}); a.after[a.other].state(i) != a.before[a.from].state(i) && !w.sides.own[a.other][i] {
+			if i := (item{row.Kind, name}); a.after[a.other].state(i) != a.before[a.from].state(i) && !w.sides.setApart(i) {
 				w.report(kindCarried, "after %s, the mirror has %s as %s instead of %s", a.name, i, a.after[a.other].state(i), a.before[a.from].state(i))
 			}
 		}

@@ -40,8 +40,9 @@ type sides struct {
 	// openUntil is when the last transaction that was left open has timed out.
 	openUntil time.Time
 	// abandoned has the topics that the operator has left out of a way back, and deleted. The mirror does not copy them again.
-	// excluded has those that a reversal has left out with consent. Each side has another topic of that name.
-	abandoned, excluded map[string]bool
+	abandoned map[string]bool
+	// returned has the ids of the topics that clients have gone back to. Their copies are made anew, and have other ids.
+	returned map[[16]byte]bool
 	// narrow is set if the operator has told the mirror to copy only the rights on its topics.
 	narrow bool
 	// slow is set if the mirror has a rate limit.
@@ -77,7 +78,7 @@ const (
 func (w *world) beginSides() {
 	w.sides = &sides{
 		erased: map[erasure]int64{}, revoked: map[item]bool{}, removed: map[item]bool{}, own: map[*site]map[item]bool{},
-		abandoned: map[string]bool{}, excluded: map[string]bool{},
+		abandoned: map[string]bool{}, returned: map[[16]byte]bool{},
 	}
 	if w.cluster["sides"] != restoringSide {
 		w.beginMirrored()

@@ -257,9 +257,6 @@ func (w *world) reverseSides(a arguments) bool {
 		w.mirror.state, w.sides.reversed = following, true
 		w.within(healthyTimeout, func() bool { return w.mirrorSummary().LagRecords == 0 })
 		w.finishOnSides(audit)
-		for _, e := range audit.told.Exceptions() {
-			w.sides.excluded[e.Name] = w.sides.excluded[e.Name] || e.Kind == loss.KindTopic
-		}
 		return true
 	}
 	w.exchangeSites()
@@ -267,8 +264,11 @@ func (w *world) reverseSides(a arguments) bool {
 	for name := range maps.Keys(audit.after[c.from].topics) {
 		w.deleteOn(c.from, name)
 	}
+	for _, t := range audit.after[c.other].topics {
+		w.sides.returned[t.id] = true
+	}
 	for _, e := range audit.told.Exceptions() {
-		if e.Kind == loss.KindTopic || e.Kind == "erasure" && e.Records == nil {
+		if e.Kind == loss.KindTopic || e.Kind == "erasure" && audit.after[c.from].topics[e.Name] == nil {
 			w.sides.abandoned[e.Name] = true
 		}
 		if e.Kind == loss.KindTopic { // it had stayed writable, so its fence has stayed too; a later write shows a failure
