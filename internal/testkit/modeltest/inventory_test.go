@@ -36,7 +36,8 @@ func TestEveryRowOfTheInventory(t *testing.T) {
 	var w worker
 	defer w.close()
 	for name, text := range map[string]string{
-		"promotion": two + "side-drill\n" + items("item=1 value=0") + open + "side-promote\n" + items("value=2") + "side-reverse\nside-promote",
+		"promotion": two + "side-drill\n" + items("item=1 value=0") + open + "side-promote\nside-write\n" + items("value=2") +
+"side-reverse\nside-promote",
 		"failover":  two + open + "side-failover\nside-write\n" + items("item=1 value=0") + items("value=2") + "side-reverse copy=1",
 		"restore":   fmt.Sprintf(begin, restoringSide, firstTiered) + items("") + open + "side-restore settle=1 take-over=1",
 	} {
