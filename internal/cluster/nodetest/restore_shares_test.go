@@ -66,7 +66,8 @@ func TestAQueueSkipsNoJobAfterARestore(t *testing.T) {
 			if e.Kind != "group" {
 				continue
 			}
-			if lowered++; !slices.Contains(ahead, e.Name) {
+			lowered++
+			if !slices.Contains(ahead, e.Name) {
 				t.Errorf("the account has %+v", e)
 			}
 			restored.write("alone", "job")

@@ -104,9 +104,14 @@ func TestGivingUpRecordsIsAudited(t *testing.T) {
 		c := startNode(t, store, "audit.log.destination=topic")
 		c.restore(bucketjob.Restore{SkipDamaged: true})
 		c.accept(bucketjob.Accept{AllowLoss: true})
-		c.verify(bucketjob.Verify{AcceptLoss: []bucketjob.Loss{{Topic: "t", End: 1}}})
+		c.takeOver(bucketjob.Restore{DeleteOldPoints: true})
+		if v := c.verify(bucketjob.Verify{AcceptLoss: []bucketjob.Loss{{Topic: "t", End: 1}}}); v.Point == nil {
+			t.Error("the consent has turned off the check of the restore point")
+		}
 		c.want("t", fourRecords)
-		wanted := []string{"skip_damaged", "Acceptance of the object store requested", "Giving up lost records requested"}
+		wanted := []string{
+			"skip_damaged", "Acceptance of the object store requested", "Giving up lost records requested", "Deletion of the old restore points requested",
+		}
 		events := c.Client(kgo.ConsumeTopics("__audit"), kgo.MetadataMinAge(10*time.Millisecond))
 		for ctx := c.ctx(); len(wanted) > 0; require.NoError(t, ctx.Err()) {
 			for _, r := range events.PollFetches(ctx).Records() {

@@ -125,11 +125,17 @@ func TestDeletingTheOldPointsIsAStepOfItsOwn(t *testing.T) {
 		wantWholeAt(t, store, folder, second)
 
 		r.Accept = append(r.Accept, "topic:brief")
+		spare := startNode(t, store)
+		spare.restore(bucketjob.Restore{At: second})
+		spare.awaitPoint()
+		_, err = c.tryRestore(r)
+		wantError(t, err, "may still run")
+		spare.Stop()
 		wantEntries(t, c.takeOver(r).Account, "partition:t-0=unknown (at least 4)", "topic:brief=unknown (at least 2)", "topic:early=3?")
 		require.Until(t, "the sweep frees the folder", func() bool {
 			return !slices.ContainsFunc(store.Keys(), func(key string) bool { return strings.HasPrefix(key, point.TailsPrefix(folder)) })
 		})
-		if got := c.takeOver(r).Account; len(pointsOf(t, store, folder)) > 0 || len(got) != 1 {
+		if got := c.takeOver(r).Account; len(pointsOf(t, store, folder)) > 0 || len(got) != 2 { // the tail and the spare
 			t.Errorf("points are left, or a second run loses %+v", got)
 		}
 		c.wantSound()

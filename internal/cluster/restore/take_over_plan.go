@@ -126,7 +126,8 @@ func (p *takeOverPlan) addAccount() error {
 		var account loss.Account
 		until := model.TimestampOf(f.hold.Since.Time().Add(max(f.hold.Retention, p.retention)))
 		if f.sequel != nil {
-			if f.sequel.deletes = p.request.DeleteOldPoints; !f.sequel.deletes && f.hold.Since != 0 {
+			f.sequel.deletes = p.request.DeleteOldPoints
+			if !f.sequel.deletes && f.hold.Since != 0 {
 				f.sequel.keptUntil = ", until " + formatTime(until)
 			}
 			if last := f.sequel.lastWrite(p.now); last > f.newest && !slices.Equal(f.owners, []string{p.own}) && p.now.Sub(last.Time()) < f.quiet {
@@ -204,8 +205,8 @@ func (p *takeOverPlan) readersOf(f *folderState) []*folderState {
 // objection returns why a folder cannot be taken over, or nil. It cannot notice a cluster that is idle.
 func (p *takeOverPlan) objection(f *folderState) error {
 	owners := p.ownersOf(f)
-	if slices.Equal(owners, []string{p.own}) {
-		return nil // an earlier run has replaced the owner file
+	if slices.Equal(owners, []string{p.own}) && !p.request.DeleteOldPoints {
+		return nil // an earlier run has replaced the owner file. A spare cluster that reads the folder matters only to a deletion
 	}
 	for _, owner := range owners {
 		if !p.isOurs(owner) && !slices.Contains(strings.Split(p.request.TakeFrom, ","), owner) {

@@ -88,7 +88,8 @@ func (w *world) restore(a arguments) bool {
 	audit := w.beginAudit(change{name: "a restore", from: w.site, rewinds: true})
 	kept := w.pointsKept()
 	if oldest := w.image().Bucket.Oldest.Time.Time(); !asked.At.IsZero() && asked.At.Before(oldest) { // it has expired while the audit read
-		if asked.At = oldest; time.Since(oldest) < kept {
+		asked.At = oldest
+		if time.Since(oldest) < kept {
 			w.report(kindRestore, "the oldest point is of %d, and points are kept for %s", oldest.UnixMilli(), kept)
 		}
 	}

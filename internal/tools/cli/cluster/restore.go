@@ -63,7 +63,8 @@ func restoreCommand(env *cli.Env) *cobra.Command {
 			if r.From == "" && !cancel {
 				return cli.Usagef("--from needs the remote.storage.url of the lost cluster")
 			}
-			if r.TakeOver = r.TakeOver || r.DeleteOldPoints; !r.TakeOver && r.TakeFrom != "" {
+			r.TakeOver = r.TakeOver || r.DeleteOldPoints
+			if !r.TakeOver && r.TakeFrom != "" {
 				return cli.Usagef("--take-from needs --take-over")
 			}
 			if cmd.Flags().Changed("at") {
