@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
+	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/site"
 )
 
@@ -94,6 +95,12 @@ func Of(ctx context.Context, m *site.Mirror, f *Facts) (_ loss.Account, kept map
 		theirs, own := f.Settings[t.Name], mirror.OwnRetention(t.Name) // a retention of its own applies already
 		if own && model.CleanupPolicy(after.Settings["cleanup.policy"]).Compacts() && theirs.Values()["cleanup.policy"] != "" && !theirs.Compacts() {
 			doubts.Expect(loss.KindRetention, t.Name, "it keeps the records that compaction removes here").Uncounted().Side = loss.Source
+		} else if standby := (model.MirrorSpec{Settings: note.SourceSettings.Of(mirror)}); own && !mirror.Spec.OwnRetention() && !standby.OwnRetention() {
+			for _, s := range theirs { // no override explains the difference
+				if kept, counts := after.Settings[s.Name]; counts && loss.KeepsLess(s.Name, kept, s.Value) {
+					doubts.Expect(loss.KindSetting, t.Name+": "+s.Name, "the source has %s, and this cluster goes on with %s, which keeps less", s.Value, kept)
+				}
+			}
 		}
 		if !own && theirs != nil { // until now the source's retention has decided, with the mirror's overrides
 			before.Settings = map[string]string{}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -23,18 +22,11 @@ import (
 // Each side keeps its own settings. The old side of a first reversal is the primary, and that of the next is the standby again.
 //
 //   - Neither takes a value that is only the other's override.
-//   - A reversal weakens none of the sideSettings of a topic, and does not move its log starts. If following the source would, the topic
-//     gets note.OwnHistory: it applies its retention itself, and follows the source's log start only as far as users have erased records.
+//   - A reversal weakens none of a topic's loss.SideSettings, and changes neither its tiering nor its log starts. If following the source would,
+//     the topic gets note.OwnHistory: it applies its retention itself, and follows the source's log start only as far as users have erased.
 //   - The primary also takes no weaker value later, so all topics that it had get the note. Otherwise the standby is a mirror like any other.
 //
 // This side's operator ends that for a setting with --set or --unset.
-
-var (
-	// durabilitySettings decide whether an acknowledged record survives a failure.
-	durabilitySettings = []string{"min.insync.replicas", "unclean.leader.election.enable", "flush.messages", "flush.ms"}
-	// sideSettings also decide which records a topic keeps, and how soon the others go. Those for tiering count too.
-	sideSettings = slices.Concat(durabilitySettings, retentionSettings, []string{"segment.ms", "segment.bytes", "min.cleanable.dirty.ratio"})
-)
 
 // side has what decides which of the source's settings a topic takes.
 type side struct {
@@ -72,11 +64,13 @@ func (s side) settings(atSource site.Settings, local settings.Layers) (wanted, s
 	for _, theirs := range atSource {
 		name := theirs.Name
 		inherited := theirs.Source != kmsg.ConfigSourceDynamicTopicConfig && s.overrides[name] == "" && wanted[name] == theirs.Value
-		if s.primary && inherited && !slices.Contains(s.released, name) && !stronger(name, theirs.Value, valueWith(local, nil, name)) {
+		if s.primary && inherited && !slices.Contains(s.released, name) && !loss.Stronger(name, theirs.Value, valueWith(local, nil, name)) {
 			delete(wanted, name)
 		}
 	}
-	for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(offered)), maps.Keys(local.Topic))))) {
+	either := maps.Clone(offered)
+	maps.Copy(either, local.Topic)
+	for _, name := range slices.Sorted(maps.Keys(either)) {
 		if _, known := settings.LookupTopic(name); !known || slices.Contains(s.released, name) {
 			continue
 		}
@@ -96,29 +90,19 @@ func (s side) settings(atSource site.Settings, local settings.Layers) (wanted, s
 func (s side) keeps(name string, local settings.Layers, wanted map[string]string) bool {
 	ours, theirs := valueWith(local, local.Topic, name), valueWith(local, wanted, name)
 	_, isSet := wanted[name]
-	overridden := s.overrides[name] != ""
+	_, overridden := s.overrides[name]
+	_, foreign := s.foreign[name]
 	switch {
-	case !overridden && s.foreign[name] != "" && theirs == valueWith(local, s.foreign, name):
-		return s.had || !slices.Contains(retentionSettings, name) || !stronger(name, theirs, ours) // a new copy keeps what the source does
+	case !overridden && foreign && theirs == valueWith(local, s.foreign, name):
+		return s.had || !slices.Contains(retentionSettings, name) || !loss.Stronger(name, theirs, ours) // a new copy keeps what the source does
 	case isSet && ours == theirs:
 		return s.primary && s.had // the source's topic was a copy, so it has this cluster's defaults as its own
-	case isSet && stronger(name, theirs, ours) && !stronger(name, ours, theirs):
+	case isSet && loss.Stronger(name, theirs, ours) && !loss.Stronger(name, ours, theirs):
 		return false
-	case !isTiering(name) && !slices.Contains(sideSettings, name):
+	case !isTiering(name) && !slices.Contains(loss.SideSettings(), name):
 		return false
 	}
-	return slices.Contains(s.guarded, name) || s.primary && (s.had || !overridden && slices.Contains(durabilitySettings, name))
-}
-
-// stronger reports whether the value a of a setting accepts or preserves records that b does not. Of two cleanup policies, each may be.
-func stronger(name, a, b string) bool {
-	switch name {
-	case "unclean.leader.election.enable":
-		return a == "false" && b == "true"
-	case "flush.messages", "flush.ms": // the highest value stands for an fsync of every batch
-		return loss.LimitOf(a)%math.MaxInt64 < loss.LimitOf(b)%math.MaxInt64
-	}
-	return (name == "max.message.bytes" || slices.Contains(sideSettings, name)) && loss.KeepsLess(name, b, a)
+	return slices.Contains(s.guarded, name) || s.primary && (s.had || !overridden && slices.Contains(loss.DurabilitySettings(), name))
 }
 
 // KeepHistory decides which of the topics that a reversal holds keep their own history, and records that. What the source does
@@ -137,10 +121,10 @@ func KeepHistory(ctx context.Context, m *site.Mirror, topics []*meta.Topic, poin
 	var changes []controller.MirroredLogChange
 	var keeping []*meta.Topic
 	for _, t := range topics {
-		s.guarded = slices.AppendSeq(slices.Clone(sideSettings), maps.Keys(atSource[t.Name].Values())) // with those for tiering
+		s.guarded = slices.AppendSeq(loss.SideSettings(), maps.Keys(atSource[t.Name].Values())) // with those for tiering
 		_, _, own := s.settings(atSource[t.Name], image.TopicLayers(t, m.Node, m.Static))
 		if failed[t.Name] != nil {
-			own = sideSettings
+			own = loss.SideSettings()
 		}
 		differs := s.primary || len(own) > 0 || m.Meta().Spec.OwnRetention() || unknown != nil
 		gaps := make([]model.Offset, len(t.Partitions))
@@ -170,7 +154,7 @@ func KeepHistory(ctx context.Context, m *site.Mirror, topics []*meta.Topic, poin
 // compared with the source, which has deleted them, but may undelete them.
 func WholeHistory(topics []*meta.Topic) (notes []note.Change) {
 	for _, t := range topics {
-		notes = append(notes, note.OwnHistory.Set(t.ID, sideSettings), note.HistoryByName.Set(t.Name, true))
+		notes = append(notes, note.OwnHistory.Set(t.ID, loss.SideSettings()), note.HistoryByName.Set(t.Name, true))
 	}
 	return notes
 }

@@ -273,7 +273,7 @@ func (f *Follower) ConfirmCompaction(ctx context.Context, m *site.Mirror, topics
 }
 
 func leftOutSetting(topic, setting, reason string) loss.Entry {
-	return loss.Entry{Kind: "setting", Name: topic + ": " + setting, Reason: reason}
+	return loss.Entry{Kind: loss.KindSetting, Name: topic + ": " + setting, Reason: reason}
 }
 
 // diffSettings returns the operations that turn the current settings into the wanted ones.

@@ -76,6 +76,7 @@ func (r *Reversal) planFollow(ctx context.Context, topics []kadm.TopicDetail) (e
 		return err
 	}
 	r.Plan.Account, plan.compared = loss.Join(c.account, erasures, r.Plan.Account), len(c.account)
+	r.planSettings(ctx, c.logs)
 	plan.shared, err = r.planRights(ctx, plan.topics())
 	return err
 }

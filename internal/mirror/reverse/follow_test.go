@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -409,7 +410,8 @@ func TestAnOldSideThatDoesNotCompactIsToldOfMissedTombstones(t *testing.T) {
 	s.compactAway(s.west, "orders", 3)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
-	if a := plan.Account; len(plan.Follow.Restarts) != 0 || len(a) != 1 || !strings.Contains(a[0].Reason, "tombstones") {
+	a := slices.DeleteFunc(plan.Account, func(e loss.Entry) bool { return e.Kind == loss.KindSetting })
+	if len(plan.Follow.Restarts) != 0 || len(a) != 1 || !strings.Contains(a[0].Reason, "tombstones") {
 		t.Errorf("restarts: %+v, account: %+v", plan.Follow.Restarts, a)
 	}
 }
@@ -427,7 +429,8 @@ func TestMissedTombstonesAtTheStartOfThePromotedLogAreInTheAccount(t *testing.T)
 	s.compactAway(s.west, "orders", 3)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
-	if a := plan.Account; len(plan.Follow.Restarts) != 0 || len(a) != 1 || !strings.Contains(a[0].Reason, "tombstones") {
+	a := slices.DeleteFunc(plan.Account, func(e loss.Entry) bool { return e.Kind == loss.KindSetting })
+	if len(plan.Follow.Restarts) != 0 || len(a) != 1 || !strings.Contains(a[0].Reason, "tombstones") {
 		t.Errorf("restarts: %+v, account: %+v", plan.Follow.Restarts, a)
 	}
 }

@@ -1,6 +1,7 @@
 package reverse
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
@@ -8,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
@@ -62,6 +64,30 @@ func (r *Reversal) selectTopics() (topics []kadm.TopicDetail, _ error) {
 		return nil, errors.New("--exclude-topics leaves no topic to reverse")
 	}
 	return topics, nil
+}
+
+// planSettings adds the settings to the account that users have weakened here, and that the old side therefore does not take.
+func (r *Reversal) planSettings(ctx context.Context, logs []*commonPointSearch) {
+	if len(logs) == 0 {
+		return
+	}
+	old := map[string]map[string]string{}
+	for _, s := range logs {
+		old[s.Topic] = s.old.Settings
+	}
+	here, there := r.promoted.status.Spec, r.Plan.Follow.spec
+	described, _ := r.promoted.DescribeTopicConfigs(ctx, r.Plan.Follow.adoptions...) // the old side's status names them too
+	for _, t := range described {
+		for _, s := range t.Configs {
+			value, kept := s.MaybeValue(), old[t.Name][s.Key]
+			override := here.Settings[s.Key] == value || there.Settings[s.Key] != "" || there.OwnRetention() && strings.HasPrefix(s.Key, "retention.")
+			chosen := s.Source == kmsg.ConfigSourceDynamicTopicConfig && !override
+			if chosen && kept != "" && slices.Contains(loss.SideSettings(), s.Key) && loss.Stronger(s.Key, kept, value) {
+				r.Plan.Account.Expect(loss.KindSetting, t.Name+": "+s.Key, "the old side keeps its own %s, and does not take %s; "+
+					"chronik mirror update with --unset there ends that", kept, value)
+			}
+		}
+	}
 }
 
 // isPrivate reports whether a topic serves the cluster or a reversal, and so never moves.

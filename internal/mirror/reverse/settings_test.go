@@ -9,6 +9,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/note"
@@ -99,6 +102,33 @@ func TestAFailBackDoesNotUndoWhatUsersHaveRaisedAtTheStandby(t *testing.T) {
 	s.promote(s.west, false) // it copies the settings
 	if got := s.retention(s.east) + s.retention(s.west); got != "-1-1" {
 		t.Errorf("east and west have %s", got)
+	}
+}
+
+func TestWhatUsersHaveWeakenedAtTheStandbyIsNamed(t *testing.T) {
+	s := unequal(t, map[string]string{"flush.ms": "1000"})
+	s.promote(s.west, false)
+	s.alter(s.west, "cleanup.policy", "compact")
+	s.alter(s.west, "unclean.leader.election.enable", "true")
+	s.alter(s.west, "retention.ms", "-1")
+	s.alter(s.west, "max.message.bytes", "5000")
+	named := func(account loss.Account) (names []string) {
+		for _, e := range account {
+			names = append(names, e.Kind+" "+e.Name)
+		}
+		return names
+	}
+	plan, _, err := s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	if got := fmt.Sprint(named(plan.Account)); got != "[setting orders: cleanup.policy setting orders: unclean.leader.election.enable]" {
+		t.Errorf("the reversal names %s", got)
+	}
+	s.awaitSettings(s.east, "orders", "map[max.message.bytes:5000 retention.ms:-1]")
+	done, err := mirrors.Result[mirrorjob.PromoteResult](s.ctx, brokertest.Mirrors(t, s.east.Addr),
+		mirrorjob.Request{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 20}})
+	require.NoError(t, err)
+	if got := fmt.Sprint(named(done.Account)); got != "[setting orders: cleanup.policy]" {
+		t.Errorf("the fail back names %s", got)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -52,7 +53,15 @@ func (w *world) duePartitions(voters []*node) []*partition {
 	}
 	return slices.DeleteFunc(w.partitions(), func(p *partition) bool {
 		t := image.Topics.ByID(p.topic.id)
-		return t == nil || int(p.number) >= len(t.Partitions) || !w.mostlyWell(&t.Partitions[p.number], p.topic.minISR(t))
+		if t == nil || int(p.number) >= len(t.Partitions) {
+			return true
+		}
+		minISR := p.topic.minISR(t)
+		if w.mirror != nil && w.mirror.reversed { // a side may have kept its own
+			values, _ := image.TopicLayers(t, model.NoNode, nil).TopicValues()
+			minISR = max(minISR, values.MinInsyncReplicas)
+		}
+		return !w.mostlyWell(&t.Partitions[p.number], minISR)
 	})
 }
 
