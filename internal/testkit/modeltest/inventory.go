@@ -180,11 +180,6 @@ func (w *world) carries(a *audit, row loss.Row) bool {
 	return row.Kind != loss.KindDeletedTopic
 }
 
-// setApart reports whether the operator has set an item where clients were not. Each side may then keep its own value.
-func (s *sides) setApart(i item) bool {
-	return slices.ContainsFunc(slices.Collect(maps.Values(s.own)), func(own map[item]bool) bool { return own[i] })
-}
-
 // compareItems checks a row whose items have names and values.
 func (w *world) compareItems(c comparison, row loss.Row) {
 	if !c.knows(row.Kind) {
@@ -199,7 +194,7 @@ func (w *world) compareItems(c comparison, row loss.Row) {
 			if c.replaces() && c.saysLeftBehind(i) {
 				w.report(kindAccount, "%s has %s, which the account calls lost: %s", c, i, describe(c.final))
 			}
-		case c.replaces() && w.carries(c.audit, row) && !w.sides.setApart(i):
+		case c.replaces() && w.carries(c.audit, row) && !w.sides.apart[i]:
 			w.report(kindCarried, "%s; the account is: %s", what, describe(c.told))
 		case names(c.told, i.kind, i.name), c.finishedEarlier(), c.mayLag() && (c.other == nil || row.Fates[c.way()].Carried):
 		case c.replaces() && names(c.told, i.kind, loss.All) && w.mayNotKnow(c, i.kind):
@@ -222,7 +217,7 @@ func (w *world) followsAnyway(c comparison, row loss.Row, i item) bool {
 	if !row.Fates[c.way()].Carried || c.after[c.is].state(i) != c.before[c.from].state(i) {
 		return false
 	}
-	return w.sides == nil || !w.sides.own[c.was][i] && (c.follows || !i.isRight())
+	return w.sides == nil || !w.sides.own[i] && (c.follows || !i.isRight())
 }
 
 // checkFollower checks that a side which follows after a command has the rows that are carried, although clients stay where they are.
@@ -236,7 +231,7 @@ func (w *world) checkFollower(a *audit) {
 			continue
 		}
 		for name := range a.before[a.from].Items[row.Kind] {
-			if i := (item{row.Kind, name}); a.after[a.other].state(i) != a.before[a.from].state(i) && !w.sides.setApart(i) {
+			if i := (item{row.Kind, name}); a.after[a.other].state(i) != a.before[a.from].state(i) && !w.sides.apart[i] {
 				w.report(kindCarried, "after %s, the mirror has %s as %s instead of %s", a.name, i, a.after[a.other].state(i), a.before[a.from].state(i))
 			}
 		}
@@ -357,10 +352,9 @@ func (w *world) changeItems(s *site, kind string, f func()) bool {
 				continue
 			}
 			changed = true
-			if w.sides.own[s] == nil {
-				w.sides.own[s] = map[item]bool{}
+			if s != w.site {
+				w.sides.own[i], w.sides.apart[i] = true, true
 			}
-			w.sides.own[s][i] = s != w.site
 			if after.Has(kind, name) {
 				delete(w.sides.revoked, i)
 			} else if i.isRight() {

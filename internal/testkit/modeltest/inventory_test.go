@@ -37,9 +37,9 @@ func TestEveryRowOfTheInventory(t *testing.T) {
 	defer w.close()
 	for name, text := range map[string]string{
 		"promotion": two + "side-drill\n" + items("item=1 value=0") + open + "side-promote\nside-write\n" + items("value=2") +
-"side-reverse\nside-promote",
-		"failover":  two + open + "side-failover\nside-write\n" + items("item=1 value=0") + items("value=2") + "side-reverse copy=1",
-		"restore":   fmt.Sprintf(begin, restoringSide, firstTiered) + items("") + open + "side-restore settle=1 take-over=1",
+			"side-reverse\nside-promote",
+		"failover": two + open + "side-failover\nside-write\n" + items("item=1 value=0") + items("value=2") + "side-reverse copy=1",
+		"restore":  fmt.Sprintf(begin, restoringSide, firstTiered) + items("") + open + "side-restore settle=1 take-over=1",
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, err := Parse(text)

@@ -30,8 +30,9 @@ type sides struct {
 	// revoked has the rights that the operator has revoked where clients were, and has neither granted again nor seen in an account.
 	// removed has all that either side has ever taken away.
 	revoked, removed map[item]bool
-	// own has the items that the operator has last changed at a side while clients did not use it.
-	own map[*site]map[item]bool
+	// own has the items that the operator has changed where clients are not, since they last moved. apart has all that ever were,
+	// of which each side may keep its own value.
+	own, apart map[item]bool
 	// overrides has the mirror's --set, and reversed is set once the mirror has changed its direction.
 	overrides map[string]string
 	reversed  bool
@@ -77,7 +78,7 @@ const (
 
 func (w *world) beginSides() {
 	w.sides = &sides{
-		erased: map[erasure]int64{}, revoked: map[item]bool{}, removed: map[item]bool{}, own: map[*site]map[item]bool{},
+		erased: map[erasure]int64{}, revoked: map[item]bool{}, removed: map[item]bool{}, own: map[item]bool{}, apart: map[item]bool{},
 		abandoned: map[string]bool{}, returned: map[[16]byte]bool{},
 	}
 	if w.cluster["sides"] != restoringSide {

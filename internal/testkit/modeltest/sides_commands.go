@@ -153,6 +153,9 @@ func (w *world) finishOnSides(a *audit) {
 	w.awaitSettings()
 	w.finishAudit(a)
 	w.checkFollower(a)
+	if a.moves {
+		clear(w.sides.own)
+	}
 	w.checkRevoked(a)
 	w.checkTransactions(a)
 }

@@ -91,7 +91,7 @@ func (w *world) incompleteCopy() error {
 		for name := range source.Items[row.Kind] {
 			i, topic := item{row.Kind, name}, name[strings.LastIndex(name, ":")+1:]
 			due := row.Listed && w.carries(&audit{change: w.switchOver("")}, row) || row.Kind == loss.KindACL && source.topics[topic] != nil
-			if due && copied.state(i) != source.state(i) && !w.sides.setApart(i) {
+			if due && copied.state(i) != source.state(i) && !w.sides.apart[i] {
 				return fmt.Errorf("the mirror has %s as %s instead of %s", i, copied.state(i), source.state(i))
 			}
 		}
