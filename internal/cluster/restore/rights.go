@@ -48,5 +48,11 @@ func (p *plan) leftBehind(cluster *meta.Image) loss.Account {
 	if err != nil { // the restore will fail with it
 		after = cluster
 	}
-	return loss.LeftBehind("", p.image.Holdings(), after.Holdings())
+	account := loss.LeftBehind("", p.image.Holdings(), after.Holdings())
+	for i, e := range account {
+		if e.Kind == loss.KindDeletedTopic { // as since release 0.6
+			account[i].Kind, account[i].Reason = loss.KindTopic, "it had been deleted, and is restored only if --at is before its deletion"
+		}
+	}
+	return account
 }

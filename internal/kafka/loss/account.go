@@ -129,6 +129,14 @@ func (a Account) Without(other Account) Account {
 	})
 }
 
+// AsNotices makes each entry a Notice, for a command that only reports what another one decides.
+func (a Account) AsNotices() Account {
+	for i := range a {
+		a[i].Expected, a[i].Notice = true, true
+	}
+	return a
+}
+
 // NeedsQuestion reports whether the operator has to be asked: the account has an Expected loss that is more than a Notice.
 func (a Account) NeedsQuestion() bool {
 	return slices.ContainsFunc(a, func(e Entry) bool { return e.Expected && !e.Notice })

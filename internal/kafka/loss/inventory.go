@@ -82,8 +82,8 @@ func Inventory() []Row {
 			fates{named, only("not those of one node"), named, named, named, carried}},
 		{KindSubscription, "subscriptions to client metrics", true, "chronik client metrics set creates it",
 			fates{named, carried, named, named, named, carried}},
-		{KindDeletedTopic, "deleted topics that are still kept", true, "undelete it first, or restore --at a time before its deletion",
-			fates{named, named, only("if copied before"), named, named, only("Kafka has none")}},
+		{KindDeletedTopic, "deleted topics that are still kept", true, "chronik topic undelete brings it back first",
+			fates{named, named, {Limit: "unless it was copied before"}, named, named, only("Kafka has none")}},
 		{KindMirror, "mirrors", true, "chronik mirror create creates it", fates{named, named, named, named, named, only("Kafka has none")}},
 	}
 }

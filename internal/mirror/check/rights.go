@@ -163,7 +163,7 @@ func (c *checker) checkGroups(ctx context.Context) {
 func (c *checker) checkInventory(ctx context.Context) {
 	here := c.Image().Holdings()
 	for _, row := range loss.Inventory() {
-		if !row.Listed || row.Fates[loss.Mirror].Carried || row.Kind == loss.KindUser {
+		if !row.Listed || row.Fates[loss.Mirror].Carried || row.Kind == loss.KindUser || row.Kind == loss.KindDeletedTopic {
 			continue
 		}
 		for _, e := range loss.LeftBehind("", loss.Holdings{Items: holdings.Read(ctx, c.Client, row.Kind).Items}, here) {

@@ -107,10 +107,7 @@ func reversedInventory(ctx context.Context, m *site.Mirror, grants rights.Grants
 			return nil
 		}
 		_, regained := grants.Review(m.Image().Grants(), holdings.Read(ctx, m.Client, loss.KindUser, loss.KindMember))
-		for i := range regained {
-			regained[i].Side, regained[i].Expected, regained[i].Notice = loss.OldSide, true, true
-		}
-		return regained
+		return regained.AsNotices()
 	}
 	source, atSource := sourceHoldings(ctx, m)
 	scope, here := ScopeOf(m), m.Image().Holdings()

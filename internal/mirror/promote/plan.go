@@ -63,9 +63,7 @@ func (p *promotion) plan(ctx context.Context) error {
 		s.lower()
 		p.settings, _ = p.KeptSettings(ctx, site.Names(atSource(topics)))
 		p.result.Warnings = p.splitTransactions(ctx, topics)
-		if len(topics) > 0 {
-			p.inventory = follow.Inventory(ctx, p.Mirror)
-		}
+		p.inventory = follow.Inventory(ctx, p.Mirror)
 		if text := site.MissingRights(p.Meta()); text != "" {
 			p.result.Warnings = append(p.result.Warnings, mirrorjob.Condition{Kind: "acl", Text: text})
 		}
@@ -105,16 +103,20 @@ func (p *promotion) listTopics(facts *account.Facts) {
 // has new topics, the mirror is not complete.
 func (p *promotion) planRepetition(ctx context.Context) error {
 	p.listTopics(new(account.Facts))
-	if len(p.request.Topics) > 0 {
-		return nil
-	}
-	left := p.reversed
-	ctx, cancel := context.WithTimeout(ctx, optionalTimeout)
+	var left loss.Account
+	asking, cancel := context.WithTimeout(ctx, optionalTimeout)
 	defer cancel()
-	source, err := p.DescribeOwn(ctx)
+	source, err := p.DescribeOwn(asking)
+	if err == nil { // nobody may have seen the first run's account
+		left = follow.Inventory(ctx, p.Mirror).AsNotices()
+	}
+	if len(p.request.Topics) > 0 {
+		return p.requireConsent(left)
+	}
+	left = append(left, p.reversed...)
 	if err != nil {
 		p.result.Warnings = []mirrorjob.Condition{{Kind: loss.KindTopic, Text: "the source was not checked for new topics: " + err.Error()}}
-		return p.requireConsent(left)
+		return p.requireConsent(left, loss.LeftBehind(loss.Source, loss.Mirror.Unknown("it does not answer"), loss.Holdings{}))
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.Topics)) {
 		if p.Filter.Topic(source.Topics[name]) && p.neverCopied(name) {

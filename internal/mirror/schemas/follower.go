@@ -212,11 +212,16 @@ func (f *Follower) round(ctx context.Context, m *site.Mirror) (Findings, error) 
 	if local.Followed == "" {
 		noted := note.SchemasAgain.Of(m.Meta())
 		again := noted != "" && noted == highestIDs(local)
-		if conflicts := schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Merge).Conflicts(); len(conflicts) > 0 && !again {
+		if plan := schemacopy.Compare(atSource.Entries, local.Entries, schemacopy.Merge); len(plan.Conflicts()) > 0 && !again {
 			f.compared = registryStates{atSource, local}
-			return incomplete(m, conflicts,
-				"no schema is copied, since this cluster's registry has other schemas with the same ids or versions. "+
-					"Delete those permanently"), nil
+			found := incomplete(m, plan.Conflicts(),
+				"no schema is copied, since this cluster's registry has other schemas with the same ids or versions. Delete those permanently")
+			for _, e := range plan.Changes[:min(len(plan.Changes), leftOutMax)] {
+				found.LeftOut = append(found.LeftOut, loss.Entry{
+					Kind: loss.KindSchema, Name: e.Key.String(), Reason: "it waits for the conflicts to be resolved", Expected: true, Notice: true,
+				})
+			}
+			return found, nil
 		}
 		var notes []note.Change
 		if !again {

@@ -177,7 +177,7 @@ func (w *world) carries(a *audit, row loss.Row) bool {
 	case loss.KindSchema:
 		return !w.sides.twoRegistries && !toKafka
 	}
-	return row.Kind != loss.KindDeletedTopic
+	return true
 }
 
 // compareItems checks a row whose items have names and values.
@@ -197,6 +197,7 @@ func (w *world) compareItems(c comparison, row loss.Row) {
 		case c.replaces() && w.carries(c.audit, row) && !w.sides.apart[i]:
 			w.report(kindCarried, "%s; the account is: %s", what, describe(c.told))
 		case names(c.told, i.kind, i.name), c.finishedEarlier(), c.mayLag() && (c.other == nil || row.Fates[c.way()].Carried):
+		case i.kind == loss.KindDeletedTopic && c.other == nil && names(c.told, loss.KindTopic, i.name): // a restore's kind for it
 		case c.replaces() && names(c.told, i.kind, loss.All) && w.mayNotKnow(c, i.kind):
 		case !c.replaces() && c.was == c.other && w.followsAnyway(c, row, i):
 		default:

@@ -1,6 +1,7 @@
 package holdings
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -132,9 +133,7 @@ func (r *reader) settings(ctx context.Context, names ...string) (all []configs.S
 		found, failure := configs.Ask(ctx, r.Cluster, node, kmsg.DescribeConfigsRequestResource{
 			ResourceType: kmsg.ConfigResourceTypeBroker, ResourceName: fmt.Sprint(node), ConfigNames: names,
 		})
-		if all = append(all, found...); failure != nil {
-			err = failure
-		}
+		all, err = append(all, found...), cmp.Or(err, failure)
 	}
 	return all, err
 }

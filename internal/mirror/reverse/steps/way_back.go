@@ -245,6 +245,15 @@ func missingSchemas(ctx context.Context, m *site.Mirror, stays func(topic string
 	for _, e := range difference.Changes {
 		missing.Add("schema", e.Key.String(), "the old registry lacks it"+remedy)
 	}
+	live := map[stored.Key]bool{}
+	for _, e := range needed {
+		live[e.Key] = !e.Schema.Deleted
+	}
+	for _, e := range old.Entries {
+		if live[e.Key] && e.Schema.Deleted {
+			missing.Expect("schema", e.Key.String(), "the old registry has deleted it, so producers have to register it again").Notice = true
+		}
+	}
 	for _, p := range difference.Problems {
 		missing.Add("schema", p.Key.String(), "in the old registry %s; keep the clients' schema.registry.url at this cluster", p.Reason)
 	}
