@@ -248,7 +248,7 @@ func (w *world) compareRecords(c comparison, name string) {
 				w.report(kindAccount, "%s, and the account is: %s", what, describe(c.told))
 			}
 			// On the way back, the copies count towards the old side's own retention.bytes.
-			exempt := r.erased || inTail(c.told, r, l) || c.refilled() && was.retention.bytes >= 0 && names(c.told, loss.KindRetention, name)
+			exempt := r.erased || c.copiedAnew(r) || inTail(c.told, r, l) || c.refilled() && was.retention.bytes >= 0 && names(c.told, loss.KindRetention, name)
 			if c.was == c.is && c.other != nil && now != nil && is.id == was.id && r.Offset < now.start && !exempt {
 				w.report(kindHistory, "%s: its start has moved from %d to %d", what, l.start, now.start)
 			}

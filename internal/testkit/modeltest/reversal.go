@@ -3,8 +3,10 @@ package modeltest
 import (
 	"errors"
 	"slices"
+	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse"
 )
@@ -88,6 +90,11 @@ func (w *world) mayRefuseCut(p *partition) bool {
 		common = 0
 	}
 	return old.start > common
+}
+
+// copiedAnew reports whether the operator has accepted that a record's log, which cannot be cut back, is saved and copied anew.
+func (c comparison) copiedAnew(r *heldRecord) bool {
+	return c.namesRecord(slices.DeleteFunc(c.told.Exceptions(), func(e loss.Entry) bool { return !strings.Contains(e.Reason, "copied anew") }), r)
 }
 
 // mirrorAnew makes a cluster that has replaced the source a mirror. It has nothing to reverse.
