@@ -132,7 +132,8 @@ func (r ConfigResources) AlterEach(ctx context.Context, name string, values map[
 			continue
 		}
 		taken[setting] = values[setting]
-		if failed[setting] = r.Alter(ctx, name, taken); failed[setting] == nil {
+		failed[setting] = r.Alter(ctx, name, taken)
+		if failed[setting] == nil {
 			delete(failed, setting)
 		} else {
 			delete(taken, setting)

@@ -24,7 +24,8 @@ func ShareStarts(ctx context.Context, c kmsg.Requestor, group string) (starts ka
 		}
 		for _, t := range g.Topics {
 			for _, p := range t.Partitions {
-				if code = cmp.Or(code, p.ErrorCode); p.ErrorCode == 0 && p.StartOffset >= 0 {
+				code = cmp.Or(code, p.ErrorCode)
+				if p.ErrorCode == 0 && p.StartOffset >= 0 {
 					starts.AddOffset(t.Topic, p.Partition, p.StartOffset, -1)
 				}
 			}

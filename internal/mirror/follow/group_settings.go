@@ -67,7 +67,8 @@ func (f *Follower) copyGroupSettings(ctx context.Context, m *site.Mirror) (skipp
 		skipped = append(skipped, loss.Entry{Kind: loss.KindGroupSetting, Name: name + " of " + id, Reason: reason})
 	}
 	for id, err := range failed {
-		if leaveOut(id, "all", "cannot read them from the source: "+err.Error()); !site.Refused(err) {
+		leaveOut(id, "all", "cannot read them from the source: "+err.Error())
+		if !site.Refused(err) {
 			failure = fmt.Errorf("describe the settings of group %q at the source: %w", id, err)
 		}
 	}
@@ -76,7 +77,8 @@ func (f *Follower) copyGroupSettings(ctx context.Context, m *site.Mirror) (skipp
 	var changes []controller.AlterResource
 	ids := slices.DeleteFunc(keysOf(atSource, common), func(id string) bool {
 		if common[id] == nil {
-			if room -= len(id) + len(note.GroupSettings.Set(id, atSource[id]).Value); room < 0 {
+			room -= len(id) + len(note.GroupSettings.Set(id, atSource[id]).Value)
+			if room < 0 {
 				leaveOut(id, "all", "the mirror cannot remember more settings; split it into several")
 			}
 		}

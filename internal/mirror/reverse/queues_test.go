@@ -49,7 +49,8 @@ func (s *sites) work(b *brokertest.Broker, want, release string) {
 	var got []string
 	for len(got) < len(strings.Fields(want)) && s.ctx.Err() == nil {
 		worker.PollFetches(s.ctx).EachRecord(func(r *kgo.Record) {
-			if got = append(got, string(r.Value)); string(r.Value) == release {
+			got = append(got, string(r.Value))
+			if string(r.Value) == release {
 				r.Ack(kgo.AckRelease)
 			} else {
 				r.Ack(kgo.AckAccept)
@@ -72,7 +73,8 @@ func (s *sites) configure(b *brokertest.Broker, group string, settings ...string
 	values := map[string]*string{}
 	for _, setting := range settings {
 		name, value, sets := strings.Cut(setting, "=")
-		if values[name] = nil; sets {
+		values[name] = nil
+		if sets {
 			values[name] = &value
 		}
 	}

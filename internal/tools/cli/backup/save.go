@@ -292,7 +292,8 @@ func (s *saver) finish(ctx context.Context, end search.Result) error {
 		p.StartOffset = int64(c.start)
 		p.EndOffset = int64(bound.End)
 		p.Content = content
-		if withheld += bound.Withheld; bound.Withheld > 0 {
+		withheld += bound.Withheld
+		if bound.Withheld > 0 {
 			unsaved.Add(loss.KindTransaction, c.name.Topic, "")
 		}
 		progress.Add(1)
