@@ -185,11 +185,13 @@ func TestGroupSettingsFollowTheSideInUse(t *testing.T) {
 func TestAQueueGoesBackToKafka(t *testing.T) {
 	s := withQueues(t, "group.share.max.delivery.count.limit=6")
 	s.setStart(s.east, "q", 1)
+	s.setStart(s.east, "rewound", 3)
 	s.configure(s.east, "q", "share.record.lock.duration.ms=20000")
 	s.promote(s.west, true)
 	s.write(s.west.Client(), "orders", "d", "e")
 	s.work(s.west, "b c d e", "e")
 	s.setStart(s.west, "new", 2)
+	s.setStart(s.west, "rewound", 1)
 	s.configure(s.west, "q", "share.record.lock.duration.ms=25000", "share.delivery.count.limit=9")
 	plan, _, err := s.copyBack(reverse.Options{})
 	require.NoError(t, err)
@@ -198,5 +200,6 @@ func TestAQueueGoesBackToKafka(t *testing.T) {
 	}
 	s.expectSettings(s.east, "q", "share.record.lock.duration.ms=25000")
 	s.expectStart(s.east, "new", 2)
+	s.expectStart(s.east, "rewound", 1)
 	s.work(s.east, "e", "")
 }

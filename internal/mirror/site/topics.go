@@ -201,7 +201,7 @@ func (m *Mirror) sumsNotes(ctx context.Context, topics []*meta.Topic) (changes [
 	if err != nil {
 		return changes
 	}
-	for at, c := range Each(stored.Offsets) {
+	for at, c := range Each(stored.Offsets, stored.ShareStarts) {
 		switch groups := sums[at.Topic]; {
 		case groups == nil:
 		case c.Here || groups[at.Group] < 0:

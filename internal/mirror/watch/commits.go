@@ -71,7 +71,7 @@ type sourceGroups struct {
 }
 
 // lookForCommits asks the source for its groups' positions in the topics that were seen. It returns nil if the source does not
-// list its groups. No sums of share groups are noted at a promotion, so theirs count as not copyable.
+// list its groups. Release 0.6 notes no sums of share groups at a promotion, so theirs count as not copyable.
 func lookForCommits(ctx context.Context, m *site.Mirror, mirror *meta.Mirror, seen map[string]sighting) *sourceGroups {
 	listed, err := m.ListGroups(ctx)
 	if err != nil {

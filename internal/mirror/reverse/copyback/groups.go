@@ -321,9 +321,14 @@ func (c *Copier) planGroup(ctx context.Context, g *groupPlan, listed, listedAtKa
 // compareOffsets adds a commit to g for each offset that Kafka is to get, and a problem if the group has committed on
 // both sides. It returns the partitions in which the group has not read all records.
 func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResponses, final bool) (unread []*partition) {
-	ran := map[string]*bool{}
-	for topic := range atChronik {
+	ran, reset := map[string]*bool{}, map[string]bool{}
+	for topic, offsets := range atChronik {
 		ran[topic] = c.ranAtKafka(g, topic, atKafka)
+		rest, noted := g.atPromotion[topic][g.id]
+		for _, o := range offsets {
+			rest -= o.At
+		}
+		reset[topic] = g.share && noted && rest != 0
 	}
 	for _, ours := range atChronik.Sorted() {
 		p := c.partitions[partitionKey{ours.Topic, ours.Partition}]
@@ -338,7 +343,7 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 		// Where the group has only the mirror's copy, Kafka needs it only if its own has expired. A transaction that was
 		// pending may have committed in any partition by now.
 		local := g.local[p.topic]
-		committedHere := p.isNew() || slices.Contains(local.Partitions, model.Partition(p.index)) || local.Pending
+		committedHere := p.isNew() || reset[p.topic] || slices.Contains(local.Partitions, model.Partition(p.index)) || local.Pending
 		if exists && !committedHere {
 			continue
 		}
@@ -368,7 +373,7 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 // ranAtKafka returns positions.ranAtKafka. The commits of earlier runs do not count.
 func (c *Copier) ranAtKafka(g *groupPlan, topic string, atKafka kadm.OffsetResponses) *bool {
 	sums := g.atPromotion[topic]
-	if sums == nil || sums[g.id] < 0 || g.share {
+	if _, noted := sums[g.id]; sums == nil || sums[g.id] < 0 || g.share && !noted {
 		return nil
 	}
 	var sum int64

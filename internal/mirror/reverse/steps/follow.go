@@ -304,13 +304,19 @@ func storedOffsets(ctx context.Context, m *site.Mirror, topics []string) (*mirro
 		return nil, err
 	}
 	slices.Sort(topics)
+	// A start offset that an operator has set is no commit, so only a comparison shows it.
+	reset := map[site.GroupTopic]bool{}
+	for key, sum := range site.SumsOf(local.ShareStarts) {
+		copied, noted := note.SumsAtPromotion.Of(m.Meta(), key.Topic)[key.Group]
+		reset[key] = site.In(m.Image().Topics.ByName(key.Topic), m.Name, model.MirrorPromoted) && (!noted || sum != copied)
+	}
 	r := new(mirrorjob.ReverseResult)
 	for at, c := range site.Each(local.Offsets, local.ShareStarts) {
 		key := site.GroupTopic{Group: at.Group, Topic: at.Topic}
 		if _, wanted := slices.BinarySearch(topics, at.Topic); wanted {
 			r.Offsets = append(r.Offsets, mirrorjob.GroupOffset{
 				GroupPartition: mirrorjob.GroupPartition{Group: at.Group, Topic: at.Topic, Partition: at.Partition},
-				Offset:         c.Offset, Moved: local.HasMoved(key), InUse: local.InUse[key],
+				Offset:         c.Offset, Moved: local.HasMoved(key) || reset[key], InUse: local.InUse[key],
 			})
 		}
 	}
