@@ -85,6 +85,8 @@ const itemsMax = 100
 // LeftBehind returns an entry for each item that a side has, and that the cluster to which its applications move lacks or has with
 // another value. It compares every row, whatever its fate, so an account is complete even if carrying fails. The entries are Notices.
 func LeftBehind(side string, from, to Holdings) (account Account) {
+	// Kafka 4 stores its default of this setting by itself. Nobody misses it, and to copy it would weaken a cluster.
+	isKafkasOwn := func(name, value string) bool { return name == "min.insync.replicas" && value == "1" }
 	for _, row := range Inventory() {
 		add := func(name, reason string) {
 			account = append(account, Entry{Side: side, Kind: row.Kind, Name: name, Reason: reason, Expected: true, Notice: true})
@@ -97,7 +99,9 @@ func LeftBehind(side string, from, to Holdings) (account Account) {
 			add(All, fmt.Sprintf(unknown, why))
 			continue
 		}
-		differing := slices.DeleteFunc(slices.Sorted(maps.Keys(had)), func(name string) bool { return to.Has(row.Kind, name) && has[name] == had[name] })
+		differing := slices.DeleteFunc(slices.Sorted(maps.Keys(had)), func(name string) bool {
+			return to.Has(row.Kind, name) && has[name] == had[name] || isKafkasOwn(name, had[name])
+		})
 		for _, name := range differing[:min(len(differing), itemsMax)] {
 			if to.Has(row.Kind, name) {
 				add(name, fmt.Sprintf("it is %.100q, and will be %.100q", had[name], has[name]))

@@ -11,5 +11,5 @@
 // before the copy is created, and removed after the copy is deleted. So even after a crash the mirror can delete all of
 // its copies, and nothing else.
 //
-// Goroutines: two in Follower.Run. Lock order: one step.lock → Follower.mu.
+// Goroutines: three in Follower.Run. Lock order: one step.lock → Follower.mu.
 package follow

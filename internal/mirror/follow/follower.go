@@ -132,6 +132,7 @@ func (f *Follower) Run(ctx context.Context, m *site.Mirror) error {
 			}
 		}
 	})
+	slow.Go(func() { f.noteOwnGrants(ctx, m) })
 	topics := 0
 	for err := ctx.Err(); err == nil; err = retry.Sleep(ctx, m.Interval()) {
 		f.round(ctx, m)

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/rights"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -25,13 +26,44 @@ func grantsOf(mirror *meta.Mirror) rights.Grants { return maps.Collect(note.Gran
 
 // noteGrants updates the notes on the users and members that both clusters have had.
 func noteGrants(ctx context.Context, m *site.Mirror) (leftOut, error) {
-	const noteBytes = 80
-	mirror, here := m.Meta(), m.Image().Grants()
-	noted, room := grantsOf(mirror), site.SpareNoteBytes(mirror)/noteBytes
+	noted, here := grantsOf(m.Meta()), m.Image().Grants()
 	if len(here.Items) == 0 && len(noted) == 0 {
 		return nil, nil
 	}
 	next, _ := noted.Review(holdings.Read(ctx, m.Client, loss.KindUser, loss.KindMember), here)
+	return nil, storeGrants(ctx, m, noted, next)
+}
+
+// noteOwnGrants notes each user and member that this cluster gets after a promotion, until ctx ends. The source may be down, and have
+// the same.
+func (f *Follower) noteOwnGrants(ctx context.Context, m *site.Mirror) {
+	count := func(image *meta.Image) (counts [2]int) {
+		if mirror := image.Mirrors.ByName(m.Name); mirror != nil && mirror.AnyPromoted() {
+			counts[0] = len(image.Users.Names())
+			_, counts[1] = image.Configs.PrincipalGroups()
+		}
+		return counts
+	}
+	for noted := [2]int{}; ; {
+		image, err := m.AwaitImage(ctx, func(image *meta.Image) bool { return count(image) != noted })
+		if err != nil {
+			return
+		}
+		err = f.runStep(ctx, m, f.grants, func(ctx context.Context, m *site.Mirror) (leftOut, error) {
+			return nil, storeGrants(ctx, m, grantsOf(m.Meta()), grantsOf(m.Meta()).WithOwn(image.Grants()))
+		})
+		if err == nil {
+			noted = count(image)
+		} else if retry.Sleep(ctx, m.Interval()) != nil {
+			return
+		}
+	}
+}
+
+// storeGrants replaces the notes. It adds only as many as there is room for.
+func storeGrants(ctx context.Context, m *site.Mirror, noted, next rights.Grants) error {
+	const noteBytes = 80
+	room := site.SpareNoteBytes(m.Meta()) / noteBytes
 	var notes []note.Change
 	for key, g := range next {
 		_, old := noted[key]
@@ -47,7 +79,7 @@ func noteGrants(ctx context.Context, m *site.Mirror) (leftOut, error) {
 			notes = append(notes, note.Grant.Remove(key))
 		}
 	}
-	return nil, noteAll(ctx, m, notes)
+	return noteAll(ctx, m, notes)
 }
 
 // RegainedGrants returns the account of the users and members that applications would get back by moving here, as of the
@@ -85,7 +117,7 @@ func compare(m *site.Mirror, side string, grants rights.Grants, from, to loss.Ho
 	_, regained := grants.Review(from, to)
 	for _, kind := range []string{loss.KindUser, loss.KindMember} { // Review has named these, without advising to add them
 		from.Drop(kind, func(name string) bool {
-			return !to.Has(kind, name) && grants[rights.GrantKey(kind, name)] != rights.Grant{}
+			return !to.Has(kind, name) && grants[rights.GrantKey(kind, name)].To != ""
 		})
 	}
 	from.Drop(loss.KindMirror, func(name string) bool { return name == m.Name })

@@ -33,8 +33,8 @@ var (
 	// LingeringACLs has up to a thousand shared ACLs that the source has revoked, and that this cluster's own ACLs still grant
 	// here. The follower writes it while there is any.
 	LingeringACLs = Single[[]string]{"lingering-acls", lines}
-	// Grant marks a user or a member of a group of users, by its digest, that both clusters have had. The follower writes it then,
-	// unless the notes are a quarter full, and so does a reversal. It goes when both lack it.
+	// Grant marks a user or a member of a group of users, by its digest, that both clusters have had, or this one since a promotion. The
+	// follower writes it unless the notes are a quarter full, and so does a reversal. It goes when both lack it.
 	Grant = Keyed[string, mirrorjob.Grant]{"grant/", text[string](), jsonOf[mirrorjob.Grant]()}
 	// CopiedQuota marks a quota, by its entity and key in JSON, as the mirror's copy. The follower writes it before the quota,
 	// and removes it after. A reversal writes it for those that the source had copied from here.

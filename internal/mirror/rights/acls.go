@@ -319,7 +319,7 @@ func (s *Scope) matchLists(p *Plan) {
 	p.Wanted, p.Skipped = kept, append(p.Skipped, limited...)
 	for _, group := range slices.Sorted(maps.Keys(needed)) {
 		missing := slices.DeleteFunc(lacking[group], func(member string) bool { // those were removed here on purpose
-			return s.Grants[GrantKey(loss.KindMember, member+" in "+acl.GroupPrefix+group)] != Grant{}
+			return s.Grants[GrantKey(loss.KindMember, member+" in "+acl.GroupPrefix+group)].To != ""
 		})
 		if len(missing) > 0 {
 			p.Unlisted = append(p.Unlisted, loss.Entry{Kind: "acl", Name: acl.GroupPrefix + group, Reason: fmt.Sprintf(

@@ -12,8 +12,8 @@ import (
 )
 
 // A grant is a user, or a member of a group of users. No mirror copies or removes one: operators give them to both clusters. As
-// with ACLs, the absence of a grant says something only if both clusters have had it. So a mirror notes those, and a reversal
-// passes the notes on.
+// with ACLs, the absence of a grant says something only if a cluster has had it. So a mirror notes those that both have, and after a
+// promotion all of this cluster's. A reversal passes the notes on.
 
 // Grant is the note on one grant, and Grants has the notes by GrantKey.
 type (
@@ -50,6 +50,18 @@ func (all Grants) Reversed() Grants {
 	return reversed
 }
 
+// WithOwn returns the notes, and one for each other grant of this cluster.
+func (all Grants) WithOwn(here loss.Holdings) Grants {
+	next := Grants{}
+	for _, kind := range []string{loss.KindUser, loss.KindMember} {
+		for name := range here.Items[kind] {
+			next[GrantKey(kind, name)] = Grant{To: version(here, kind, name)}
+		}
+	}
+	maps.Copy(next, all)
+	return next
+}
+
 // Review compares the grants of the side in use with those of the other side. It returns the new notes, and the account of the
 // rights that applications would get back or lose by moving. If a row of from is unknown, the notes stand in for it.
 func (all Grants) Review(from, to loss.Holdings) (next Grants, regained loss.Account) {
@@ -68,12 +80,13 @@ func (all Grants) Review(from, to loss.Holdings) (next Grants, regained loss.Acc
 			if silent {
 				there = g.Latest
 			}
-			inStep := !shared || there == here || there == untold || g.From == untold || there != g.From && here != g.To
+			inStep := g.From == "" || g.To == "" || there == here || there == untold || g.From == untold || there != g.From && here != g.To
 			switch {
 			case there != "" && here != "" && inStep:
 				g = Grant{From: there, To: here}
 			case !shared:
 				continue
+			case here == "" && g.To == "", there == "" && g.From == "": // that side has never had it
 			case here == "":
 				regained.Expect(kind, name, "the other side has removed it, and only the side in use still has it").Notice = true
 			case there == "":

@@ -24,7 +24,7 @@ func having(password string) (h loss.Holdings) {
 
 func TestOnlyWhatBothSidesHaveHadCountsAsRevoked(t *testing.T) {
 	const removed, changed, lacking = "it was removed", "its password", "the other side"
-	// Each look has the side in use, and then the other side. "|" is a reversal.
+	// Each look has the side in use, and then the other side. "|" is a reversal, and "+" a grant that the other side gets after a promotion.
 	for looks, want := range map[string]string{
 		"ab":             "",
 		".b":             "",
@@ -50,17 +50,25 @@ func TestOnlyWhatBothSidesHaveHadCountsAsRevoked(t *testing.T) {
 		"ab .b cb":       changed,
 		"ab | ca | ac":   "",
 		"ab | ba | .b":   removed,
+		"+ | .a":         removed,
+		"+ | ba":         "",
+		"+ | b.":         "",
+		"+ .b":           "",
+		"+ | b. | .b":    "",
 		"-b | .-":        removed,
 		"ab cb cc ?c cc": "",
 	} {
 		var notes Grants
 		var got loss.Account
 		for look := range strings.FieldsSeq(looks) {
-			if look == "|" {
+			switch look {
+			case "|":
 				notes = notes.Reversed()
-				continue
+			case "+":
+				notes = notes.WithOwn(having("b"))
+			default:
+				notes, got = notes.Review(having(look[:1]), having(look[1:]))
 			}
-			notes, got = notes.Review(having(look[:1]), having(look[1:]))
 		}
 		if (len(got) == 0) != (want == "") || want != "" && (!strings.HasPrefix(got[0].Reason, want) || got[0].Expected != (want != removed)) {
 			t.Errorf("%s: got %+v, want %q", looks, got, want)

@@ -168,7 +168,7 @@ type SharedRights struct {
 
 // Grant is the note on a user or a member that both clusters have had. Its fields are versions, which change with a password.
 type Grant struct {
-	// From and To are those of the side in use and of the other side, when the two were last in step.
+	// From and To are those of the side in use and of the other side, when the two were last in step. "" is a side that never had it.
 	From string `json:"f"`
 	To   string `json:"t"`
 	// Latest is that of the side in use when it last answered, or "" if it lacked the grant.
