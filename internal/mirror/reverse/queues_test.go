@@ -203,3 +203,25 @@ func TestAQueueGoesBackToKafka(t *testing.T) {
 	s.expectStart(s.east, "rewound", 1)
 	s.work(s.east, "e", "")
 }
+
+func TestWhatWasRewoundGoesBackToKafka(t *testing.T) {
+	s := withQueues(t)
+	for _, queue := range []string{"rewound", "both", "stays"} {
+		s.setStart(s.east, queue, 2)
+	}
+	s.commitAs(s.east, "readers", 2)
+	s.promote(s.west, true)
+	s.commitAs(s.west, "readers", 1)
+	for _, queue := range []string{"rewound", "both", "late"} {
+		s.setStart(s.west, queue, 0)
+	}
+	for _, queue := range []string{"both", "stays", "late"} {
+		s.setStart(s.east, queue, 3)
+	}
+	s.refusedCopy("queue:both queue:late")
+	s.mustCopyBack(reverse.Options{Accept: loss.Consent{loss.KindQueue}})
+	for queue, start := range map[string]int64{"rewound": 0, "both": 0, "late": 0, "stays": 3} {
+		s.expectStart(s.east, queue, start)
+	}
+	s.expectAtKafka("readers=1")
+}

@@ -142,7 +142,7 @@ func fetchOffsets(ctx context.Context, c *client.Cluster, g *groupPlan, wanted f
 		offsets, err = c.FetchOffsets(ctx, g.id)
 	}
 	if errors.Is(err, kerr.UnsupportedVersion) && g.share {
-		return nil, fmt.Errorf("Kafka keeps the start offsets of share groups only from version 4.1: %w", err)
+		return nil, fmt.Errorf("the start offsets of share groups need Kafka 4.1 or later: %w", err)
 	}
 	if errors.Is(err, kerr.GroupIDNotFound) {
 		return nil, nil
@@ -190,10 +190,12 @@ type positions struct {
 	// common is the partition's common point.
 	common     int64
 	handedOver bool
+	share      bool
 }
 
 // decide says whether the translated offset is to be committed at Kafka, and whether the group has committed on both
-// sides. A group that has gone on at Kafka is never rewound. One that was only rewound in chronik is.
+// sides. A consumer group that has gone on at Kafka is never rewound. One that was only rewound in chronik is, and so is any
+// share group, which may repeat jobs but skips none.
 func (o positions) decide() (commits, bothSides bool) {
 	var wentOn bool
 	switch {
@@ -211,7 +213,7 @@ func (o positions) decide() (commits, bothSides bool) {
 		wentOn = o.kafka > min(o.translated, o.common)
 	}
 	if wentOn {
-		return o.kafka < o.translated, true
+		return o.kafka < o.translated || o.share && o.kafka != o.translated, true
 	}
 	return o.kafka != o.translated, false
 }
@@ -328,13 +330,14 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 		for _, o := range offsets {
 			rest -= o.At
 		}
-		reset[topic] = g.share && noted && rest != 0
+		// Setting a start offset is no commit. It shows in the sum, and in any difference if the group has not run at Kafka.
+		reset[topic] = g.share && (!noted || rest != 0 || ran[topic] != nil && !*ran[topic])
 	}
 	for _, ours := range atChronik.Sorted() {
 		p := c.partitions[partitionKey{ours.Topic, ours.Partition}]
 		o := positions{
 			chronik: ours.At, kafka: noOffset, earlier: p.commits[g.id], common: p.offsets.common, handedOver: p.handedOver,
-			translated: p.translate(ours.At, final), ranAtKafka: ran[p.topic],
+			translated: p.translate(ours.At, final), ranAtKafka: ran[p.topic], share: g.share,
 		}
 		theirs, exists := atKafka.Lookup(ours.Topic, ours.Partition)
 		if exists {
@@ -361,7 +364,8 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 		}
 		if bothSides && len(g.problems) == 0 {
 			g.problems = append(g.problems, fmt.Sprintf("it has committed on both sides, as in %s (%d here, %d at Kafka), "+
-				"and so has read records twice; it goes on from the higher offset", p, o.chronik, o.kafka))
+				"and so has read records twice; it goes on from %s", p, o.chronik, o.kafka,
+				map[bool]string{false: "the higher offset", true: "its start here"}[g.share]))
 		}
 		if !p.handedOver && ours.At < p.backlog.recordsEnd {
 			unread = append(unread, p)

@@ -20,6 +20,7 @@ func TestAGroupThatWentOnAtKafkaIsNeverRewound(t *testing.T) {
 	f(positions{chronik: 50, kafka: 80, ranAtKafka: new(false)}, "commits")
 	f(positions{chronik: 50, kafka: 80, ranAtKafka: new(true)}, "keeps, both sides")
 	f(positions{chronik: 90, kafka: 80, ranAtKafka: new(true)}, "commits, both sides")
+	f(positions{chronik: 50, kafka: 80, ranAtKafka: new(true), share: true}, "commits, both sides")
 
 	// Without the sums of the promotion.
 	f(positions{chronik: 90, kafka: 80}, "commits")
