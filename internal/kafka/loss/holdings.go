@@ -69,10 +69,11 @@ func (h Holdings) Drop(kind string, unrelated func(name string) bool) {
 	maps.DeleteFunc(h.Items[kind], func(name, _ string) bool { return unrelated(name) })
 }
 
-// Unknown returns the holdings of a cluster that cannot be asked: the rows that a way does not carry are unknown.
+// Unknown returns the holdings of a cluster that cannot be asked. A backup has the rows that it carries. A mirror's copy may be
+// outdated, or have kept a value of its own.
 func (w Way) Unknown(why string) (h Holdings) {
 	for _, row := range Inventory() {
-		if row.Listed && !row.Fates[w].Carried {
+		if row.Listed && (w != Backup || !row.Fates[w].Carried) {
 			h.Doubt(row.Kind, why)
 		}
 	}

@@ -14,7 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
@@ -72,6 +74,11 @@ func (s *sites) commit(b *brokertest.Broker, group string, offset int64) {
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("t", 0, offset, -1)
 	require.NoError(s, kadm.NewClient(b.Client()).CommitAllOffsets(s.ctx, group, offsets))
+}
+
+func (s *sites) set(b *brokertest.Broker, of kmsg.ConfigResourceType, name, setting, value string) {
+	s.Helper()
+	require.NoError(s, client.ConfigResources{Node: b.Client(), Type: of}.Alter(s.ctx, name, map[string]*string{setting: &value}))
 }
 
 func (s *sites) register(b *brokertest.Broker, subject string) {
@@ -144,8 +151,9 @@ func (s *sites) follow(heading string) string {
 
 func TestTheGuide(t *testing.T) {
 	s := mirrored(t)
-	if out := s.follow("Start a drill"); !strings.Contains(out, "are in a drill") {
-		t.Error("the status does not warn")
+	s.set(s.east, kmsg.ConfigResourceTypeClientMetrics, "telemetry", "metrics", "*")
+	if out := s.follow("Start a drill"); !strings.Contains(out, "are in a drill") || !strings.Contains(out, "subscription telemetry") {
+		t.Error("the status does not warn, or what west lacks is not named")
 	}
 	s.write(s.east.Client(), "t", "c")
 	s.commit(s.east, "g", 3)
@@ -157,9 +165,10 @@ func TestTheGuide(t *testing.T) {
 	s.commit(s.west, "trial", 4)
 	s.register(s.west, "trial")
 	s.west.CreateTopic(s, "scratch", 1)
+	s.set(s.west, kmsg.ConfigResourceTypeGroupConfig, "g", "share.auto.offset.reset", "earliest")
 
-	if out := s.follow("End a drill"); !strings.Contains(out, "scratch") || !strings.Contains(out, "trial") {
-		t.Error("the new topic or the dropped schema is not named")
+	if out := s.follow("End a drill"); !strings.Contains(out, "scratch") || !strings.Contains(out, "trial") || !strings.Contains(out, "reset of g") {
+		t.Error("the new topic, the dropped schema or the group's setting is not named")
 	}
 	s.expect("t", "abc")
 	require.Until(t, "the group follows again", func() bool { return s.offset("g") == 3 })

@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
+	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/reverse/steps"
 	"github.com/chronik/chronik/internal/mirror/schemas"
@@ -95,6 +96,7 @@ func describe(ctx context.Context, m *site.Mirror, r *mirrorjob.DrillResult) err
 		}
 	}
 	r.Account, r.Created, r.BusyGroups = loss.Of(time.Now(), here), createdTopics(m.Image(), m.Meta()), busyGroups(local, r.Topics)
+	r.Account = append(r.Account, follow.Own(m)...)
 	ctx, cancel := context.WithTimeout(ctx, sourceWait)
 	defer cancel()
 	r.Schemas, _ = schemas.Surplus(ctx, m) // only the list needs the source, which may be lost

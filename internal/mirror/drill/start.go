@@ -71,10 +71,13 @@ func (j Job) start(ctx context.Context, m *site.Mirror, d mirrorjob.Drill, progr
 }
 
 // startAccount returns what the start of a drill loses: what its failover takes back in this cluster, until the source is copied
-// again. The source keeps its own, and retention stands still.
+// again. The source keeps its own, and retention stands still. The applications also meet what a failover would leave behind.
 func startAccount(r *mirrorjob.DrillResult) loss.Account {
 	here := slices.DeleteFunc(slices.Clone(r.Failover.Account), func(e loss.Entry) bool { return e.Side != loss.Here || e.Kind == loss.KindRetention })
-	return loss.Join(r.StartExceptions(), here)
+	listed := slices.DeleteFunc(slices.Clone(r.Failover.Account), func(e loss.Entry) bool {
+		return !e.Notice && e.Kind != loss.KindUser && e.Kind != loss.KindMember
+	})
+	return loss.Join(r.StartExceptions(), here, listed.Without(here).AsNotices())
 }
 
 // failOver makes the drill's topics writable. It saves the groups' offsets just before. The failover's exceptions

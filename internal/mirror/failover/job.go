@@ -80,6 +80,11 @@ func (o Job) Run(
 	// Plan before holding the topics, so that a failover that cannot succeed does not stop the copying.
 	progress(mirrorjob.Progress{Step: "checking the logs"})
 	j.askSource(ctx)
+	if j.source != nil && !f.KeepAll { // a mirror that has just caught up is about to take its first checkpoint
+		waiting, cancel := context.WithTimeout(ctx, detailTimeout)
+		_, _ = j.AwaitImage(waiting, func(*meta.Image) bool { return j.Meta().Checkpoint != nil }) // the plan says if there is none
+		cancel()
+	}
 	p, err := j.plan(ctx)
 	if err != nil {
 		return nil, err

@@ -156,12 +156,15 @@ func PlanReversedRights(ctx context.Context, m *site.Mirror, topics []string, fo
 	if reversal.Whole && !mirror.Spec.NoQuotas {
 		r.Shared.Quotas = slices.Sorted(maps.Keys(maps.Collect(note.CopiedQuota.All(mirror))))
 	}
-	shares := note.CopiedACL.Any(mirror) || note.SharedACL.Any(mirror) || note.CommonACL.Any(mirror)
+	shares := note.CopiedACL.Any(mirror) || note.SharedACL.Any(mirror) || note.CommonACL.Any(mirror) || note.OwnACL.Any(mirror)
 	if !shares && (follows || mirror.Spec.NoACLs || m.Image().ACLs.Len() == 0) {
 		return r
 	}
 	atSource, _, err := m.SourceACLs(ctx)
 	scope := ScopeOf(m)
+	scope.IsCommon = func(b acl.Binding) bool { // also if no mirror ran while both had it
+		return note.CommonACL.Of(mirror, aclNoteKey(b)) || note.OwnACL.Of(mirror, aclNoteKey(b)) && atSource.Has(b)
+	}
 	if err == nil {
 		err = AddSource(ctx, m, scope, atSource)
 	}

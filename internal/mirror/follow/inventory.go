@@ -1,9 +1,11 @@
 package follow
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -22,6 +24,9 @@ import (
 // inventoryTimeout is how long a command waits for the source's holdings. What has not come by then is unknown.
 const inventoryTimeout = 5 * time.Second
 
+// grantBytes is the size of a note on a grant.
+const grantBytes = 80
+
 func grantsOf(mirror *meta.Mirror) rights.Grants { return maps.Collect(note.Grant.All(mirror)) }
 
 // noteGrants updates the notes on the users and members that both clusters have had.
@@ -34,23 +39,30 @@ func noteGrants(ctx context.Context, m *site.Mirror) (leftOut, error) {
 	return nil, storeGrants(ctx, m, noted, next)
 }
 
-// noteOwnGrants notes each user and member that this cluster gets after a promotion, until ctx ends. The source may be down, and have
+// noteOwnGrants notes each user, member and ACL that this cluster gets after a promotion, until ctx ends. The source may be down, and have
 // the same.
 func (f *Follower) noteOwnGrants(ctx context.Context, m *site.Mirror) {
-	count := func(image *meta.Image) (counts [2]int) {
+	count := func(image *meta.Image) (counts [3]int) {
 		if mirror := image.Mirrors.ByName(m.Name); mirror != nil && mirror.AnyPromoted() {
-			counts[0] = len(image.Users.Names())
+			counts[0], counts[2] = len(image.Users.Names()), image.ACLs.Len()
 			_, counts[1] = image.Configs.PrincipalGroups()
 		}
 		return counts
 	}
-	for noted := [2]int{}; ; {
+	for noted := [3]int{}; ; {
 		image, err := m.AwaitImage(ctx, func(image *meta.Image) bool { return count(image) != noted })
 		if err != nil {
 			return
 		}
 		err = f.runStep(ctx, m, f.grants, func(ctx context.Context, m *site.Mirror) (leftOut, error) {
-			return nil, storeGrants(ctx, m, grantsOf(m.Meta()), grantsOf(m.Meta()).WithOwn(image.Grants()))
+			var acls []note.Change
+			scope, room := ScopeOf(m), site.SpareNoteBytes(m.Meta())/grantBytes
+			for b := range image.ACLs.All() {
+				if len(acls) < room && !scope.IsShared(b) && !note.OwnACL.Of(m.Meta(), aclNoteKey(b)) {
+					acls = append(acls, note.OwnACL.Set(aclNoteKey(b), true))
+				}
+			}
+			return nil, cmp.Or(noteAll(ctx, m, acls), storeGrants(ctx, m, grantsOf(m.Meta()), grantsOf(m.Meta()).WithOwn(image.Grants())))
 		})
 		if err == nil {
 			noted = count(image)
@@ -62,8 +74,7 @@ func (f *Follower) noteOwnGrants(ctx context.Context, m *site.Mirror) {
 
 // storeGrants replaces the notes. It adds only as many as there is room for.
 func storeGrants(ctx context.Context, m *site.Mirror, noted, next rights.Grants) error {
-	const noteBytes = 80
-	room := site.SpareNoteBytes(m.Meta()) / noteBytes
+	room := site.SpareNoteBytes(m.Meta()) / grantBytes
 	var notes []note.Change
 	for key, g := range next {
 		_, old := noted[key]
@@ -146,4 +157,22 @@ func reversedInventory(ctx context.Context, m *site.Mirror, grants rights.Grants
 	here.Items[loss.KindACL] = scope.Lacking(scope.Here, atSource)
 	delete(here.Items, loss.KindGroupSetting) // the way back carries them with the groups, or names them there
 	return compare(m, loss.Here, grants, here, source)
+}
+
+// Own returns a notice for each ACL and group's setting that bears on the mirror's applications, and has not come from the source.
+func Own(m *site.Mirror) (own loss.Account) {
+	const reason = "only this cluster has it; it stays, and a reversal would copy it to the source"
+	scope := ScopeOf(m)
+	for name := range scope.Lacking(scope.Here, acl.Set{}) {
+		own.Add(loss.KindACL, name, reason)
+	}
+	for r, local := range m.Image().Configs.All() {
+		for name := range local {
+			if r.Type == meta.GroupResource && m.Filter.Group(r.Name) && !agree(local, note.GroupSettings.Of(m.Meta(), r.Name), name) {
+				own.Add(loss.KindGroupSetting, name+" of "+r.Name, reason)
+			}
+		}
+	}
+	slices.SortFunc(own, func(a, b loss.Entry) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	return own.AsNotices()
 }

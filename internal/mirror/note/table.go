@@ -30,6 +30,9 @@ var (
 	// CommonACL marks an ACL, by its digest, that this cluster had of its own while the source had it too. The follower writes it
 	// then, unless the notes are a quarter full, and removes it after the ACL.
 	CommonACL = Keyed[string, bool]{"common-acl/", text[string](), flag}
+	// OwnACL marks any other ACL, by its digest, that this cluster has had since a promotion. The follower writes it, unless the notes
+	// are a quarter full.
+	OwnACL = Keyed[string, bool]{"own-acl/", text[string](), flag}
 	// LingeringACLs has up to a thousand shared ACLs that the source has revoked, and that this cluster's own ACLs still grant
 	// here. The follower writes it while there is any.
 	LingeringACLs = Single[[]string]{"lingering-acls", lines}

@@ -215,7 +215,7 @@ const keptPrefix = "kept-"
 func (w *world) putDeletedTopic(ctx context.Context, c *client.Cluster, _ arguments) error {
 	const grace = "delete.topic.grace.ms"
 	name := fmt.Sprint(keptPrefix, w.nextNumber())
-	w.createOn(w.site, name, 1, -1, map[string]*string{})
+	w.createOn(w.site, name, 1, map[string]*string{})
 	err := putConfig(ctx, c, kmsg.ConfigResourceTypeBroker, "", grace, new("36000000"))
 	w.deleteOn(w.site, name)
 	return errors.Join(err, putConfig(ctx, c, kmsg.ConfigResourceTypeBroker, "", grace, nil))

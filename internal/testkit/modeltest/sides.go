@@ -84,7 +84,7 @@ func (w *world) beginSides() {
 	if w.cluster["sides"] != restoringSide {
 		w.beginMirrored()
 	}
-	w.createOn(w.site, steadyTopic, 1, -1, map[string]*string{"retention.ms": new("-1"), "retention.bytes": new("-1")})
+	w.createOn(w.site, steadyTopic, 1, map[string]*string{"retention.ms": new("-1"), "retention.bytes": new("-1")})
 	w.produceTo(steadyTopic, arguments{"records": 1})
 }
 
@@ -153,10 +153,10 @@ func (w *world) awaitSettings() {
 	}
 }
 
-func (w *world) createOn(s *site, name string, partitions int32, replicas int16, settings map[string]*string) {
+func (w *world) createOn(s *site, name string, partitions int32, settings map[string]*string) {
 	settings["segment.ms"] = new("100")
 	w.asAdmin(s, "create "+name, func(ctx context.Context, c *kadm.Client) error {
-		_, err := c.CreateTopic(ctx, partitions, replicas, settings, name)
+		_, err := c.CreateTopic(ctx, partitions, -1, settings, name)
 		return err
 	})
 }
@@ -172,7 +172,7 @@ func (w *world) createSideTopic(a arguments) bool {
 	case s != w.site && (w.mirror.state != switched || !exists):
 		return false
 	case !exists:
-		w.createOn(s, name, int32(a["partitions"]), -1, settings)
+		w.createOn(s, name, int32(a["partitions"]), settings)
 		return true
 	}
 	var changes []kadm.AlterConfig
@@ -212,7 +212,7 @@ func (w *world) deleteSideTopic(a arguments) bool {
 	w.sides.transactions = slices.DeleteFunc(w.sides.transactions, func(t sideTransaction) bool { return slices.Contains(t.topics, sideTopic(a)) })
 	if a["again-ms"] >= 0 {
 		time.Sleep(a.duration("again-ms"))
-		w.createOn(w.site, sideTopic(a), 1, -1, map[string]*string{})
+		w.createOn(w.site, sideTopic(a), 1, map[string]*string{})
 		w.produceTo(sideTopic(a), arguments{"records": 2})
 	}
 	return true
