@@ -1,16 +1,21 @@
 package reverse
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/mirror/fence"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 )
 
@@ -108,11 +113,67 @@ func (r *Reversal) planCopy(ctx context.Context, selected []kadm.TopicDetail) er
 	if r.Plan.Copy, err = r.copier.Plan(ctx, topics); err != nil {
 		return err
 	}
-	r.Plan.Account = append(r.Plan.Account, slices.Concat(r.Plan.Copy.Account, survey.LeftOut)...)
+	r.Plan.Account = append(r.Plan.Account, slices.Concat(r.Plan.Copy.Account, survey.LeftOut, r.settingsLeftHere(ctx, names))...)
 	rights, err := r.planRights(ctx, names)
 	r.groupSettings = rights.GroupSettings
 	r.Plan.Account = append(r.Plan.Account, r.copier.CopyGroupSettings(ctx, r.groupSettings, true)...)
 	return err
+}
+
+// settingsLeftHere returns a notice for each setting that a topic has as its own on either side, and that will have another value
+// at Kafka. It omits what the account of retention has, and what is meant for one cluster: the mirror's overrides, tiering,
+// and lists of brokers or racks.
+func (r *Reversal) settingsLeftHere(ctx context.Context, topics []string) (account loss.Account) {
+	spec := r.promoted.status.Spec
+	here, failure := r.promoted.DescribeTopicConfigs(ctx, topics...)
+	there, err := r.old.DescribeTopicConfigs(ctx, topics...)
+	for _, topic := range topics {
+		ours, errHere := here.On(topic, func(t *kadm.ResourceConfig) error { return t.Err })
+		theirs, errThere := there.On(topic, func(t *kadm.ResourceConfig) error { return t.Err })
+		exists := r.old.metadata.Topics.Has(topic)
+		if errHere != nil || exists && errThere != nil {
+			account.Expect(loss.KindSetting, topic+": all", "they cannot be compared with Kafka's: %v", cmp.Or(failure, errHere, err, errThere))
+			continue
+		}
+		atKafka := r.withoutFence(theirs)
+		for _, s := range ours.Configs {
+			d, known := settings.LookupTopic(s.Key)
+			value, kept := s.MaybeValue(), atKafka[s.Key]
+			isSet := s.Source == kmsg.ConfigSourceDynamicTopicConfig
+			// The mirror may have left out a value that does not fit this cluster.
+			wasUnset := known && kept.Source == kmsg.ConfigSourceDynamicTopicConfig && d.Validate(kept.MaybeValue()) == nil && s.Key != "min.insync.replicas"
+			prefix, _, _ := strings.Cut(s.Key, ".")
+			forOneCluster := prefix == "remote" || prefix == "local" || strings.HasSuffix(s.Key, ".throttled.replicas") ||
+				s.Key == settings.PreferredLeaderRacks || spec.Settings[s.Key] == value || spec.OwnRetention() && prefix == "retention" && value == "-1"
+			switch {
+			case !known, !isSet && !wasUnset, forOneCluster, !exists && !d.Own:
+			case slices.ContainsFunc(r.Plan.Copy.Account, func(e loss.Entry) bool { return e.Name == topic && strings.HasPrefix(e.Reason, s.Key+" ") }):
+			case kept.Value == nil:
+				account.Expect(loss.KindSetting, topic+": "+s.Key, "it is %.100q here, and Kafka's topic lacks it", value)
+			case d.Normalize(value) != d.Normalize(*kept.Value):
+				account.Expect(loss.KindSetting, topic+": "+s.Key, "it is %.100q here, and stays %.100q at Kafka; alter the topic there", value, *kept.Value)
+			}
+		}
+	}
+	slices.SortFunc(account, func(a, b loss.Entry) int { return cmp.Compare(a.Name, b.Name) })
+	return account.AsNotices()
+}
+
+// withoutFence returns the settings of a topic at Kafka by name, as they will be once its write fence is lifted.
+func (r *Reversal) withoutFence(t kadm.ResourceConfig) map[string]kadm.Config {
+	all := map[string]kadm.Config{}
+	for _, s := range t.Configs {
+		if s.Key == fence.Setting && s.MaybeValue() == fence.Value {
+			fences := r.promoted.status.Fences
+			if i := slices.IndexFunc(fences, func(f mirrorjob.Fence) bool { return f.Topic == t.Name && f.Previous != "" }); i >= 0 {
+				s.Value = &fences[i].Previous
+			} else if len(s.Synonyms) > 1 { // the first is the topic's own
+				s.Value, s.Source = s.Synonyms[1].Value, s.Synonyms[1].Source
+			}
+		}
+		all[s.Key] = s
+	}
+	return all
 }
 
 // copyBack executes Plan.Copy.

@@ -142,3 +142,31 @@ func TestAReversalNotesWhatTheEarlierReleaseHasToKeep(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestSettingsThatKafkaDoesNotGetAreNamed(t *testing.T) {
+	s := mirroredWith(t, nil, []string{"message.max.bytes=500000"})
+	alter := func(b *brokertest.Broker, topic string, changes ...kadm.AlterConfig) {
+		altered, err := kadm.NewClient(b.Client()).AlterTopicConfigs(s.ctx, changes, topic)
+		require.NoError(t, err)
+		require.NoError(t, altered[0].Err)
+	}
+	for _, topic := range []string{"own", "inherits"} {
+		s.east.CreateTopic(s, topic, 1)
+	}
+	alter(s.east, "own", kadm.AlterConfig{Name: "max.message.bytes", Value: new("700000")})
+	alter(s.east, "orders", kadm.AlterConfig{Name: "segment.ms", Value: new("7200000")})
+	s.promoteFenced("orders", "own", "inherits")
+	alter(s.west, "orders", kadm.AlterConfig{Name: "max.message.bytes", Value: new("3000000")},
+		kadm.AlterConfig{Name: "message.timestamp.type", Value: new("LogAppendTime")}, kadm.AlterConfig{Name: "segment.ms", Op: kadm.DeleteConfig})
+	plan, _, err := s.copyBack(reverse.Options{})
+	require.NoError(t, err)
+	var got []string
+	for _, e := range plan.Account {
+		if e.Kind == loss.KindSetting && e.Notice {
+			got = append(got, e.Name)
+		}
+	}
+	if !slices.Equal(got, []string{"orders: max.message.bytes", "orders: message.timestamp.type", "orders: segment.ms"}) {
+		t.Errorf("the account is %v", plan.Account)
+	}
+}
