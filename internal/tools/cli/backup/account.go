@@ -3,6 +3,7 @@ package backup
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,11 +11,15 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -115,7 +120,32 @@ func (r *restorer) account(ctx context.Context, m archive.Manifest) loss.Account
 	if m.Schemas != nil && m.Schemas.Versions > 0 && r.schemas == nil && len(r.targets) > 0 {
 		account.Expect("schema", "*", "they are not restored, so records that use one need a registry that has it")
 	}
-	return append(account, rightsAccount(r.access)...)
+	return slices.Concat(account, rightsAccount(r.access), r.lostDenials(ctx))
+}
+
+// lostDenials returns a notice for each DENY ACL that covers a renamed topic's saved name, unless an equal one covers the new name.
+func (r *restorer) lostDenials(ctx context.Context) (account loss.Account) {
+	if len(r.renames) == 0 {
+		return nil
+	}
+	all, err := allACLs(ctx, r.cluster)
+	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
+		account.Expect(loss.KindACL, loss.All, "it is unknown which of them deny access only under the saved names (%.200v)", err)
+	}
+	all = append(all, r.access.ACLs...)
+	for _, t := range r.targets {
+		denials := acl.Filter{Type: acl.Topic, Name: &t.savedName, Pattern: acl.Match, Operation: acl.AnyOperation, Permission: acl.Deny}
+		for _, b := range all {
+			old := b.ACL()
+			equal := acl.Filter{
+				Type: acl.Topic, Name: &t.Name, Pattern: acl.Match, Operation: old.Operation, Permission: acl.Deny, Principal: &old.Principal, Host: &old.Host,
+			}
+			if denials.Matches(old) && !slices.ContainsFunc(all, func(other access.Binding) bool { return equal.Matches(other.ACL()) }) {
+				account.Expect(loss.KindACL, old.String(), "it does not cover %s; chronik acl create --deny adds one that does", t.Name)
+			}
+		}
+	}
+	return account.AsNotices()
 }
 
 // recordsAccount returns what the next retention check will delete, and as Later what may go within an hour.

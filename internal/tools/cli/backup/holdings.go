@@ -189,6 +189,8 @@ func leftBehind(from, to, unsaved loss.Holdings, given Parts, noGroups bool) los
 			account[i].Reason = "it is in the backup, and " + flag + " restores it"
 		case e.Kind == loss.KindGroup, e.Kind == loss.KindQueue, e.Kind == loss.KindGroupSetting && (noGroups || unsaved.Has(e.Kind, e.Name)):
 			account[i].Reason = "--no-groups leaves it out"
+		case e.Kind == loss.KindTopic:
+			account[i].Reason = "it has a group's dead letters, and is left out; name it too"
 		case e.Kind == loss.KindTransaction:
 			account[i].Reason = "the backup ends before a transaction that was open in this topic"
 		}
@@ -240,6 +242,16 @@ func (r *restorer) savedHoldings(m archive.Manifest, s scope) (h loss.Holdings) 
 // compareHoldings sets r.from and r.to. Beside the originals, nothing counts that is still there.
 func (r *restorer) compareHoldings(ctx context.Context, m archive.Manifest, s scope) {
 	r.from = r.savedHoldings(m, s)
+	delete(r.from.Items, loss.KindTopic)
+	addDeadLetterTopics(&r.from, func(topic string) bool {
+		existed := m.Unsaved == nil || m.Unsaved.Has(loss.KindTopic, topic) ||
+			slices.ContainsFunc(m.Topics, func(t archive.Topic) bool { return t.Name == topic })
+		if !existed || s.topics[topic] {
+			return false
+		}
+		found, _ := r.cluster.ListTopics(ctx, topic)
+		return !found.Has(topic)
+	})
 	r.to = readHoldings(ctx, r.env, r.cluster, func(kind string) bool { return len(r.from.Items[kind]) > 0 })
 	addAccess(&r.to, r.access)
 	if len(r.renames) == 0 {

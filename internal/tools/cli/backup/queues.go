@@ -116,6 +116,15 @@ func (r *restorer) restoreGroupSettings(ctx context.Context, checkOnly bool) (to
 	return to, refusals
 }
 
+// addDeadLetterTopics adds those dead-letter topics of the groups in h that are left out.
+func addDeadLetterTopics(h *loss.Holdings, leftOut func(topic string) bool) {
+	for _, values := range groupSettingsIn(*h) {
+		if topic := strings.TrimSpace(values[settings.DeadLetterTopic]); topic != "" && leftOut(topic) {
+			h.Add(loss.KindTopic, topic, "")
+		}
+	}
+}
+
 // groupSettingsIn returns the items of loss.KindGroupSetting by group, or nil.
 func groupSettingsIn(h loss.Holdings) (all archive.Resources) {
 	for item, value := range h.Items[loss.KindGroupSetting] {

@@ -57,6 +57,11 @@ func TestAQueueGoesOnWithItsWaitingJobs(t *testing.T) {
 
 	runCommand(t, from.addr, 0, "Lost: nothing", "restore", dir, "jobs", "--rename", "jobs=beside", "--no-groups")
 	runCommand(t, to.addr, 0, "queue workers in jobs: --no-groups", "restore", dir, "--no-groups", "--dry-run")
+	const noLetters = "topic dead: it has a group's dead letters"
+	onlyJobs := t.TempDir()
+	runCommand(t, from.addr, 0, noLetters, "backup", onlyJobs, "jobs")
+	runCommand(t, to.addr, 0, noLetters, "restore", onlyJobs, "--dry-run")
+	runCommand(t, to.addr, 0, noLetters, "restore", dir, "jobs", "--dry-run")
 	const refused = "Lost:\n  group-setting share.delivery.count.limit of workers: the cluster does not take \"9\""
 	runCommand(t, to.addr, 0, refused, "restore", dir, "--dry-run")
 	expect(t, to.queue("jobs"), "[] map[]")
@@ -95,6 +100,25 @@ The`
 	to.run(0, "Lost: nothing", "restore", whole, "other")
 	from.run(0, "Lost: nothing", "restore", whole, "--rename", "orders=a,other=b")
 	to.run(0, "queue, group-setting, acl", "restore", "testdata/release-0.3")
+}
+
+func TestADenialThatMissesARenamedTopicIsNamed(t *testing.T) {
+	t.Parallel()
+	c, dir := startSecured(t), t.TempDir()
+	brokertest.CreateTopic(t, kadm.NewClient(c.root), "orders", 1, 1)
+	c.run(0, "", "backup", dir)
+	deny := func(prefix string) {
+		_, err := access.CreateACLs(t.Context(), c.root, []access.Binding{{
+			Principal: "User:carol", Host: "*", Permission: kmsg.ACLPermissionTypeDeny, Operation: kmsg.ACLOperationRead,
+			Type: kmsg.ACLResourceTypeTopic, Name: prefix, Pattern: kmsg.ACLResourcePatternTypePrefixed,
+		}})
+		require.NoError(t, err)
+	}
+	deny("ord")
+	c.run(0, "Lost: nothing", "restore", dir, "--rename", "orders=orders-monday")
+	c.run(0, "acl DENY User:carol from * to READ TOPIC:PREFIXED:ord: it does not cover monday", "restore", dir, "--rename", "orders=monday")
+	deny("tue")
+	c.run(0, "Lost: nothing", "restore", dir, "--rename", "orders=tuesday")
 }
 
 func expect(t *testing.T, got, want string) {

@@ -299,6 +299,13 @@ func (s *saver) finish(ctx context.Context, end search.Result) error {
 		progress.Add(1)
 	}
 	scopeOf(s.Parts, s.manifest.Topics, len(s.Topics) > 0).narrow(*unsaved)
+	addDeadLetterTopics(unsaved, func(topic string) bool {
+		if s.topics[topic] != nil {
+			return false
+		}
+		found, err := s.cluster.ListTopics(ctx, topic)
+		return err != nil || found.Has(topic)
+	})
 	if !s.NoGroups {
 		s.manifest.GroupSettings = groupSettingsIn(*unsaved)
 		delete(unsaved.Items, loss.KindGroupSetting)
