@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -79,6 +80,31 @@ func TestAQueueSkipsNoJobAfterARestore(t *testing.T) {
 		}
 		if lowered == 0 {
 			t.Errorf("the account is %+v", account)
+		}
+	})
+}
+
+// The point's end of an untiered partition lags behind the groups' offsets if that partition is offline.
+func TestAGroupBeyondAnUntieredPartitionIsLowered(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store := memstore.New()
+		old := startNode(t, store)
+		old.create("plain", 1, "remote.storage.enable=false")
+		old.create("tiered", 1)
+		old.write("plain", "a", "b")
+		for group, at := range map[string]int64{"ahead": 9, "within": 1} {
+			offsets := kadm.Offsets{"plain": {0: {Topic: "plain", At: at}}, "tiered": {0: {Topic: "tiered", At: at}}}
+			require.Eventually(t, func() error { return old.admin.CommitAllOffsets(old.ctx(), group, offsets) })
+		}
+		old.lose(store)
+		c := startNode(t, store)
+		wantEntries(t, c.restore(bucketjob.Restore{}).Account, "group:ahead=7?")
+		for group, want := range map[string][2]int64{"ahead": {2, 9}, "within": {1, 1}} {
+			offsets, err := c.admin.FetchOffsets(c.ctx(), group)
+			require.NoError(t, err)
+			if got := [2]int64{offsets["plain"][0].At, offsets["tiered"][0].At}; got != want {
+				t.Errorf("%s is at %v, want %v", group, got, want)
+			}
 		}
 	})
 }

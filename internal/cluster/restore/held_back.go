@@ -119,7 +119,7 @@ func (r *replica) lowerOffsets(at model.Timestamp) error {
 func (p *plan) amend(ctx context.Context) error {
 	p.amendments = make(map[partitionID]*amendment)
 	if len(p.point.HeldBack) == 0 {
-		return nil
+		return p.lowerGroups(ctx)
 	}
 	h, err := readHistory(ctx, p.survey.storeOf, p.point)
 	if err == nil {
@@ -152,13 +152,50 @@ func (p *plan) amend(ctx context.Context) error {
 	return nil
 }
 
+// lowerGroups amends a point that holds nothing back. No transaction is aborted, but groups may stand beyond the end of an
+// untiered partition that was offline.
+func (p *plan) lowerGroups(ctx context.Context) error {
+	if p.point.Image.Topics.ByName(offsetsTopic) == nil || p.coversAll() {
+		return nil
+	}
+	h, err := readHistory(ctx, p.survey.storeOf, p.point)
+	if err == nil {
+		h.base, h.untold = &point.Base{Key: p.point.Key}, nil
+		err = p.amendLogs(ctx, h)
+	}
+	maps.DeleteFunc(p.amendments, func(_ partitionID, a *amendment) bool { return len(a.Lowered) == 0 })
+	return p.tolerateDamage(err, "consumer")
+}
+
+func (p *plan) coversAll() bool {
+	return !slices.ContainsFunc(p.point.Image.Topics.Sorted(), func(t *meta.Topic) bool {
+		return slices.ContainsFunc(p.point.Partitions[t.ID], func(part point.Partition) bool { return part.Coverage != point.Covered })
+	})
+}
+
+// tolerateDamage returns the error of reading some groups' positions, unless it is damage, which needs a consent of its own.
+func (p *plan) tolerateDamage(err error, groupType string) error {
+	if !point.IsDamage(err) {
+		return err
+	}
+	p.ofAmendments.Expect(loss.KindGroup, "*", "%s groups may stand beyond the end of a partition that the point does not cover, "+
+		"since their positions cannot be read; reset them before producers start", groupType)
+	return nil
+}
+
+// uncoveredEnd returns the end of a partition that a point does not cover, and the greatest offset for any other.
+func uncoveredEnd(p *point.Point, topic model.TopicID, n model.Partition) model.Offset {
+	if parts := p.Partitions[topic]; uint(n) < uint(len(parts)) && parts[n].Coverage != point.Covered {
+		return parts[n].Cut
+	}
+	return math.MaxInt64
+}
+
 // lowerShares amends the share groups' states that reach beyond the end of a partition, which the point then does not cover.
 func (s *Service) lowerShares(ctx context.Context, p *plan) error {
 	image, from, last := p.point.Image, make(point.Starts), make(map[model.Partition]map[string][]byte)
 	states := image.Topics.ByName(shareStateTopic)
-	if states == nil || !slices.ContainsFunc(image.Topics.Sorted(), func(t *meta.Topic) bool {
-		return slices.ContainsFunc(p.point.Partitions[t.ID], func(part point.Partition) bool { return part.Coverage != point.Covered })
-	}) {
+	if states == nil || p.coversAll() {
 		return nil
 	}
 	for n := range model.Partition(len(states.Partitions)) {
@@ -169,17 +206,10 @@ func (s *Service) lowerShares(ctx context.Context, p *plan) error {
 	err := logs.Read(ctx, p.point, from, func(_ model.TopicID, n model.Partition, b record.Batch) error {
 		return point.EachRecord(b, func(r record.Record) { last[n][string(r.Key)] = bytes.Clone(r.Value) })
 	})
-	if point.IsDamage(err) { // the damage needs the consent
-		p.ofAmendments.Expect(loss.KindGroup, "*", "share groups may stand beyond the end of a partition that the point does not cover, "+
-			"since their positions cannot be read; reset them before producers start")
-		return nil
+	if err != nil {
+		return p.tolerateDamage(err, "share")
 	}
-	endOf := func(topic model.TopicID, n model.Partition) model.Offset {
-		if parts := p.point.Partitions[topic]; uint(n) < uint(len(parts)) && parts[n].Coverage != point.Covered {
-			return parts[n].Cut
-		}
-		return math.MaxInt64
-	}
+	endOf := func(topic model.TopicID, n model.Partition) model.Offset { return uncoveredEnd(p.point, topic, n) }
 	for i := model.Partition(0); err == nil && int(i) < len(states.Partitions); i++ {
 		err = s.LowerShares(last[i], p.point.Time.Time(), endOf, func(group string, topic model.TopicID, n model.Partition, key, value []byte) {
 			id := partitionID{states.ID, i}
@@ -257,7 +287,7 @@ type scan struct {
 	cut      model.Offset
 	complete bool
 	open     map[model.ProducerID]*part
-	// commits has, by key, the groups' offsets in the partitions that are held back.
+	// commits has, by key, the groups' offsets in the partitions that the point does not cover.
 	commits map[string]offsetCommit
 }
 
@@ -326,7 +356,10 @@ func (s *scan) commitsIn(b record.Batch) (commits []offsetCommit, _ error) {
 	}
 	err := point.EachRecord(b, func(r record.Record) {
 		var k kmsg.OffsetCommitKey
-		if k.ReadFrom(r.Key) == nil && k.Version <= 1 && s.held[model.TopicPartition{Topic: k.Topic, Partition: model.Partition(k.Partition)}] {
+		if k.ReadFrom(r.Key) != nil || k.Version > 1 {
+			return
+		}
+		if t := s.point.Image.Topics.ByName(k.Topic); t != nil && uncoveredEnd(s.point, t.ID, model.Partition(k.Partition)) < math.MaxInt64 {
 			commits = append(commits, offsetCommit{bytes.Clone(r.Key), bytes.Clone(r.Value), r.Offset})
 		}
 	})
