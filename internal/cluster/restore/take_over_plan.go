@@ -223,13 +223,10 @@ func (p *takeOverPlan) objection(f *folderState) error {
 }
 
 // isGivenUp reports whether a finished take-over by this cluster, or by one that it was restored from, has got a folder.
+// The latter must not depend on the owner file, which a take-over replaces between its checks.
 func (p *takeOverPlan) isGivenUp(f *folderState) bool {
-	return slices.ContainsFunc(p.ownersOf(f), func(owner string) bool {
-		if other := findFolder(p.taken, owner); other != nil {
-			return sourceIn(other.bucket.Sources, f.id).Owned
-		}
-		return owner == p.own && sourceIn(p.sources, f.id).Owned
-	})
+	return sourceIn(p.sources, f.id).Owned && slices.Contains(p.ownersOf(f), p.own) ||
+		slices.ContainsFunc(p.taken, func(other *folderState) bool { return sourceIn(other.bucket.Sources, f.id).Owned })
 }
 
 // owned returns a copy of sources in which the taken folders are Owned.
