@@ -86,7 +86,7 @@ func (q *sequel) account(takeOver bool) (account loss.Account) {
 	for _, id := range slices.SortedFunc(maps.Keys(names), func(a, b model.TopicID) int { return cmp.Compare(names[a], names[b]) }) {
 		account = append(account, q.topicAccount(id, names[id], takeOver)...)
 	}
-	return append(account, q.rights()...)
+	return append(account, q.changesIn(q.later)...)
 }
 
 // topicAccount takes one topic at a time, since a recreated topic shares its name with another.

@@ -56,6 +56,11 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 		result.Refusal = refusal.Error()
 		result.Notes = append(result.Notes, "This loss needs --allow-loss, or --accept for each part.") // earlier command lines do not know Refusal
 	}
+	if r.TakeOver && result.Already && !result.TakenOver && len(omitted.Repairs) == 0 { // before the old cluster is locked out
+		if err := s.readBack(ctx, &j.progress, r.ReadAll, false); err != nil {
+			return nil, err
+		}
+	}
 	result.DryRun = r.DryRun
 	result.TakenOver = result.TakenOver || r.TakeOver
 	result.Notes = append([]string{}, result.Notes...)
@@ -110,7 +115,7 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 // --allow-loss. p is nil if the cluster is restored already.
 func (s *Service) addAccount(
 	ctx context.Context, store objstore.Store, r bucketjob.Restore, p *plan, ofRetention loss.Account, result *bucketjob.Restored,
-) (pending loss.Account, _ error) {
+) (pending loss.Account, err error) {
 	bucket := s.Relay.Image().Bucket
 	restore, sources := bucket.Restore, bucket.Sources
 	if restore.Point.Key != result.Point.Key { // the restore is about to begin
@@ -121,6 +126,7 @@ func (s *Service) addAccount(
 		ofPlan, sources = append(p.account(r.WithoutUsers), p.leftBehind(s.Relay.Image())...), p.sources
 	}
 	ofPlan = slices.Concat(ofPlan, ofRetention)
+	var q *sequel // of the restored point
 	if r.TakeOver {
 		t, err := s.planTakeOver(ctx, store, r, sources, restore)
 		if err != nil {
@@ -128,6 +134,9 @@ func (s *Service) addAccount(
 		}
 		for _, f := range t.taken {
 			result.Fenced = append(result.Fenced, f.id)
+			if f.id == sources[0].ID {
+				q = f.sequel
+			}
 		}
 		result.Notes = append(result.Notes, t.notes...)
 		ofFolders, pending = t.account, t.pending
@@ -139,7 +148,7 @@ func (s *Service) addAccount(
 			ofFolders, pending = slices.Concat(ofFolders, ofPoints), slices.Concat(pending, ofPoints)
 		}
 	} else {
-		q, err := s.readSequel(ctx, store, restore)
+		q, err = s.readSequel(ctx, store, restore)
 		if err != nil {
 			return nil, err
 		}
@@ -147,6 +156,9 @@ func (s *Service) addAccount(
 		if p != nil {
 			pending = ofFolders
 		}
+	}
+	if q != nil && q.restored != nil && !sources[0].Owned {
+		ofFolders = q.withSuccessors(ctx, store, bucket.ID, slices.Clip(ofFolders))
 	}
 	if r.WithoutUsers {
 		ofFolders = slices.DeleteFunc(slices.Clone(ofFolders), func(e loss.Entry) bool { return e.Kind == loss.KindUser })

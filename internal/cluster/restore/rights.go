@@ -5,21 +5,24 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// rights returns how the restored point differs from the folder's last point in the rows of the inventory that it carries. Going
-// back is a restore's purpose, so all of that is expected.
-func (q *sequel) rights() (account loss.Account) {
-	if q.later == nil {
+// changesIn returns how the restored point differs from a later one, which may be nil, in the rows of the inventory that it carries.
+// Going back is a restore's purpose, so all of that is expected.
+func (q *sequel) changesIn(p *point.Point) (account loss.Account) {
+	if p == nil {
 		return nil
 	}
-	later, errLater := q.later.WithSecrets(q.secret)
+	later, errLater := p.WithSecrets(q.secret)
 	restored, errRestored := q.restored.WithSecrets(q.secret)
 	if errLater != nil || errRestored != nil {
-		later, restored = q.later.Image, q.restored.Image
+		later, restored = p.Image, q.restored.Image
 		account.Expect(loss.KindUser, "*", "the users cannot be decrypted, so it is unknown which were deleted or changed after the restore point")
 	}
 	was, is := later.Holdings(), restored.Holdings()
@@ -39,7 +42,32 @@ func (q *sequel) rights() (account loss.Account) {
 			}
 		}
 	}
-	return append(account, loss.Of(time.Time{}, side)...)
+	return slices.Concat(account, loss.Of(time.Time{}, side), changedSettings(q.restored, p))
+}
+
+// changedSettings returns the topics' own settings that differ in a later point. One that only repeats the other's default does not.
+func changedSettings(restored, later *point.Point) (account loss.Account) {
+	for _, t := range restored.Image.Topics.Sorted() {
+		if later.Image.Topics.ByID(t.ID) == nil {
+			continue
+		}
+		topic := meta.Resource{Type: meta.TopicResource, Name: t.Name}
+		was, is := restored.Image.Configs.Of(topic), later.Image.Configs.Of(topic)
+		for _, name := range slices.Compact(slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))))) {
+			if from, to := valueIn(restored, t, name), valueIn(later, t, name); from != to && !isNodeSpecific(name) {
+				account.Expect(loss.KindSetting, t.Name+": "+name, "it was changed to %.100s after the restore point, which has %.100s", to, from)
+			}
+		}
+	}
+	return account
+}
+
+// valueIn returns a topic's setting in a point, which has only some of the static defaults.
+func valueIn(p *point.Point, t *meta.Topic, name string) string {
+	if e, known := p.Image.TopicLayers(t, model.NoNode, p.Defaults).TopicSetting(name); known && e.Source != settings.FromDefault {
+		return e.Value
+	}
+	return "the default"
 }
 
 // leftBehind returns what the point has of the inventory, and the cluster will not.

@@ -202,7 +202,7 @@ func (s *Service) takeFolders(ctx context.Context, progress *jobs.Tracker, store
 		return nil
 	}
 	if err = s.awaitOwnPoint(ctx, progress); err == nil {
-		err = s.readBack(ctx, progress, true)
+		err = s.readBack(ctx, progress, true, true)
 	}
 	if err == nil { // the old cluster may have written until it noticed the owner file
 		p, err = s.planAnnounced(ctx, store, r, announced)
@@ -291,8 +291,8 @@ func (s *Service) predatesRepair(ctx context.Context, p *point.Point) bool {
 
 // readBack returns an error if the cluster's records cannot be read or, withPoint, its newest point. No flag overrides that, since
 // the old points may have the only intact copies.
-func (s *Service) readBack(ctx context.Context, progress *jobs.Tracker, withPoint bool) error {
-	v, err := s.verify(ctx, progress, bucketjob.Verify{ReadAll: true})
+func (s *Service) readBack(ctx context.Context, progress *jobs.Tracker, readAll, withPoint bool) error {
+	v, err := s.verify(ctx, progress, bucketjob.Verify{ReadAll: readAll})
 	if err != nil {
 		return err
 	}

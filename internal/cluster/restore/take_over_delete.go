@@ -99,7 +99,7 @@ func (s *Service) deletePoints(ctx context.Context, store objstore.Store, folder
 
 // makeRoom does the above in a full store. Its error says what the operator can do.
 func (s *Service) makeRoom(ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, announced []string) error {
-	if err := s.readBack(ctx, progress, false); err != nil { // an earlier run may have taken deleted records from the point
+	if err := s.readBack(ctx, progress, true, false); err != nil { // an earlier run may have taken deleted records from the point
 		return err
 	}
 	if !s.isFull(ctx) { // reading back can take hours
