@@ -93,6 +93,8 @@ var (
 	WayBacks = Keyed[string, *WayBack]{"way-back/", text[string](), jsonOf[*WayBack]()}
 	// ReversalHasCut says that a reversal has truncated records here, which a repeated one cannot see. The old side writes it first.
 	ReversalHasCut = Single[bool]{"reversal-has-cut", flag}
+	// Saves has the files that the leaders have written for a reversal, by node and path, so that a repeated one can name them.
+	Saves = Keyed[string, mirrorjob.Save]{"saved/", text[string](), jsonOf[mirrorjob.Save]()}
 	// OwnHistory marks a reversed topic that deletes records by its own retention, and otherwise only those that a user has erased
 	// at the source. It has the settings that the reversal has kept. Each reversal replaces it, and it goes when the topic is purged.
 	OwnHistory = Keyed[model.TopicID, []string]{"history/", topicID, names}

@@ -51,6 +51,25 @@ func (r *Reversal) recordsLost(ctx context.Context, c *comparison, unsettled map
 	return append(loss.Of(time.Now(), old, unsent), findings...), nil
 }
 
+// addEarlierCuts adds what an interrupted run has cut, which the logs no longer show. saves has the old side's files.
+func (r *Reversal) addEarlierCuts(c *comparison, saves []mirrorjob.Save) {
+	plan := r.Plan.Follow
+	repeated := setOf(r.promoted.facts.Reversing)
+	if len(repeated)+len(plan.adoptions)+len(plan.New) == 0 { // only the deletion of the mirror is left
+		repeated = setOf(plan.Kept)
+	}
+	if !c.cut || len(repeated) == 0 {
+		return
+	}
+	c.savedEarlier = slices.DeleteFunc(saves, func(s mirrorjob.Save) bool { return !repeated[s.Topic] })
+	has := "has"
+	if len(c.savedEarlier) == 0 { // release 0.6 notes no files
+		has = "may have"
+	}
+	c.account.Expect("reversal", r.options.Mirror, "an earlier run %s cut records; they are saved below mirror.truncated on the old side's "+
+		"nodes, or in the directory of --save", has).Uncounted().Side = loss.OldSide
+}
+
 // oldErasures names the topics in which users have erased records at the old side that this cluster still has. A topic that was never
 // mirrored has no record of that. It is named if its retention would have kept the last deleted record, but without advice.
 func (r *Reversal) oldErasures(ctx context.Context, logs []*commonPointSearch) (findings loss.Account, _ error) {

@@ -51,8 +51,10 @@ type comparison struct {
 	recopied    map[string]model.Offset
 	offsets     []mirrorjob.OffsetChange
 	// cut is set if the old side loses records of any topic in this reversal, or in another one of the mirror.
-	cut, cutEarlier bool
-	account         loss.Account
+	cut bool
+	// savedEarlier has the files of an interrupted run that has cut records.
+	savedEarlier []mirrorjob.Save
+	account      loss.Account
 }
 
 // compare compares the two sides' logs and groups. It returns an *UncuttableError if a log cannot be truncated. held says that
@@ -87,10 +89,11 @@ func (r *Reversal) compare(ctx context.Context, held bool) (*comparison, error) 
 			return nil, fmt.Errorf("the old side: %w", err)
 		}
 		if len(checked.Uncuttable) == 0 {
-			c.cut, c.cutEarlier, c.recopied = checked.HasCut, checked.HasCut, checked.Recopied
+			c.cut, c.recopied = checked.HasCut, checked.Recopied
 			if c.account, err = r.recordsLost(ctx, c, checked.Unsettled); err != nil {
 				return nil, fmt.Errorf("count the records that the old side loses: %w", err)
 			}
+			r.addEarlierCuts(c, checked.Saves)
 			return c, r.planOffsets(ctx, c, held)
 		}
 		var refused []mirrorjob.Uncuttable

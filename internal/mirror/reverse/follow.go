@@ -211,10 +211,15 @@ func (r *Reversal) mirrorBack(ctx context.Context) (*Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := &Result{Truncations: c.truncations, Offsets: c.offsets, CutEarlier: c.cutEarlier}
+	result := &Result{Truncations: c.truncations, Offsets: c.offsets}
 	if result.Saved, err = r.save(ctx, c); err != nil {
 		return nil, fmt.Errorf("nothing was truncated: %w", err)
 	}
+	result.Saved = append(result.Saved, c.savedEarlier...)
+	slices.SortStableFunc(result.Saved, func(a, b mirrorjob.Save) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Path, b.Path))
+	})
+	result.Saved = slices.CompactFunc(result.Saved, func(a, b mirrorjob.Save) bool { return a.Path != "" && a.Path == b.Path && a.Node == b.Node })
 	follow := mirrorjob.Reverse{
 		Step: mirrorjob.StepFollow, Topics: plan.New, Points: c.points, Restarts: c.restarts, Offsets: c.offsets, Cuts: c.cut,
 		SchemasOpposite: plan.spec.NoSchemas && !r.promoted.status.Spec.NoSchemas, Shared: plan.shared,

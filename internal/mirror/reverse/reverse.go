@@ -73,8 +73,6 @@ type Result struct {
 	Offsets     []mirrorjob.OffsetChange `json:"offsets,omitempty"`
 	Topics      []copyback.Result        `json:"topics,omitempty"`
 	Groups      []copyback.Group         `json:"groups,omitempty"`
-	// CutEarlier is set if an earlier run may have cut records, which Saved then lacks.
-	CutEarlier bool `json:"cut_earlier,omitempty"`
 	// Journal is the chronik topic that maps each copied record to its offset in Kafka.
 	Journal string `json:"journal,omitempty"`
 }

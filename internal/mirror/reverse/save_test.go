@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -197,4 +198,37 @@ func TestTheOldSidesRetentionIsNoErasure(t *testing.T) {
 	}
 	f("retention", false)
 	f("DeleteRecords", true)
+}
+
+func TestARepeatedReversalNamesWhatTheFirstRunHasCut(t *testing.T) {
+	f := func(name string, strays ...string) {
+		t.Run(name, func(t *testing.T) {
+			s := promoted(t, false)
+			s.write(s.east.Client(), "orders", strays...)
+			s.west.CreateTopic(s, "new", 1)
+			// The first run fails after the cut, since it has planned to copy a topic that is gone by then.
+			r, err := reverse.Prepare(s.ctx, reverse.Options{Mirror: "m", Promoted: client.Options{Servers: []string{s.west.Addr}}, Progress: func(step string, _, _ int64) {
+				if step == "Asking the partitions' leaders" && s.east.Image().Mirrors.ByName("m") != nil {
+					_, _ = kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "new")
+				}
+			}})
+			require.NoError(t, err)
+			defer r.Close()
+			if _, err := r.Run(s.ctx); err == nil || !strings.Contains(err.Error(), "the old side follows") {
+				t.Fatal(err)
+			}
+			plan, result, err := s.reverse(s.west, reverse.Options{})
+			require.NoError(t, err)
+			if strings.Count(fmt.Sprint(plan.Account), "an earlier run has cut") != len(strays) || len(plan.Account) != len(strays) || len(result.Saved) != len(strays) {
+				t.Fatalf("account %+v, saved %+v", plan.Account, result.Saved)
+			}
+			for _, saved := range result.Saved {
+				if file, err := os.ReadFile(saved.Path); err != nil || !strings.Contains(string(file), "stray") {
+					t.Errorf("saved %q: %v", file, err)
+				}
+			}
+		})
+	}
+	f("a record", "stray")
+	f("nothing")
 }

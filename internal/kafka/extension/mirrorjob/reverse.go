@@ -126,7 +126,7 @@ type ReverseResult struct {
 	// Offsets is the result of StepOffsets.
 	Offsets []GroupOffset `json:"offsets,omitempty"`
 
-	// Saves is the result of StepSave.
+	// Saves is the result of StepSave. StepCheck returns those of all earlier ones.
 	Saves []Save `json:"saves,omitempty"`
 
 	// Shared and Account are the result of StepRights.

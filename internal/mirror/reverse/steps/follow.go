@@ -37,7 +37,7 @@ const (
 func Check(ctx context.Context, c *site.Cluster, mirror string, step mirrorjob.Reverse) (*mirrorjob.ReverseResult, error) {
 	r, _, err := check(ctx, c, step)
 	if m := c.Image().Mirrors.ByName(mirror); m != nil && err == nil {
-		r.HasCut = note.ReversalHasCut.Of(m)
+		r.HasCut, r.Saves = note.ReversalHasCut.Of(m), slices.Collect(maps.Values(maps.Collect(note.Saves.All(m))))
 	}
 	return r, err
 }
@@ -198,7 +198,7 @@ func checkedCuts(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse) (m
 	return cuts, nil
 }
 
-// save has the leaders write the files.
+// save has the leaders write the files, and notes them.
 func save(ctx context.Context, m *site.Mirror, saves []mirrorjob.Save) (*mirrorjob.ReverseResult, error) {
 	image, from, commit := m.Image(), map[fetch.ID]model.Offset{}, map[fetch.ID][]model.ProducerID{}
 	ids := make([]fetch.ID, len(saves))
@@ -209,8 +209,16 @@ func save(ctx context.Context, m *site.Mirror, saves []mirrorjob.Save) (*mirrorj
 		from[ids[i]], commit[ids[i]] = s.From, s.Commit
 	}
 	paths, err := m.Leaders.Save(ctx, image, from, commit)
+	if err != nil {
+		return nil, err
+	}
+	notes := make([]note.Change, len(saves))
 	for i, id := range ids {
 		saves[i].Node, saves[i].Path = relay.TargetIn(image, id.Topic, id.Partition).Leader, paths[id]
+		notes[i] = note.Saves.Set(fmt.Sprint(saves[i].Node, paths[id]), saves[i])
+	}
+	for some := range slices.Chunk(notes, cutsAtOnce) {
+		err = cmp.Or(err, m.Note(ctx, some...))
 	}
 	return &mirrorjob.ReverseResult{Saves: saves}, err
 }

@@ -244,9 +244,6 @@ func resultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
 		copyResultPage(p, plan, r)
 		return
 	}
-	if r.CutEarlier {
-		p.Line("What an earlier run has cut is below mirror.truncated on the old side's nodes; chronik cluster health there says where.")
-	}
 	if len(r.Saved) > 0 {
 		p.Line("The lost records are saved until you delete the files. Without --committed, these commands show aborted ones too.")
 	}
