@@ -37,8 +37,11 @@ func (r *Reversal) recordsLost(ctx context.Context, c *comparison, unsettled map
 		next := max(s.common, s.nextStart)
 		first := max(next, s.promotedStart)
 		unsent.AddLog(s.Topic, loss.Log(next, first), loss.Log(first, first))
+		if s.cutFrom < s.oldEnd {
+			c.truncations = append(c.truncations, Truncation{Topic: s.Topic, Partition: int32(s.Partition), From: s.cutFrom, To: s.oldEnd})
+		}
 		if s.tailRecords > 0 {
-			e := s.entry(loss.KindPartition, s.tailStart(), s.oldEnd, "the log will end before these records")
+			e := s.entry(loss.KindPartition, s.cutFrom, s.oldEnd, "the log will end before these records")
 			e.Committed = &s.tailRecords
 			findings = append(findings, e)
 		}
@@ -144,9 +147,11 @@ func (s *commonPointSearch) findings() (findings loss.Account) {
 		findings.Expect("erasure", s.String(), "compaction may have removed tombstones here that it never gets, so deleted keys may keep their "+
 			"values there; if the partition halts for that, chronik mirror resume --recopy gives up its older records").Side = loss.OldSide
 	}
-	if !s.anew && s.lostFrom < s.common {
-		add("transaction", loss.Number{}, false, fmt.Sprintf("a transaction is open at offset %d, and retention has deleted some of it here, "+
-			"so the old side moves its records from offset %d or earlier on to the folder mirror.truncated", s.common, s.lostFrom))
+	if s.cutFrom < s.common {
+		e := s.entry("transaction", s.cutFrom, s.common, fmt.Sprintf("a transaction is open at offset %d, and retention has deleted some of it here, "+
+			"so the truncation also takes records that both sides had", s.common))
+		e.Expected, e.Offsets = false, nil // the partition's entry counts them
+		findings = append(findings, e)
 	}
 	end, _ := s.promoted.Partitions[s.Partition].End.Value()
 	if s.oldLimit("retention.bytes") >= 0 && end > s.common {

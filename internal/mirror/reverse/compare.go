@@ -18,7 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 )
 
-// Truncation is a range [From, To) of offsets whose records only the old side has. The reversal saves and deletes them.
+// Truncation is a range [From, To) of offsets that the reversal saves, and removes from the old side's log.
 type Truncation struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
@@ -113,9 +113,6 @@ func (r *Reversal) compare(ctx context.Context, held bool) (*comparison, error) 
 // add adds the result of a partition's search. Partitions are added in order.
 func (c *comparison) add(s *commonPointSearch) {
 	point := s.common
-	if from := s.tailStart(); from < s.oldEnd {
-		c.truncations = append(c.truncations, Truncation{Topic: s.Topic, Partition: int32(s.Partition), From: from, To: s.oldEnd})
-	}
 	// A log start cannot go back, so a log that begins above both offsets is refused as trimmed.
 	if (s.anew || s.nextStart > s.common) && s.oldStart <= max(s.common, s.promotedStart) {
 		c.restarts = append(c.restarts, mirrorjob.Restart{Topic: s.Topic, Partition: s.Partition, Start: model.Offset(s.nextStart), Compacted: s.anew})

@@ -23,9 +23,9 @@ import (
 // taken is what a reversal takes from one of the old side's logs.
 type taken struct {
 	// lostFrom is where the batches begin that leave the log, and may not come back. stable is the last stable offset at the common
-	// point, or lostFrom if that is lower.
-	lostFrom, stable int64
-	// tailRecords counts the committed records beyond the common point. tailHasData is false if there are only markers.
+	// point, or lostFrom if that is lower. cutFrom is lostFrom, but leaves out what a new copy replaces.
+	lostFrom, stable, cutFrom int64
+	// tailRecords counts the committed records from cutFrom on that do not come back. tailHasData is false if there are only markers.
 	tailRecords int64
 	tailHasData bool
 	// open has the transactions that are open at the common point. The maps say whether each side's next marker commits them.
@@ -35,10 +35,13 @@ type taken struct {
 
 // readTaken sets the partitions' taken.
 func (r *Reversal) readTaken(ctx context.Context, c *comparison, unsettled map[string]model.Offset) error {
+	if err := r.settle(ctx, c, unsettled); err != nil {
+		return err
+	}
 	tails := map[*commonPointSearch]record.OpenTransactions{}
 	err := readEach(ctx, r.old.reader, c.logs, func(s *commonPointSearch) (from, to int64) {
 		from = s.tailStart()
-		s.taken = taken{from, from, 0, false, record.OpenTransactions{}, map[model.ProducerID]bool{}, map[model.ProducerID]bool{}}
+		s.taken = taken{from, from, from, 0, false, record.OpenTransactions{}, map[model.ProducerID]bool{}, map[model.ProducerID]bool{}}
 		tails[s] = record.OpenTransactions{}
 		_, recopied := c.recopied[s.String()]
 		switch stable, open := unsettled[s.String()]; {
@@ -46,19 +49,22 @@ func (r *Reversal) readTaken(ctx context.Context, c *comparison, unsettled map[s
 		case s.anew:
 			s.lostFrom, s.stable = s.nextStart, s.nextStart
 		case open:
-			s.stable = int64(stable)
+			s.stable = max(int64(stable), s.oldStart)
 			if s.promotedStart > s.common || recopied && s.promotedStart > max(s.stable, s.nextStart) {
-				s.lostFrom = s.stable
+				s.lostFrom, s.cutFrom = s.stable, s.stable
 			}
 		}
 		return s.stable, s.oldEnd
 	}, func(s *commonPointSearch, b record.Batch) {
-		if int64(b.NextOffset()) <= s.common {
+		a, next := b.Attributes(), int64(b.NextOffset())
+		if next > s.common {
+			s.noteOutcome(s.oldCommits, b)
+		} else if gone := s.cutFrom < next && next <= s.promotedStart; a.Control() || !gone {
 			s.open.Add(b)
-			return
+			if !a.Control() {
+				return
+			}
 		}
-		s.noteOutcome(s.oldCommits, b)
-		a := b.Attributes()
 		s.tailHasData = s.tailHasData || !a.Control()
 		if ended := tails[s].Add(b); !a.Transactional() {
 			s.tailRecords += int64(b.Count())
@@ -78,6 +84,36 @@ func (r *Reversal) readTaken(ctx context.Context, c *comparison, unsettled map[s
 		end, _ := s.promoted.Partitions[s.Partition].End.Value()
 		return s.common, min(end, int64(s.atPromotion.End)+int64(len(s.open))+spareMarkers)
 	}, func(s *commonPointSearch, b record.Batch) { s.noteOutcome(s.promotedCommits, b) })
+}
+
+// settle lowers the unsettled offsets of the logs that go on after a gap, until no transaction is open there. Their fetchers
+// truncate that far, since the gap has the markers.
+func (r *Reversal) settle(ctx context.Context, c *comparison, unsettled map[string]model.Offset) (err error) {
+	checked, points := mirrorjob.ReverseResult{Unsettled: unsettled, Recopied: c.recopied}, map[string][]model.Offset{}
+	for err == nil {
+		for _, u := range checked.Uncuttable { // the leader cannot tell, so all records count
+			unsettled[model.TopicPartition{Topic: u.Topic, Partition: u.Partition}.String()] = 0
+		}
+		lowered := false
+		for _, s := range c.logs {
+			stable, open := checked.Unsettled[s.String()]
+			if !open || s.promotedStart <= s.common {
+				continue
+			}
+			unsettled[s.String()] = stable
+			if _, recopied := checked.Recopied[s.String()]; !recopied {
+				if points[s.Topic] == nil {
+					points[s.Topic] = slices.Clone(c.points[s.Topic])
+				}
+				points[s.Topic][s.Partition], lowered = stable, true
+			}
+		}
+		if !lowered {
+			break
+		}
+		checked, err = r.old.ask(ctx, mirrorjob.Reverse{Step: mirrorjob.StepCheck, Points: points, Restarts: c.restarts})
+	}
+	return err
 }
 
 // noteOutcome records the batch in commits if it is the first marker of an open transaction's producer.
@@ -112,7 +148,7 @@ func (r *Reversal) save(ctx context.Context, c *comparison) (saves []mirrorjob.S
 		if failed == nil {
 			save.Copy, failed = r.saveCopy(ctx, s)
 		}
-		if s.tailStart() < s.oldEnd {
+		if s.cutFrom < s.oldEnd {
 			truncations[0].File, truncations = save.Copy, truncations[1:]
 		}
 		if s.tailHasData || len(s.open) > 0 || s.lostFrom < s.common {

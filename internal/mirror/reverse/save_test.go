@@ -232,3 +232,30 @@ func TestARepeatedReversalNamesWhatTheFirstRunHasCut(t *testing.T) {
 	f("a record", "stray")
 	f("nothing")
 }
+
+func TestACutBeforeAGapIsCountedAndSavedFromWhereNoTransactionIsOpen(t *testing.T) {
+	s := unequal(t, nil)
+	earlier := s.begin("earlier", "e")
+	split := s.begin("split", "p")
+	s.end(earlier, kgo.TryCommit, 6)
+	s.write(s.east.Client(), "orders", "d")
+	s.failOverAt(7)
+	s.end(split, kgo.TryCommit, 8)
+	s.write(s.east.Client(), "orders", "tail")
+	s.alter(s.west, "retention.ms", "1")
+	s.awaitStart(s.west, 8)
+	s.alter(s.west, "retention.ms", "604800000")
+	s.write(s.west.Client(), "orders", "w")
+
+	plan, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir(), Accept: loss.Consent{"transaction"}})
+	require.NoError(t, err)
+	s.expectLoss(plan.Account, result, "partition 7-8, partition 3-9 4, transaction 3-7", "[3 4 5 6 7 8]")
+	if cut := plan.Follow.Truncations[0]; cut.From != 3 || result.Truncations[0].File == "" {
+		t.Errorf("planned %+v, and done %+v", cut, result.Truncations)
+	}
+	require.Until(t, "east has passed the gap", func() bool {
+		return strings.Contains(s.east.Image().Topics.ByName("orders").MirroredOf(0).Notice, "before a gap")
+	})
+	s.promote(s.east, false)
+	s.expect(s.east, "orders", "0a 1b 2c 8w")
+}
