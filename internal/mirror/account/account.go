@@ -183,13 +183,18 @@ func effectiveSettings(m *site.Mirror, t *meta.Topic) map[string]string {
 	return values
 }
 
-// boundAges returns a time before the oldest record, for the logs whose records are all younger than their retention.ms.
+// boundAges returns a time before the oldest record, for the logs in which retention.ms deletes nothing yet.
 func boundAges(ctx context.Context, m *site.Mirror, logs []Log, after loss.State, now time.Time) map[fetch.ID]time.Time {
 	since, bounds := map[fetch.ID]model.Timestamp{}, map[fetch.ID]time.Time{}
 	for _, l := range logs {
 		if ms, _ := strconv.ParseInt(after.Topics[l.Topic.Name].Settings["retention.ms"], 10, 64); ms > 0 {
-			since[l.ID] = max(model.TimestampOf(now)-model.Timestamp(ms)+1, 0)
-			bounds[l.ID] = since[l.ID].Time()
+			limit := max(model.TimestampOf(now)-model.Timestamp(ms)+1, 0)
+			bounds[l.ID] = limit.Time()
+			if !l.Topic.HasRemoteOnly(l.Partition) {
+				since[l.ID] = limit
+			} else if l.Topic.RemoteOf(l.Partition).Oldest.MaxTimestamp < limit { // retention deletes whole objects, from the first on
+				delete(bounds, l.ID)
+			}
 		}
 	}
 	for id := range m.Leaders.CheckNewer(ctx, since) {

@@ -7,8 +7,10 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/client/admin/trim"
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -299,4 +301,26 @@ func TestATopicThatWasRecreatedThereHoldsBackNoOther(t *testing.T) {
 	if got := fmt.Sprint(plan.Follow.Kept, plan.Follow.Last, len(plan.Account)); got != "[orders] false 1" {
 		t.Errorf("plan: %s", got)
 	}
+}
+
+func TestAFailoverKnowsTheAgeOfRecordsThatHaveLeftTheDisk(t *testing.T) {
+	f := func(name string, age time.Duration, want bool) {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			s := &sites{T: t, ctx: brokertest.Context(t), east: brokertest.Start(t, t.TempDir(), "offsets.topic.num.partitions=1"), west: brokertest.Start(t, t.TempDir(),
+				"offsets.topic.num.partitions=1", "log.retention.check.interval.ms=20", "remote.storage.url=file://"+t.TempDir(), "remote.log.copy.interval.ms=1000")}
+			s.east.CreateTopic(s, "orders", 1)
+			require.NoError(t, s.east.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-age)}).FirstErr())
+			s.west.Mirror("m", s.east, model.MirrorSpec{IntervalMs: 100, Settings: map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1"}})
+			require.Until(t, "the record has left the disk", func() bool { return s.west.Image().Topics.ByName("orders").HasRemoteOnly(0) })
+			done, err := mirrors.Result[mirrorjob.FailoverResult](s.ctx, brokertest.Mirrors(t, s.west.Addr),
+				mirrorjob.Request{Mirror: "m", Failover: &mirrorjob.Failover{DryRun: true}})
+			require.NoError(t, err)
+			if strings.Contains(fmt.Sprint(done.Account), "retention.ms") != want {
+				t.Errorf("account: %+v", done.Account)
+			}
+		})
+	}
+	f("young", 0, false)
+	f("expired", 8*24*time.Hour, true)
 }
