@@ -21,7 +21,9 @@ func Stronger(name, a, b string) bool {
 	switch name {
 	case "unclean.leader.election.enable":
 		return a == "false" && b == "true"
-	case "flush.messages", "flush.ms": // the highest value stands for an fsync of every batch
+	case "flush.messages": // 1 and the highest value both stand for an fsync of every batch
+		return max(LimitOf(a)%math.MaxInt64, 1) < max(LimitOf(b)%math.MaxInt64, 1)
+	case "flush.ms": // so do 0 and the highest value
 		return LimitOf(a)%math.MaxInt64 < LimitOf(b)%math.MaxInt64
 	}
 	return (name == "max.message.bytes" || slices.Contains(SideSettings(), name)) && KeepsLess(name, b, a)

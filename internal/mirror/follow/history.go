@@ -68,41 +68,53 @@ func (s side) settings(atSource site.Settings, local settings.Layers) (wanted, s
 			delete(wanted, name)
 		}
 	}
-	either := maps.Clone(offered)
+	either, inForce := maps.Clone(offered), atSource.Values()
 	maps.Copy(either, local.Topic)
 	for _, name := range slices.Sorted(maps.Keys(either)) {
 		if _, known := settings.LookupTopic(name); !known || slices.Contains(s.released, name) {
 			continue
 		}
-		if s.keeps(name, local, wanted) {
+		if s.keeps(name, inForce[name], local, wanted) {
 			keepCurrent(wanted, local, name)
 		}
-		if ours, theirs := valueWith(local, wanted, name), valueWith(local, offered, name); ours != theirs {
-			kept = append(kept, name)
-			skipped[name] = fmt.Sprintf("since the reversal this cluster keeps its own %s in force, and not %s; "+
-				"chronik mirror update with --set or --unset ends that, and may delete records", ours, theirs)
+		ours, theirs := valueWith(local, wanted, name), valueWith(local, offered, name)
+		if ours == theirs || equallyDurable(name, ours, theirs) {
+			continue
+		}
+		kept = append(kept, name)
+		skipped[name] = fmt.Sprintf("since the reversal this cluster keeps its own %s in force, and not %s; "+
+			"chronik mirror update with --set or --unset ends that", ours, theirs)
+		if slices.Contains(retentionSettings, name) && loss.Stronger(name, ours, theirs) {
+			skipped[name] += ", and may delete records"
 		}
 	}
 	return wanted, skipped, kept
 }
 
-// keeps reports whether a topic's setting stays as it is, instead of becoming what is wanted.
-func (s side) keeps(name string, local settings.Layers, wanted map[string]string) bool {
+// equallyDurable reports whether two values of a setting for durability have the same effect.
+func equallyDurable(name, a, b string) bool {
+	return slices.Contains(loss.DurabilitySettings(), name) && !loss.Stronger(name, a, b) && !loss.Stronger(name, b, a)
+}
+
+// keeps reports whether a topic's setting stays as it is, instead of becoming what is wanted. inForce is the source's value.
+func (s side) keeps(name, inForce string, local settings.Layers, wanted map[string]string) bool {
 	ours, theirs := valueWith(local, local.Topic, name), valueWith(local, wanted, name)
 	_, isSet := wanted[name]
 	_, overridden := s.overrides[name]
 	_, foreign := s.foreign[name]
+	durability := slices.Contains(loss.DurabilitySettings(), name)
+	raised := isSet || durability && loss.Stronger(name, inForce, ours) // users may also unset a weak value
 	switch {
 	case !overridden && foreign && theirs == valueWith(local, s.foreign, name):
 		return s.had || !slices.Contains(retentionSettings, name) || !loss.Stronger(name, theirs, ours) // a new copy keeps what the source does
 	case isSet && ours == theirs:
 		return s.primary && s.had // the source's topic was a copy, so it has this cluster's defaults as its own
-	case isSet && loss.Stronger(name, theirs, ours) && !loss.Stronger(name, ours, theirs):
+	case raised && loss.Stronger(name, theirs, ours) && !loss.Stronger(name, ours, theirs), isSet && equallyDurable(name, ours, theirs):
 		return false
 	case !isTiering(name) && !slices.Contains(loss.SideSettings(), name):
 		return false
 	}
-	return slices.Contains(s.guarded, name) || s.primary && (s.had || !overridden && slices.Contains(loss.DurabilitySettings(), name))
+	return slices.Contains(s.guarded, name) || s.primary && (s.had || !overridden && durability)
 }
 
 // KeepHistory decides which of the topics that a reversal holds keep their own history, and records that. What the source does

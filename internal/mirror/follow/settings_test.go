@@ -76,6 +76,11 @@ func TestEachSideKeepsItsOwnSettings(t *testing.T) {
 		if !maps.Equal(wanted, values(want)) || strings.Join(kept, " ") != wantKept || len(skipped) != len(kept) {
 			t.Errorf("got %v, kept %v, and named %v", wanted, kept, skipped)
 		}
+		for name, reason := range skipped {
+			if strings.HasSuffix(reason, "may delete records") && !strings.HasPrefix(name, "retention.") && name != "cleanup.policy" {
+				t.Errorf("%s: %s", name, reason)
+			}
+		}
 	}
 	old, created, standby := side{primary: true, had: true}, side{primary: true}, side{had: true, guarded: []string{"retention.ms"}}
 
@@ -103,6 +108,13 @@ func TestEachSideKeepsItsOwnSettings(t *testing.T) {
 	f(old, "retention.ms=5", "retention.bytes=9", "retention.ms=5 retention.bytes=-1", "retention.bytes=9", "retention.bytes retention.ms")
 	f(standby, "", "retention.ms=500", "retention.ms=900", "retention.ms=900", "")
 	f(standby, "", "min.insync.replicas=3", "min.insync.replicas=1 ~retention.ms=100", "min.insync.replicas=1 retention.ms=100", "")
+
+	f(old, "", "flush.ms=1000", "~flush.ms=0", "", "")
+	f(old, "", "flush.ms=1000", "~flush.ms=5000", "flush.ms=1000", "flush.ms")
+
+	// An fsync of every batch has two spellings.
+	f(side{had: true, guarded: []string{"flush.messages"}}, "", "", "flush.messages=1", "flush.messages=1", "")
+	f(old, "", "flush.messages=1", "", "flush.messages=1", "")
 
 	// Defaults stay inherited.
 	f(old, "", "", "retention.ms=100 cleanup.policy=delete compression.type=producer", "", "")

@@ -77,11 +77,20 @@ func (r *Reversal) planSettings(ctx context.Context, logs []*commonPointSearch) 
 	}
 	here, there := r.promoted.status.Spec, r.Plan.Follow.spec
 	described, _ := r.promoted.DescribeTopicConfigs(ctx, r.Plan.Follow.adoptions...) // the old side's status names them too
+	ownAtOld := map[[2]string]bool{}
+	atOld, _ := r.old.DescribeTopicConfigs(ctx, r.Plan.Follow.adoptions...)
+	for _, t := range atOld {
+		for _, s := range t.Configs {
+			ownAtOld[[2]string{t.Name, s.Key}] = s.Source == kmsg.ConfigSourceDynamicTopicConfig
+		}
+	}
 	for _, t := range described {
 		for _, s := range t.Configs {
 			value, kept := s.MaybeValue(), old[t.Name][s.Key]
 			override := here.Settings[s.Key] == value || there.Settings[s.Key] != "" || there.OwnRetention() && strings.HasPrefix(s.Key, "retention.")
-			chosen := s.Source == kmsg.ConfigSourceDynamicTopicConfig && !override
+			neverCopied := s.Key == "min.insync.replicas" && loss.LimitOf(kept) > int64(r.promoted.metadata.Topics[t.Name].Partitions.NumReplicas())
+			unset := ownAtOld[[2]string{t.Name, s.Key}] && slices.Contains(loss.DurabilitySettings(), s.Key) && !neverCopied
+			chosen := (s.Source == kmsg.ConfigSourceDynamicTopicConfig || unset) && !override
 			if chosen && kept != "" && slices.Contains(loss.SideSettings(), s.Key) && loss.Stronger(s.Key, kept, value) {
 				r.Plan.Account.Expect(loss.KindSetting, t.Name+": "+s.Key, "the old side keeps its own %s, and does not take %s; "+
 					"chronik mirror update with --unset there ends that", kept, value)

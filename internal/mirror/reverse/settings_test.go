@@ -170,3 +170,19 @@ func TestSettingsThatKafkaDoesNotGetAreNamed(t *testing.T) {
 		t.Errorf("the account is %v", plan.Account)
 	}
 }
+
+func TestASettingThatUsersHaveUnsetIsNamedIfThatWeakensIt(t *testing.T) {
+	s := mirroredWith(t, []string{"unclean.leader.election.enable=true"}, nil)
+	s.alter(s.east, "unclean.leader.election.enable", "false")
+	s.alter(s.east, "flush.messages", "1")
+	s.promote(s.west, false)
+	_, err := kadm.NewClient(s.west.Client()).AlterTopicConfigs(s.ctx, []kadm.AlterConfig{
+		{Op: kadm.DeleteConfig, Name: "unclean.leader.election.enable"}, {Op: kadm.DeleteConfig, Name: "flush.messages"},
+	}, "orders")
+	require.NoError(t, err)
+	plan, _, err := s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	if len(plan.Account) != 1 || plan.Account[0].Name != "orders: unclean.leader.election.enable" {
+		t.Errorf("account: %+v", plan.Account)
+	}
+}
