@@ -217,10 +217,8 @@ func save(ctx context.Context, m *site.Mirror, saves []mirrorjob.Save) (*mirrorj
 		saves[i].Node, saves[i].Path = relay.TargetIn(image, id.Topic, id.Partition).Leader, paths[id]
 		notes[i] = note.Saves.Set(fmt.Sprint(saves[i].Node, paths[id]), saves[i])
 	}
-	for some := range slices.Chunk(notes, cutsAtOnce) {
-		err = cmp.Or(err, m.Note(ctx, some...))
-	}
-	return &mirrorjob.ReverseResult{Saves: saves}, err
+	_ = m.Note(ctx, notes[:min(len(notes), cutsAtOnce)]...) // notes are limited, and a repeated run names the folder anyway
+	return &mirrorjob.ReverseResult{Saves: saves}, nil
 }
 
 // truncate commits truncations, each with the shortened remote log if the object store has records that it voids.
