@@ -203,7 +203,7 @@ func followPlanPage(p *cli.Page, f *reverse.FollowPlan) {
 		for _, c := range f.Truncations {
 			rows.Row(c.Topic, c.Partition, c.From, c.To-c.From)
 		}
-		p.Line("Only the old side has these offsets. It saves their records, and truncates them.")
+		p.Line("The old side saves the records at these offsets, and truncates them.")
 	}
 	for _, r := range f.Restarts {
 		cause := fmt.Sprint("begins at offset ", r.Start, " or later here")
