@@ -283,7 +283,7 @@ func (w *world) goBack(to *point.Point, calm bool) {
 		}
 		for _, p := range t.partitions {
 			n := model.Partition(p.number)
-			w.cutOff(p, int64(restored.StartOf(n)), &to.Partitions[t.id][n], restored.RemoteOf(n).Exists(), heldBackIn(to, p) >= 0)
+			w.cutOff(p, int64(restored.StartOf(n)), &to.Partitions[t.id][n], restored.RemoteOf(n).Exists())
 		}
 		w.share.topicDeleted(t)
 	}
@@ -318,7 +318,7 @@ func (w *world) doubtCommits() {
 
 // cutOff takes a partition back to what a point has of it. A transaction that has lost a record must not commit, and no
 // offset may be restored that was committed after a lost record.
-func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemoteLog, held bool) {
+func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemoteLog bool) {
 	start, end := restoredRange(start, has, hasRemoteLog)
 	covered := has.Coverage == point.Covered
 	switch {
@@ -350,7 +350,7 @@ func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemot
 			if covered && c.after > end {
 				c.txn = &transaction{outcome: aborted}
 			}
-			if held && c.offset > int64(has.Cut) {
+			if !covered && c.offset > int64(has.Cut) {
 				c.restoredAs = new(int64(has.Cut))
 			}
 			c.after = min(c.after, end)
