@@ -218,6 +218,6 @@ func (w *world) cutCopy(p *partition, end int64) {
 			}
 		}
 	}
-	w.cutOff(p, start, &point.Partition{Coverage: point.Covered, From: model.Offset(end), Cut: model.Offset(end)}, false, false)
+	w.cutOff(p, start, &point.Partition{Coverage: point.Covered, From: model.Offset(end), Cut: model.Offset(end)}, false)
 	p.deleteBelow, p.epoch, p.truncated = min(deleteBelow, end), epoch, true
 }

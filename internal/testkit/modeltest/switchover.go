@@ -244,7 +244,9 @@ func (w *world) allowOlderKeys(p *partition) {
 		return e.Name == p.String() && (strings.Contains(e.Reason, "may have missed the deletion of keys") || // a promotion's words
 			strings.Contains(e.Reason, "may have keys that the source has deleted")) // a failover's
 	})
-	for _, e := range p.entries() {
-		e.missed = e.missed || told && e.tombstone && e.offset >= p.start
+	deleted := map[string]bool{}
+	for _, e := range slices.Backward(p.entries()) { // a tombstone takes its key's earlier values along
+		deleted[e.key] = deleted[e.key] || e.tombstone
+		e.missed = e.missed || told && deleted[e.key] && e.offset >= p.start
 	}
 }
