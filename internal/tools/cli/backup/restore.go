@@ -97,6 +97,9 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 		for i, e := range result.Account {
 			if why := refusals[e.Name]; why != nil && e.Kind == loss.KindGroupSetting {
 				result.Account[i].Reason = fmt.Sprintf("the cluster does not take %.100q: %v", r.from.Items[e.Kind][e.Name], why)
+				if !checkOnly { // the command succeeds, so a script's log should have this
+					r.env.Notef("Not all settings of groups are restored: %s: %v", e.Name, why)
+				}
 			}
 		}
 		return err
