@@ -167,7 +167,8 @@ func (c *Copier) noteFailure(l *leadership, err error) int64 {
 		c.mu.Unlock()
 		return failuresBeforeWarning
 	}
-	if stats.Failing == 0 && !c.mu.reported {
+	first := stats.Failing == 0 && !c.mu.reported
+	if first {
 		stats.FailingSince = time.Now()
 	}
 	l.failures++
@@ -185,6 +186,8 @@ func (c *Copier) noteFailure(l *leadership, err error) int64 {
 	c.mu.Unlock()
 	if report {
 		c.logFailure(l.partition, since, err)
+	} else if first { // health reports it at once, and refers to the log
+		c.options.Logger.Info("A copy to the object store has failed, and is retried", "partition", l.partition.Name(), "error", err)
 	}
 	return failures
 }
