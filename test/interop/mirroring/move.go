@@ -7,6 +7,7 @@ import (
 	"maps"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -141,7 +142,11 @@ func (m *wholeMove) drains(c *harness.Check, s *sites.Site) {
 }
 
 func (m *wholeMove) reverses(c *harness.Check) {
-	c.Matches(m.mirror(c, "reverse "+mirrorName+" --dry-run"), ordersTopic, countsTopic)
+	c.Within(time.Minute, time.Second, func() error { // Kafka Streams does not leave its group, and its session lasts 45 s
+		plan := m.mirror(c, "reverse "+mirrorName+" --dry-run")
+		c.Matches(plan, ordersTopic, countsTopic)
+		return harness.ErrorUnless(!strings.Contains(plan, "has members at Kafka"), "%s", plan)
+	})
 	m.mirror(c, "reverse "+mirrorName+" --yes")
 	m.awaitCopiedBack(c, ordersTopic, countsTopic)
 }
