@@ -51,13 +51,13 @@ func (g *guide) run(heading string) string {
 }
 
 func TestTheGuide(t *testing.T) {
-	t.Parallel()
 	text, err := os.ReadFile("../../../docs/operate/disaster-recovery.md")
 	require.NoError(t, err)
+	t.Chdir(t.TempDir()) // reverse leaves a copy of the saved records there
 	eastDir, eastSettings := t.TempDir(), small("listeners=PLAINTEXT://127.0.0.1:"+brokertest.FreePort(t))
 	eastNode, westNode := brokertest.Start(t, eastDir, eastSettings...), brokertest.Start(t, t.TempDir(), small()...)
 	east, west := sideOf(t, at(eastNode.Addr)), sideOf(t, at(westNode.Addr))
-	g := guide{t: t, text: string(text), variables: map[string]string{"EAST": eastNode.Addr, "WEST": westNode.Addr, "HOME": t.TempDir()}}
+	g := guide{t: t, text: string(text), variables: map[string]string{"EAST": eastNode.Addr, "WEST": westNode.Addr}}
 	has := func(s *side, offset int64, want ...string) {
 		t.Helper()
 		s.awaitEnd("t", 0, int64(len(want)))
