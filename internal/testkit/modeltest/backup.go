@@ -161,7 +161,8 @@ func (w *world) readSaved(s *backupRun, topic int, p *partition, transactions ma
 	}
 	for _, start := range got.Queues {
 		for _, e := range p.entries() { // a fetch without an answer may have used up a record's deliveries
-			if q := w.share.partitions[p]; got.entries[e] && e.offset < start.Offset && (q == nil || !q.delivered[e] && q.unanswered == 0) {
+			skippable := !got.entries[e] || p.cleanable(e) // the queue's leader may have compacted earlier than the backup's
+			if q := w.share.partitions[p]; !skippable && e.offset < start.Offset && (q == nil || !q.delivered[e] && q.unanswered == 0) {
 				w.report(kindBackup, "%s lets the share group start at %d, which skips %s", source, start.Offset, e)
 			}
 		}
@@ -173,6 +174,7 @@ func (w *world) readSaved(s *backupRun, topic int, p *partition, transactions ma
 	for _, commit := range got.Commits {
 		c := w.commits[commit.Offset]
 		switch {
+		case w.wasLoweredTo(p, commit):
 		case c == nil || c.group.name != commit.Group || c.txn != nil && (c.txn.outcome == open || c.txn.outcome == aborted):
 			w.report(kindBackup, "%s has offset %d of %s, which was not committed: %v", source, commit.Offset, commit.Group, c)
 		case c.txn != nil:
@@ -180,4 +182,14 @@ func (w *world) readSaved(s *backupRun, topic int, p *partition, transactions ma
 		}
 	}
 	return got
+}
+
+// wasLoweredTo reports whether a restore may have lowered a group's offset to the saved one.
+func (w *world) wasLoweredTo(p *partition, saved archive.Commit) bool {
+	for _, c := range w.commits {
+		if c.partition == p && c.group.name == saved.Group && c.restoredAs != nil && *c.restoredAs == saved.Offset {
+			return true
+		}
+	}
+	return false
 }

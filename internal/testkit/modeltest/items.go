@@ -231,7 +231,7 @@ func (w *world) putMirror(ctx context.Context, c *client.Cluster, a arguments) e
 	if a["value"] > 0 {
 		q.Delete, q.Create = nil, &mirrorjob.Create{Spec: model.MirrorSpec{
 			Source: []string{inprocess.ClientAddress((w.nodes[0].id + secondSite) % (2 * secondSite))},
-			Topics: []string{"none"}, Groups: []string{"none"}, NoACLs: true, NoQuotas: true, NoSchemas: true, IntervalMs: 60_000,
+			Topics: []string{"none"}, Groups: []string{"none"}, NoACLs: true, NoQuotas: true, NoSchemas: true, IntervalMs: 10_000,
 		}}
 	}
 	_, err := mirrors.Client{Cluster: c}.Run(ctx, q)

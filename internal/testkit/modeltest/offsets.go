@@ -27,7 +27,7 @@ type offsetCommit struct {
 	after        int64 // the partition's committed end when it was sent
 	acknowledged bool
 	lowered      bool         // a mirror may have lowered it to the end of a log that has lost records
-	restoredAs   *int64       // the end of a partition that a point held back, to which its restore may have lowered the offset
+	restoredAs   *int64       // the end of a partition that a point did not cover, to which its restore may have lowered the offset
 	txn          *transaction // nil: none
 }
 
