@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -169,4 +170,12 @@ func LacksAPI(ctx context.Context, broker kmsg.Requestor, key int16) bool {
 	resp, err := APIVersions(ctx, broker)
 	return err == nil && resp.ErrorCode == 0 &&
 		!slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool { return k.ApiKey == key })
+}
+
+// OrUnsupported returns kerr.UnsupportedVersion if a broker lacks the API with the given key, and otherwise err.
+func OrUnsupported(ctx context.Context, broker kmsg.Requestor, key int16, err error) error {
+	if LacksAPI(ctx, broker, key) {
+		return kerr.UnsupportedVersion
+	}
+	return err
 }

@@ -15,7 +15,7 @@ func ShareStarts(ctx context.Context, c kmsg.Requestor, group string) (starts ka
 	r := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: group}}}
 	resp, err := r.RequestWith(ctx, c)
 	if err != nil {
-		return nil, orUnsupported(ctx, c, &r, err)
+		return nil, OrUnsupported(ctx, c, r.Key(), err)
 	}
 	var code int16
 	for _, g := range resp.Groups {
@@ -47,20 +47,13 @@ func SetShareStarts(ctx context.Context, c kmsg.Requestor, group string, starts 
 	}
 	resp, err := r.RequestWith(ctx, c)
 	if err != nil {
-		return orUnsupported(ctx, c, &r, err)
+		return OrUnsupported(ctx, c, r.Key(), err)
 	}
 	err = ResponseError(resp.ErrorCode, resp.ErrorMessage)
 	for _, t := range resp.Topics {
 		for _, p := range t.Partitions {
 			err = cmp.Or(err, ResponseError(p.ErrorCode, p.ErrorMessage))
 		}
-	}
-	return err
-}
-
-func orUnsupported(ctx context.Context, c kmsg.Requestor, r kmsg.Request, err error) error {
-	if LacksAPI(ctx, c, r.Key()) {
-		return kerr.UnsupportedVersion
 	}
 	return err
 }

@@ -24,8 +24,6 @@ const (
 	kindTail   = "tail"   // all that happened after the restore point
 	kindPoint  = "point"  // a restore point, by its time
 	kindFolder = "folder" // a cluster's folder
-	// kindTransaction is for the transactions that touch a partition.
-	kindTransaction = "transaction"
 )
 
 // ordinaryLagMin is the least time by which records may follow the newest point without that point counting as stale.

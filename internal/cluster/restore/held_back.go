@@ -147,7 +147,7 @@ func (p *plan) amend(ctx context.Context) error {
 		}
 	}
 	if len(split) > 0 {
-		p.ofAmendments.Add(kindTransaction, "*", "one that involves %s may be restored in part: %s", abbreviate(split), doubt).Uncounted()
+		p.ofAmendments.Add(loss.KindTransaction, "*", "one that involves %s may be restored in part: %s", abbreviate(split), doubt).Uncounted()
 	}
 	return nil
 }
@@ -260,7 +260,7 @@ func (p *plan) amendLogs(ctx context.Context, h *history) error {
 			continue
 		}
 		e := loss.Entry{
-			Kind: kindTransaction, Name: s.name.String(), Offsets: new(loss.Exactly(s.aborted)),
+			Kind: loss.KindTransaction, Name: s.name.String(), Offsets: new(loss.Exactly(s.aborted)),
 			Reason: fmt.Sprintf("committed records from offset %d on are aborted, since their producers' transactions after %s may touch "+
 				"a partition that is held back", s.first, formatTime(h.base.Time)),
 		}

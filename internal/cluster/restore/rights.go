@@ -78,7 +78,7 @@ func (p *plan) leftBehind(cluster *meta.Image) loss.Account {
 	}
 	account := loss.LeftBehind("", p.image.Holdings(), after.Holdings())
 	for i, e := range account {
-		if e.Kind == loss.KindDeletedTopic { // as since release 0.6
+		if e.Kind == loss.KindDeletedTopic { // scripts know a restore's deleted topics by that kind
 			account[i].Kind, account[i].Reason = loss.KindTopic, "it had been deleted, and is restored only if --at is before its deletion"
 		}
 	}

@@ -160,7 +160,7 @@ func (j *job) transactionExceptions(ctx context.Context, p *plan) (all loss.Acco
 		}
 	}
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(unseen))) {
-		all.Add("transaction", name, "it was offline or behind while transactions went on, and the source did not tell whether they touch it")
+		all.Add(loss.KindTransaction, name, "it was offline or behind while transactions went on, and the source did not tell whether they touch it")
 	}
 	if len(j.Topics(model.MirrorFollowing, model.MirrorHeld)) == len(p.topics) {
 		return all
@@ -168,7 +168,7 @@ func (j *job) transactionExceptions(ctx context.Context, p *plan) (all loss.Acco
 	producers := j.Leaders.TransactionalProducers(ctx, ids)
 	for _, l := range logs {
 		if len(producers[l.log.ID]) > 0 {
-			all.Add("transaction", l.Topic, "the topic's transactions may also write to topics that go on following, or commit offsets there, "+
+			all.Add(loss.KindTransaction, l.Topic, "the topic's transactions may also write to topics that go on following, or commit offsets there, "+
 				"and would then be split")
 		}
 	}
@@ -224,8 +224,7 @@ func (j *job) askSource(ctx context.Context) {
 	if j.source != nil {
 		j.unfollowed = append(j.unfollowed, follow.Inventory(ctx, j.Mirror).Without(j.unfollowed)...)
 	} else {
-		j.unfollowed = slices.Concat(j.unfollowed, follow.RegainedGrants(j.Image(), j.Meta()),
-			loss.LeftBehind(loss.Source, loss.Mirror.Unknown("it does not answer"), loss.Holdings{}))
+		j.unfollowed = slices.Concat(j.unfollowed, follow.RegainedGrants(j.Image(), j.Meta()), follow.UnknownInventory())
 	}
 }
 

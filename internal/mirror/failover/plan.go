@@ -136,10 +136,10 @@ func (j *job) abortedTransactions(ctx context.Context, p *plan) (all loss.Accoun
 	aborts := j.Leaders.Aborts(ctx, ends, p.commits())
 	for _, l := range logs {
 		if _, told := aborts[l.log.ID]; !told {
-			all.Expect("transaction", l.log.Name.String(), "its leader does not tell whether committed ones are aborted").Uncounted().Side = loss.Here
+			all.Expect(loss.KindTransaction, l.log.Name.String(), "its leader does not tell whether committed ones are aborted").Uncounted().Side = loss.Here
 		}
 		for _, t := range aborts[l.log.ID] {
-			e := all.Expect("transaction", l.log.Name.String(), "it was committed after the checkpoint, and is aborted")
+			e := all.Expect(loss.KindTransaction, l.log.Name.String(), "it was committed after the checkpoint, and is aborted")
 			e.Side, e.Committed = loss.Here, &t.Records
 			e.Records = &loss.Records{Topic: l.Topic, Partition: l.Partition, From: loss.Exactly(t.First), End: loss.Exactly(t.End)}
 		}

@@ -39,8 +39,8 @@ func noteGrants(ctx context.Context, m *site.Mirror) (leftOut, error) {
 	return nil, storeGrants(ctx, m, noted, next)
 }
 
-// noteOwnGrants notes each user, member and ACL that this cluster gets after a promotion, until ctx ends. The source may be down, and have
-// the same.
+// noteOwnGrants notes each user, member and ACL that this cluster gets after a promotion, until ctx ends. The source may have the same
+// ones, and cannot be asked while it is down. Example: bob is added here after a failover, and removed again; the fail back has to name him.
 func (f *Follower) noteOwnGrants(ctx context.Context, m *site.Mirror) {
 	count := func(image *meta.Image) (counts [3]int) {
 		if mirror := image.Mirrors.ByName(m.Name); mirror != nil && mirror.AnyPromoted() {
@@ -106,16 +106,28 @@ func RegainedGrants(image *meta.Image, mirror *meta.Mirror) (regained loss.Accou
 func Inventory(ctx context.Context, m *site.Mirror) loss.Account {
 	source, atSource := sourceHoldings(ctx, m)
 	scope := ScopeOf(m)
-	source.Items[loss.KindACL] = scope.Lacking(atSource, scope.Here)
+	for name := range scope.Lacking(atSource, scope.Here) {
+		source.Add(loss.KindACL, name, "")
+	}
 	return compare(m, loss.Source, grantsOf(m.Meta()), source, m.Image().Holdings())
+}
+
+// UnknownInventory is Inventory for a source that does not answer.
+func UnknownInventory() loss.Account {
+	return loss.LeftBehind(loss.Source, loss.Mirror.Unknown("it does not answer"), loss.Holdings{})
 }
 
 // sourceHoldings reads the source's holdings. Its ACLs are returned apart, without those of write fences.
 func sourceHoldings(ctx context.Context, m *site.Mirror) (loss.Holdings, acl.Set) {
 	ctx, cancel := context.WithTimeout(ctx, inventoryTimeout)
 	defer cancel()
-	source := holdings.Read(ctx, m.Client)
-	source.Add(loss.KindMirror, m.Name, "") // so that Items exists
+	var kinds []string
+	for _, row := range loss.Inventory() {
+		if row.Kind != loss.KindACL {
+			kinds = append(kinds, row.Kind)
+		}
+	}
+	source := holdings.Read(ctx, m.Client, kinds...)
 	atSource, _, err := m.SourceACLs(ctx)
 	if err != nil && !errors.Is(err, kerr.SecurityDisabled) {
 		source.Doubt(loss.KindACL, err.Error())

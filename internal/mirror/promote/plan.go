@@ -116,7 +116,7 @@ func (p *promotion) planRepetition(ctx context.Context) error {
 	left = append(left, p.reversed...)
 	if err != nil {
 		p.result.Warnings = []mirrorjob.Condition{{Kind: loss.KindTopic, Text: "the source was not checked for new topics: " + err.Error()}}
-		return p.requireConsent(left, loss.LeftBehind(loss.Source, loss.Mirror.Unknown("it does not answer"), loss.Holdings{}))
+		return p.requireConsent(left, follow.UnknownInventory())
 	}
 	for _, name := range slices.Sorted(maps.Keys(source.Topics)) {
 		if p.Filter.Topic(source.Topics[name]) && p.neverCopied(name) {

@@ -130,7 +130,7 @@ func (s *commonPointSearch) findings() (findings loss.Account) {
 	}
 	for _, id := range slices.Sorted(maps.Keys(s.open)) {
 		t := s.open[id]
-		e := s.entry("transaction", int64(t.First), int64(t.End), "it has aborted the transaction, and this cluster has committed it")
+		e := s.entry(loss.KindTransaction, int64(t.First), int64(t.End), "it has aborted the transaction, and this cluster has committed it")
 		was, ended := s.oldCommits[id]
 		e.Offsets = nil // they stay
 		if was {
@@ -148,7 +148,7 @@ func (s *commonPointSearch) findings() (findings loss.Account) {
 			"values there; if the partition halts for that, chronik mirror resume --recopy gives up its older records").Side = loss.OldSide
 	}
 	if s.cutFrom < s.common {
-		e := s.entry("transaction", s.cutFrom, s.common, fmt.Sprintf("a transaction is open at offset %d, and retention has deleted some of it here, "+
+		e := s.entry(loss.KindTransaction, s.cutFrom, s.common, fmt.Sprintf("a transaction is open at offset %d, and retention has deleted some of it here, "+
 			"so the truncation also takes records that both sides had", s.common))
 		e.Expected, e.Offsets = false, nil // the partition's entry counts them
 		findings = append(findings, e)

@@ -207,11 +207,7 @@ func (r *Reversal) handOver(ctx context.Context, result *Result) (err error) {
 	if result.Groups, err = r.copier.CommitGroups(ctx); err != nil {
 		return err
 	}
-	for _, e := range r.copier.CopyGroupSettings(ctx, r.groupSettings, false) {
-		if !slices.ContainsFunc(r.Plan.Account, func(planned loss.Entry) bool { return planned.Kind == e.Kind && planned.Name == e.Name }) {
-			r.Plan.Account = append(r.Plan.Account, e)
-		}
-	}
+	r.Plan.Account = append(r.Plan.Account, r.copier.CopyGroupSettings(ctx, r.groupSettings, false).Without(r.Plan.Account)...)
 	if err := r.checkNothingNew(ctx, names); err != nil {
 		return err
 	}

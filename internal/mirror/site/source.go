@@ -341,17 +341,9 @@ func settingsOf(configs []kmsg.DescribeConfigsResponseResourceConfig) (all Setti
 func (m *Mirror) Request(ctx context.Context, r kmsg.Request) (kmsg.Response, error) {
 	resp, err := m.Source.Request(ctx, r)
 	if err != nil {
-		return nil, m.orUnsupported(ctx, r.Key(), err)
+		return nil, client.OrUnsupported(ctx, m.Source, r.Key(), err)
 	}
 	return resp, nil
-}
-
-// orUnsupported returns kerr.UnsupportedVersion if the source lacks the API with the given key, and otherwise err.
-func (m *Mirror) orUnsupported(ctx context.Context, key int16, err error) error {
-	if client.LacksAPI(ctx, m.Source, key) {
-		return kerr.UnsupportedVersion
-	}
-	return err
 }
 
 // Refused reports whether an error from the source is permanent: the source does not support or allow the request, or

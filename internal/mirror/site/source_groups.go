@@ -41,7 +41,7 @@ func (m *Mirror) ListGroups(ctx context.Context) (groups []Group, err error) {
 		}
 	}
 	if err != nil {
-		err = fmt.Errorf("ask the source for its groups: %w", m.orUnsupported(ctx, kmsg.ListGroups.Int16(), err))
+		err = fmt.Errorf("ask the source for its groups: %w", client.OrUnsupported(ctx, m.Source, kmsg.ListGroups.Int16(), err))
 	}
 	slices.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.CompactFunc(groups, func(a, b Group) bool { return a.ID == b.ID }), err

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -36,19 +35,10 @@ func Offsets(ctx context.Context, c *client.Cluster) (all []mirrorjob.GroupOffse
 			consumerGroups = append(consumerGroups, id)
 			continue
 		}
-		q := kmsg.DescribeShareGroupOffsetsRequest{Groups: []kmsg.DescribeShareGroupOffsetsRequestGroup{{GroupID: id}}}
-		described, err := q.RequestWith(ctx, c)
-		if err != nil {
-			failed[id] = err
-			continue
-		}
-		for _, g := range described.Groups {
-			add(id, "", 0, -1, kerr.ErrorForCode(g.ErrorCode))
-			for _, t := range g.Topics {
-				for _, p := range t.Partitions {
-					add(id, t.Topic, p.Partition, p.StartOffset, kerr.ErrorForCode(p.ErrorCode))
-				}
-			}
+		starts, err := client.ShareStarts(ctx, c, id)
+		add(id, "", 0, -1, err)
+		for _, o := range starts.Sorted() {
+			add(id, o.Topic, o.Partition, o.At, nil)
 		}
 	}
 	for id, fetched := range c.FetchManyOffsets(ctx, consumerGroups...) {

@@ -33,7 +33,7 @@ const (
 	noDryRun = "this step of a reversal has no dry run"
 )
 
-// Run executes one step other than StepCheck. Only those that change no metadata have a result.
+// Run executes one step other than StepCheck. Only StepSave and the steps that change nothing have a result.
 func Run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress func(mirrorjob.Progress)) (*mirrorjob.ReverseResult, error) {
 	switch {
 	case step.Step == mirrorjob.StepDescribe:

@@ -23,7 +23,8 @@ Consumers are not affected.
 
 The command prints what is lost. It asks first if that is only what the copy's own retention has
 deleted. It changes nothing if a topic, a schema or a group's offsets are left out, if records were
-skipped, or if a group would skip or repeat records here. --dry-run lists these exceptions, and
+skipped, if a group would skip or repeat records here, or if the source has removed a user or a
+member of a group of users that this cluster still has. --dry-run lists these exceptions, and
 --accept goes on despite them. A topic that the source has deleted keeps all its records.
 
 After --timeout (one minute by default), the promotion is rolled back: the fence is lifted, and
