@@ -6,6 +6,7 @@
 // A suite is a list of checks that run in order. Suites run concurrently, each with its own topic and
 // group names, in the stages that suites.go lists: against one node, against that node's files after
 // it has stopped, against a shared cluster of three, and against nodes that the suite starts itself.
+// Checks that change the shared node's settings, or describe all its topics, belong in a suite's runAlone.
 // The acceptance suite runs last, alone.
 //
 // This package has the command line, the table of suites and the stages. The suites are in the packages below it, one for

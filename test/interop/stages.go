@@ -43,6 +43,11 @@ func (r runner) runOnOneNode(ctx context.Context, list []suite) {
 	harness.ForEachLimited(harness.SuitesAtOnce, inStages(list, oneNode), func(_ int, s suite) {
 		s.run(r.newSuite(ctx, s.name, b))
 	})
+	for _, s := range list {
+		if s.runAlone != nil {
+			s.runAlone(r.newSuite(ctx, s.name, b))
+		}
+	}
 	for _, s := range inStages(list, stoppedNode) {
 		s.run(r.newSuite(ctx, s.name, b))
 	}

@@ -40,6 +40,7 @@ type suite struct {
 	name      string
 	install   func(context.Context, *toolchain.Tools) error
 	run       func(*harness.Suite)
+	runAlone  func(*harness.Suite) // more checks of a oneNode suite, run while no other suite uses the node; may be nil
 	stage     stage
 	nightly   bool // left out with -ci, because what it covers rarely changes
 	ownCIStep bool // left out with -ci, because .ci/run has a separate step for it
@@ -64,7 +65,7 @@ const (
 // suites lists all suites. Within a stage the slowest come first, so that the others run beside them.
 func suites() []suite {
 	return []suite{
-		{name: "kafka-tools", install: toolchain.InstallKafka, run: kafkatools.Run},
+		{name: "kafka-tools", install: toolchain.InstallKafka, run: kafkatools.Run, runAlone: kafkatools.RunAlone},
 		{name: "java", install: toolchain.InstallJavaClient, run: clients.RunJavaClient},
 		{name: "python", install: toolchain.InstallPython, run: clients.RunPython},
 		{name: "kafka-3.9", install: toolchain.InstallOlderKafka(toolchain.Kafka39), run: kafkatools.RunOlderKafka(toolchain.Kafka39, "none", "gzip", "snappy", "lz4", "zstd"),

@@ -12,9 +12,6 @@ import (
 // configChecks drive Kafka's configs tool.
 func configChecks(s *harness.Suite) {
 	topic := s.Topic("configs")
-	of := func(entity, name string, args ...string) []string {
-		return append([]string{"--entity-type", entity, "--entity-name", name}, args...)
-	}
 	s.Check("configs: a topic's settings with their synonyms", func(c *harness.Check) {
 		c.CreateTopic(topic)
 		c.Kafka("configs", of("topics", topic, "--alter", "--add-config", "retention.ms=60000,cleanup.policy=[compact,delete]")...)
@@ -42,25 +39,6 @@ func configChecks(s *harness.Suite) {
 			`UnknownTopicOrPartitionException`)
 		c.Lacks(c.Kafka("configs", of("topics", topic, "--describe")...), `retention\.ms`)
 	})
-	s.Check("configs: cluster-wide message.max.bytes reaches brokers and topics", func(c *harness.Check) {
-		brokers := []string{"--entity-type", "brokers", "--entity-default"}
-		c.Kafka("configs", append(brokers, "--alter", "--add-config", "message.max.bytes=1048599")...)
-		c.Matches(c.Kafka("configs", append(brokers, "--describe")...),
-			`^  message\.max\.bytes=1048599 sensitive=false synonyms=\{DYNAMIC_DEFAULT_BROKER_CONFIG:message\.max\.bytes=1048599`)
-		c.Matches(c.Kafka("configs", of("topics", topic, "--describe", "--all")...),
-			`^  max\.message\.bytes=1048599 .*DYNAMIC_DEFAULT_BROKER_CONFIG:message\.max\.bytes=1048599`)
-		c.Kafka("configs", append(brokers, "--alter", "--delete-config", "message.max.bytes")...)
-		c.Lacks(c.Kafka("configs", append(brokers, "--describe")...), `message\.max\.bytes`)
-	})
-	s.Check("configs: one broker's setting", func(c *harness.Check) {
-		id := brokerID(c)
-		c.Kafka("configs", of("brokers", id, "--alter", "--add-config", "message.max.bytes=1048600")...)
-		c.Matches(c.Kafka("configs", of("brokers", id, "--describe")...),
-			`^  message\.max\.bytes=1048600 sensitive=false synonyms=\{DYNAMIC_BROKER_CONFIG:message\.max\.bytes=1048600`)
-		c.Kafka("configs", of("brokers", id, "--alter", "--delete-config", "message.max.bytes")...)
-		all := c.Kafka("configs", of("brokers", id, "--describe", "--all")...)
-		c.Matches(all, `^  message\.max\.bytes=1048588 .*DEFAULT_CONFIG:message\.max\.bytes=1048588`, `^  num\.partitions=1 `)
-	})
 	s.Check("configs: a broker's read-only setting", func(c *harness.Check) {
 		out := c.KafkaFails("configs", of("brokers", brokerID(c), "--alter", "--add-config", "log.dirs=/tmp")...)
 		c.Matches(out, `InvalidRequestException|InvalidConfigurationException|Cannot update these configs dynamically`)
@@ -84,6 +62,11 @@ func configChecks(s *harness.Suite) {
 				`synonyms=\{DYNAMIC_GROUP_CONFIG:consumer\.session\.timeout\.ms=50000\b`,
 			`^  share\.auto\.offset\.reset=by_duration:PT1H `, `^  share\.delivery\.count\.limit=5 `)
 	})
+}
+
+// of returns the configs tool's arguments for one entity.
+func of(entity, name string, args ...string) []string {
+	return append([]string{"--entity-type", entity, "--entity-name", name}, args...)
 }
 
 // brokerID asks for the id of a broker.

@@ -39,9 +39,6 @@ func offsetChecks(s *harness.Suite) {
 		out := c.Kafka("get-offsets", "--topic", topic, "--time", "32503680000000")
 		c.Lacks(out, `:\d+:[1-9]`)
 	})
-	s.Check("get-offsets: internal topics on demand", func(c *harness.Check) {
-		c.Lacks(c.Kafka("get-offsets", "--exclude-internal-topics"), "^__consumer_offsets:")
-	})
 	s.Check("delete-records", func(c *harness.Check) {
 		request := filepath.Join(c.Tools.Cache, "delete-records-"+c.Broker.RunID+".json")
 		defer os.Remove(request)

@@ -18,7 +18,6 @@ func topicChecks(s *harness.Suite) {
 			"--config", "retention.ms=3600000", "--config", "cleanup.policy=compact")
 		c.Matches(c.Kafka("topics", "--list"), "^"+topic+"$")
 		describesTopic(c, c.Kafka("topics", "--describe", "--topic", topic), topic, 3, c.Broker.Replicas())
-		c.Matches(c.Kafka("topics", "--describe", "--topics-with-overrides"), "^Topic: "+topic+`\t.*Configs:.*\bretention\.ms=3600000\b`)
 	})
 	s.Check("topics: describe by topic id", func(c *harness.Check) {
 		out := c.Kafka("topics", "--describe", "--topic", topic)
