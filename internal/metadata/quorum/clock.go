@@ -1,12 +1,15 @@
 package quorum
 
-import "time"
+import (
+	"math/rand/v2"
+	"time"
+)
 
 // clock delivers ticks to the machine. It batches ticks that would do nothing by themselves, since every wake-up costs
 // an idle process CPU. Only the loop uses it.
 //
 // Ticks stay on a fixed grid of TickInterval. If they counted from the leader's last message, all nodes would start
-// elections at the same moments.
+// elections at the same moments. The grid's origin is random for the same reason: nodes may start at the same moment.
 type clock struct {
 	timer *time.Timer // nil while stopped
 	began time.Time   // the origin of the grid
@@ -42,7 +45,7 @@ func (c *clock) deliver(m *Machine) {
 func (c *clock) set(ticks int, since uint64) {
 	c.ticks, c.since = ticks, since
 	if c.began.IsZero() {
-		c.began = time.Now()
+		c.began = time.Now().Add(-rand.N(TickInterval))
 	}
 	wait := time.Duration(ticks)*TickInterval - time.Since(c.began)%TickInterval
 	if c.timer == nil {
