@@ -53,8 +53,13 @@ func (e *ext4Image) cutPower() error {
 }
 
 // restart mounts what the power loss has left. No file may be open.
+//
+// It mounts a copy of the image. A mount namespace that any process has created meanwhile keeps the stopped file system alive, and
+// mounting the same file would return that one.
 func (e *ext4Image) restart() {
 	require.NoError(e.t, syscall.Unmount(e.dir, 0))
+	require.NoError(e.t, exec.CommandContext(e.t.Context(), "cp", e.file, e.file+".left").Run())
+	e.file += ".left"
 	if out, err := e.mount(); err != nil {
 		e.t.Fatalf("%v: %s", err, out)
 	}
