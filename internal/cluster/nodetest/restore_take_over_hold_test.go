@@ -142,3 +142,26 @@ func TestDeletingTheOldPointsIsAStepOfItsOwn(t *testing.T) {
 		c.want("t", fourRecords)
 	})
 }
+
+// Only the second cluster's points show which of the first one's it has restored, and they expire first.
+func TestDeletingOldPointsNeedsConsentOnceNothingShowsWhichWasRestored(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		store, folder, first, second := loseAfterADeletion(t)
+		c := startNode(t, store, sweepsAtOnce...)
+		c.takeOver(bucketjob.Restore{At: first})
+		between := c.lose(store).Folder
+		c = startNode(t, store, sweepsAtOnce...)
+		c.takeOver(bucketjob.Restore{Folder: between})
+		require.Until(t, "the second cluster's points expire", func() bool { return len(pointsOf(t, store, between)) == 0 })
+
+		r := bucketjob.Restore{Folder: between, DeleteOldPoints: true}
+		_, err := c.tryTakeOver(r)
+		wantError(t, err, `--accept "folder:`+folder)
+		wantWholeAt(t, store, folder, second)
+		r.Accept = loss.Consent{"folder:" + folder}
+		c.takeOver(r)
+		if left := pointsOf(t, store, folder); len(left) > 0 {
+			t.Errorf("%d points are left", len(left))
+		}
+	})
+}

@@ -81,10 +81,11 @@ func (s *Service) accountOfRoom(ctx context.Context, store objstore.Store, p *ta
 	return account, ownerFiles, nil
 }
 
-// deletePoints deletes the points of some folders that this cluster owns.
+// deletePoints deletes the points of some folders that this cluster owns. The earliest folder, which is the last, comes first: the
+// account of a repeated run needs its successor's points.
 func (s *Service) deletePoints(ctx context.Context, store objstore.Store, folders []string) error {
 	bucket := s.Relay.Image().Bucket
-	for _, id := range folders {
+	for _, id := range slices.Backward(folders) {
 		err := cmp.Or(s.Folder.Confirm(ctx), restorepoint.ConfirmSource(ctx, store, s.URL, bucket.ID, sourceIn(bucket.Sources, id)))
 		if err == nil {
 			err = point.DeleteAll(ctx, store, id)

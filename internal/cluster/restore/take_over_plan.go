@@ -144,6 +144,9 @@ func (p *takeOverPlan) addAccount() error {
 		switch {
 		case f.newest == 0 && len(p.ownersOf(f)) == 0 && !sourceIn(p.sources, f.id).Owned:
 			account.Add(kindFolder, f.id, "it has no restore point, so another cluster may have taken it over, and would lose records").Uncounted()
+		case f.newest != 0 && f.sequel == nil && p.request.DeleteOldPoints:
+			account.Add(kindFolder, f.id, "no restore point shows any more which of its points was restored, so the later ones may have "+
+				"records that no cluster has").Uncounted()
 		case f.hold.Since != 0 && !p.request.DeleteOldPoints:
 			p.notes = append(p.notes, fmt.Sprintf("The restore points of folder %s stay until %s, with all their records. Until then, "+
 				"a spare cluster can restore them: chronik cluster restore --from %s --folder=%[1]s --at TIME", f.id, formatTime(until), p.request.From))
