@@ -140,15 +140,17 @@ func (s *Scope) PlanReversal(atSource acl.Set, r Reversal) (shared []acl.Binding
 		}
 		account = append(account, loss.Of(time.Time{}, one)...)
 	}
-	for _, b := range s.spelledOut(atSource) {
-		if !s.IsShared(b) || !r.Whole && !onTopics(b) {
-			continue
-		}
-		shared = append(shared, b)
-		switch revoked := !covers(s.Here, b); {
-		case revoked && !r.Follows && b.Permission == acl.Allow:
+	shared = slices.DeleteFunc(s.spelledOut(atSource), func(b acl.Binding) bool { return !s.IsShared(b) || !r.Whole && !onTopics(b) })
+	revoked := slices.DeleteFunc(slices.Clone(shared), func(b acl.Binding) bool { return covers(s.Here, b) })
+	staying := atSource.With(nil, revoked)
+	for _, b := range revoked {
+		switch {
+		case !r.Follows && b.Permission == acl.Allow:
 			change(loss.Applications, b, true, false, "it was revoked here; revoke it at the old side too")
-		case revoked && r.Follows && atSource.Has(b):
+		case r.Follows && b.Permission == acl.Allow && covers(staying, b):
+			account.Expect(loss.KindACL, b.String(), "it was revoked here, and a wildcard or prefix there still grants it; "+
+				"remove or narrow that").Side = loss.OldSide
+		case r.Follows && atSource.Has(b):
 			change(loss.OldSide, b, false, true, "it was revoked here")
 		}
 	}

@@ -39,6 +39,8 @@ func TestAReversalNamesEveryRightThatComesBack(t *testing.T) {
 		"revoked here":                 {"", ann, ann, true, "1 shared, expected"},
 		"revoked here, back to Kafka":  {"", ann, ann, false, "1 shared, exception"},
 		"revoked below a wildcard":     {"", ann, "+ann read topic *", false, "1 shared, exception"},
+		"revoked, and a prefix stays":  {"", ann, "+ann read topic a*", true, "1 shared, expected"},
+		"unchanged below a prefix":     {ann, ann, "+ann read topic a*", true, "1 shared"},
 		"revoked at the old side":      {ann, ann, "", true, "0 shared, exception"},
 		"revoked at Kafka":             {ann, ann, "", false, "0 shared, expected"},
 		"granted here":                 {ann, "", "", true, "0 shared"},
