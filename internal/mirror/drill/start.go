@@ -75,7 +75,8 @@ func (j Job) start(ctx context.Context, m *site.Mirror, d mirrorjob.Drill, progr
 func startAccount(r *mirrorjob.DrillResult) loss.Account {
 	here := slices.DeleteFunc(slices.Clone(r.Failover.Account), func(e loss.Entry) bool { return e.Side != loss.Here || e.Kind == loss.KindRetention })
 	listed := slices.DeleteFunc(slices.Clone(r.Failover.Account), func(e loss.Entry) bool {
-		return !e.Notice && e.Kind != loss.KindUser && e.Kind != loss.KindMember
+		isOpen := e.Kind == loss.KindTransaction && e.Side == loss.Source
+		return !e.Notice && !isOpen && e.Kind != loss.KindUser && e.Kind != loss.KindMember
 	})
 	return loss.Join(r.StartExceptions(), here, listed.Without(here).AsNotices())
 }

@@ -210,7 +210,7 @@ const (
 func (j *job) askSource(ctx context.Context) {
 	probing, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	unknown := "it does not answer, so the topics, partitions, settings and rights"
+	unknown := "it does not answer, so the topics, partitions, groups, settings and rights"
 	source, err := j.DescribeOwn(probing)
 	if err == nil {
 		j.source, unknown = source.Topics, "its ACLs cannot be read, so the rights"
@@ -222,7 +222,8 @@ func (j *job) askSource(ctx context.Context) {
 		e.Uncounted().Side = loss.Source
 	}
 	if j.source != nil {
-		j.unfollowed = append(j.unfollowed, follow.Inventory(ctx, j.Mirror).Without(j.unfollowed)...)
+		left := follow.Inventory(ctx, j.Mirror, j.selected(model.MirrorFollowing, model.MirrorHeld))
+		j.unfollowed = append(j.unfollowed, left.Without(j.unfollowed)...)
 	} else {
 		j.unfollowed = slices.Concat(j.unfollowed, follow.RegainedGrants(j.Image(), j.Meta()), follow.UnknownInventory())
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
@@ -126,10 +127,13 @@ func (p *plan) commits() map[fetch.ID][]model.ProducerID {
 	return commit
 }
 
-// abortedTransactions names the transactions that begin before the checkpoint, and whose commit was copied after it.
+// abortedTransactions names the transactions that begin before the checkpoint, and that their producers have not aborted.
 func (j *job) abortedTransactions(ctx context.Context, p *plan) (all loss.Account) {
 	ends := map[fetch.ID]model.Offset{}
-	logs := slices.DeleteFunc(logsOf(p.topics...), func(l logPlan) bool { return l.of.Truncated || l.End >= p.states[l.log.ID].End })
+	logs := slices.DeleteFunc(logsOf(p.topics...), func(l logPlan) bool {
+		state := p.states[l.log.ID]
+		return l.of.Truncated || l.End >= state.End && state.LastStable >= state.End
+	})
 	for _, l := range logs {
 		ends[l.log.ID] = l.End
 	}
@@ -138,10 +142,16 @@ func (j *job) abortedTransactions(ctx context.Context, p *plan) (all loss.Accoun
 		if _, told := aborts[l.log.ID]; !told {
 			all.Expect(loss.KindTransaction, l.log.Name.String(), "its leader does not tell whether committed ones are aborted").Uncounted().Side = loss.Here
 		}
-		for _, t := range aborts[l.log.ID] {
-			e := all.Expect(loss.KindTransaction, l.log.Name.String(), "it was committed after the checkpoint, and is aborted")
-			e.Side, e.Committed = loss.Here, &t.Records
-			e.Records = &loss.Records{Topic: l.Topic, Partition: l.Partition, From: loss.Exactly(t.First), End: loss.Exactly(t.End)}
+		add := func(t record.Transaction, side, reason string) *loss.Entry {
+			e := all.Expect(loss.KindTransaction, l.log.Name.String(), "%s", reason)
+			e.Side, e.Records = side, &loss.Records{Topic: l.Topic, Partition: l.Partition, From: loss.Exactly(t.First), End: loss.Exactly(t.End)}
+			return e
+		}
+		for _, t := range aborts[l.log.ID].Committed {
+			add(t, loss.Here, "it was committed after the checkpoint, and is aborted").Committed = &t.Records
+		}
+		for _, t := range aborts[l.log.ID].Undecided {
+			add(t, loss.Source, "it is open in the copy, and is aborted here even if the source commits it")
 		}
 	}
 	return all

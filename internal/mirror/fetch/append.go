@@ -323,13 +323,13 @@ func (s *Service) prepareTruncation(ctx context.Context, t *task, from, end mode
 	return change, nil
 }
 
-// openAt returns the transactions that are open at an offset, unless their producers are listed as committing, and those of them
-// that the log commits later. None begins below stable.
+// openAt returns the transactions that are open at an offset, unless their producers are listed as committing, and what becomes
+// of them later in the log. None begins below stable.
 func openAt(ctx context.Context, p *partition.Partition, offset model.Offset, commit []model.ProducerID) (
-	stable model.Offset, open record.OpenTransactions, committed []record.Transaction, err error,
+	stable model.Offset, open record.OpenTransactions, later Aborted, err error,
 ) {
 	if stable, err = p.Mirror().StableAt(ctx, offset); err != nil || stable >= offset {
-		return offset, nil, nil, err
+		return offset, nil, later, err
 	}
 	open, ended := record.OpenTransactions{}, map[model.ProducerID]bool{}
 	err = p.Mirror().EachBatch(ctx, stable, p.Offsets().End, func(b record.Batch) error {
@@ -340,12 +340,18 @@ func openAt(ctx context.Context, p *partition.Partition, offset model.Offset, co
 		case b.Attributes().Control() && open.Has(b):
 			ended[id] = true
 			if !b.Aborts() {
-				committed = append(committed, open[id])
+				later.Committed = append(later.Committed, open[id])
 			}
 		}
 		return nil
 	})
-	return stable, open, committed, err
+	for id, t := range open {
+		if !ended[id] {
+			later.Undecided = append(later.Undecided, t)
+		}
+	}
+	slices.SortFunc(later.Undecided, func(a, b record.Transaction) int { return cmp.Compare(a.First, b.First) })
+	return stable, open, later, err
 }
 
 // save durably writes a log's batches from an offset on to a file in segment format, after those of the open transactions of openAt.
@@ -362,7 +368,7 @@ func (s *Service) save(ctx context.Context, p *partition.Partition, from model.O
 			err = fmt.Errorf("save the records from offset %d in %s: %w", from, dir, err)
 		}
 	}()
-	first, open, committed, err := openAt(ctx, p, from, commit)
+	first, open, later, err := openAt(ctx, p, from, commit)
 	if err := cmp.Or(err, vfs.MkdirAllSynced(s.FS, dir)); err != nil {
 		return "", nil, err
 	}
@@ -385,5 +391,5 @@ func (s *Service) save(ctx context.Context, p *partition.Partition, from model.O
 	if err := errors.Join(err, out.Flush(), f.Sync(), f.Close(), p.CheckLeader(epoch)); err != nil {
 		return "", nil, errors.Join(err, s.FS.Remove(temporary))
 	}
-	return path, committed, errors.Join(s.FS.Rename(temporary, path), s.FS.SyncDir(dir))
+	return path, later.Committed, errors.Join(s.FS.Rename(temporary, path), s.FS.SyncDir(dir))
 }

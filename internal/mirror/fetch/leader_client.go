@@ -87,12 +87,16 @@ func (s *Service) Save(ctx context.Context, image *meta.Image, offsets map[ID]mo
 	return paths, nil
 }
 
-// Aborts asks each leader once for the committed transactions that Truncate would leave open, and that will not commit again. The
+// Aborted has the transactions that a cut of a log aborts, although their producers have not. The log commits some after the cut, and
+// has no end of the others.
+type Aborted struct{ Committed, Undecided []record.Transaction }
+
+// Aborts asks each leader once for the transactions that Truncate would leave open, and that will not commit again. The
 // result lacks the partitions whose leaders do not tell.
-func (s *Service) Aborts(ctx context.Context, offsets map[ID]model.Offset, commit map[ID][]model.ProducerID) map[ID][]record.Transaction {
-	found := map[ID][]record.Transaction{}
+func (s *Service) Aborts(ctx context.Context, offsets map[ID]model.Offset, commit map[ID][]model.ProducerID) map[ID]Aborted {
+	found := map[ID]Aborted{}
 	for id, o := range s.askLeaders(ctx, s.Relay.Image(), opCheckAborts, cutItems(offsets, commit)) {
-		var transactions []record.Transaction
+		var transactions Aborted
 		if json.Unmarshal([]byte(o.detail), &transactions) == nil {
 			found[id] = transactions
 		}

@@ -50,8 +50,8 @@ func (s *Service) serve(ctx context.Context, r *request) ([]outcome, error) {
 		case r.op == opAwait:
 			*o = s.await(ctx, p, it.goal)
 		case r.op == opCheckAborts:
-			_, _, committed, err := openAt(ctx, p, it.goal.End, it.commit)
-			if listed, _ := json.Marshal(committed); err == nil {
+			_, _, aborted, err := openAt(ctx, p, it.goal.End, it.commit)
+			if listed, _ := json.Marshal(aborted); err == nil {
 				*o = outcome{status: statusDone, detail: string(listed)}
 			}
 		case r.op != opEndTransactions && r.op != opEnds && r.op != opTruncate && r.op != opSave:

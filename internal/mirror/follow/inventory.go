@@ -102,14 +102,31 @@ func RegainedGrants(image *meta.Image, mirror *meta.Mirror) (regained loss.Accou
 	return regained
 }
 
-// Inventory returns the account of the Listed rows of loss.Inventory for applications that move here from the source.
-func Inventory(ctx context.Context, m *site.Mirror) loss.Account {
+// Inventory returns the account of the Listed rows of loss.Inventory for applications that move here from the source. It also
+// names the groups that read the moving topics, and that the mirror's patterns leave out.
+func Inventory(ctx context.Context, m *site.Mirror, moving []*meta.Topic) loss.Account {
 	source, atSource := sourceHoldings(ctx, m)
+	addUnselectedGroups(ctx, m, moving, &source)
 	scope := ScopeOf(m)
 	for name := range scope.Lacking(atSource, scope.Here) {
 		source.Add(loss.KindACL, name, "")
 	}
 	return compare(m, loss.Source, grantsOf(m.Meta()), source, m.Image().Holdings())
+}
+
+func addUnselectedGroups(ctx context.Context, m *site.Mirror, moving []*meta.Topic, source *loss.Holdings) {
+	ctx, cancel := context.WithTimeout(ctx, inventoryTimeout)
+	defer cancel()
+	found, err := m.ReadUnselectedGroups(ctx)
+	if err != nil {
+		source.Doubt(loss.KindGroup, err.Error())
+	}
+	names := site.Names(moving)
+	for kind, offsets := range map[string]site.GroupOffsets{loss.KindGroup: found.Offsets, loss.KindQueue: found.ShareStarts} {
+		for id := range offsets.Select(func(key site.GroupTopic) bool { return slices.Contains(names, key.Topic) }) {
+			source.Add(kind, id, "")
+		}
+	}
 }
 
 // UnknownInventory is Inventory for a source that does not answer.

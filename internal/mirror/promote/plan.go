@@ -63,7 +63,7 @@ func (p *promotion) plan(ctx context.Context) error {
 		s.lower()
 		p.settings, _ = p.KeptSettings(ctx, site.Names(atSource(topics)))
 		p.result.Warnings = p.splitTransactions(ctx, topics)
-		p.inventory = follow.Inventory(ctx, p.Mirror)
+		p.inventory = follow.Inventory(ctx, p.Mirror, topics)
 		if text := site.MissingRights(p.Meta()); text != "" {
 			p.result.Warnings = append(p.result.Warnings, mirrorjob.Condition{Kind: "acl", Text: text})
 		}
@@ -108,7 +108,7 @@ func (p *promotion) planRepetition(ctx context.Context) error {
 	defer cancel()
 	source, err := p.DescribeOwn(asking)
 	if err == nil { // nobody may have seen the first run's account
-		left = follow.Inventory(ctx, p.Mirror).AsNotices()
+		left = follow.Inventory(ctx, p.Mirror, p.selected(model.MirrorPromoted)).AsNotices()
 	}
 	if len(p.request.Topics) > 0 {
 		return p.requireConsent(left)
@@ -219,7 +219,7 @@ func (p *promotion) review(ctx context.Context, facts *account.Facts, s *snapsho
 		p.listTopics(facts)
 	}
 	compared, kept := account.Of(ctx, p.Mirror, facts)
-	err = p.requireConsent(p.reversed, revoked, compared, p.schemasLeftOut, p.inventory)
+	err = p.requireConsent(p.reversed, revoked, compared, p.outlivedCopies(facts, s), p.schemasLeftOut, p.inventory)
 	r.LeftOutGroups, r.KeptGroups = map[string]string{}, nil
 	for _, e := range r.Exceptions {
 		if e.Kind == loss.KindGroup && e.Name != "all" {
@@ -236,6 +236,28 @@ func (p *promotion) review(ctx context.Context, facts *account.Facts, s *snapsho
 	})
 	r.Groups = groupsOf(copied)
 	return err
+}
+
+// outlivedCopies returns a notice for each group that goes on from copied offsets which the source no longer has. The mirror keeps
+// those, since the source may have lost them. But it may also have deleted them so that the group starts anew.
+func (p *promotion) outlivedCopies(facts *account.Facts, s *snapshot) (all loss.Account) {
+	if facts.Unknown[loss.All] != "" {
+		return nil
+	}
+	topics := namesOf(atSource(facts.Topics))
+	outlived := func(key site.GroupTopic) bool {
+		_, exists := s.positions[key]
+		wasRead := p.Filter.Group(key.Group) && facts.Unknown[key.Group] == "" && s.groups.Failed[key.Group] == nil
+		return topics[key.Topic] && wasRead && !exists && !facts.Local.HasMoved(key)
+	}
+	add := func(kind string, copies site.GroupOffsets) {
+		for _, id := range slices.Sorted(maps.Keys(copies.Select(outlived))) {
+			all.Add(kind, id, "it goes on from offsets that the source does not have; if they were deleted there to start anew, delete them here too")
+		}
+	}
+	add(loss.KindGroup, facts.Local.Offsets)
+	add(loss.KindQueue, facts.Local.ShareStarts)
+	return all.AsNotices()
 }
 
 // unknownGroups returns the reason for each group whose offsets a snapshot lacks.

@@ -280,6 +280,31 @@ func (o offsetRules) changes(old []mirrorjob.GroupOffset) []mirrorjob.OffsetChan
 	return changes
 }
 
+// skipped names the groups that have begun anew after a failover, while the old side had records waiting for them.
+//
+// Example: a queue finishes 2 of 10 jobs at the old side, and the mirror never sees it. After the failover it begins at the log's end, and
+// the reversal gives the old side that position.
+func (o offsetRules) skipped(old []mirrorjob.GroupOffset) (all loss.Account) {
+	began := map[mirrorjob.GroupPartition]model.Offset{}
+	for _, p := range o.promoted {
+		if points := o.points[p.Topic]; p.Began && o.failedOver[p.Topic] && o.mirrored(p.Group) && int(p.Partition) < len(points) {
+			began[p.GroupPartition] = min(p.Offset, points[p.Partition])
+		}
+	}
+	examples := map[string]string{}
+	for _, stored := range old {
+		if end := began[stored.GroupPartition]; stored.Offset < end {
+			example := fmt.Sprintf("%s-%d from offset %d to %d", stored.Topic, stored.Partition, stored.Offset, end)
+			examples[stored.Group] = max(examples[stored.Group], example)
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(examples)) {
+		all.Expect(loss.KindGroup, id, "the failover did not have its offsets, so it has skipped records here unless it began at the earliest, as in %s; "+
+			"chronik group seek here sets it back", examples[id]).Uncounted().Side = loss.Applications
+	}
+	return all
+}
+
 func compareChanges(a, b mirrorjob.OffsetChange) int {
 	return cmp.Or(cmp.Compare(a.Group, b.Group), cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
@@ -341,7 +366,7 @@ func (r *Reversal) planOffsets(ctx context.Context, c *comparison, held bool) er
 		mirrored: selection(r.promoted.status.Spec.Groups, r.promoted.status.Spec.ExcludedGroups),
 	}
 	c.offsets = rules.changes(stored.Offsets)
-	c.account = append(c.account, c.offsetsLost(stored.Offsets)...)
+	c.account = slices.Concat(c.account, c.offsetsLost(stored.Offsets), rules.skipped(stored.Offsets))
 	if since.IsZero() {
 		return nil
 	}

@@ -1,6 +1,7 @@
 package reverse_test
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -224,4 +225,61 @@ func TestWhatWasRewoundGoesBackToKafka(t *testing.T) {
 		s.expectStart(s.east, queue, start)
 	}
 	s.expectAtKafka("readers=1")
+}
+
+func (s *sites) expectNamed(a loss.Account, want string) {
+	s.Helper()
+	groups := slices.DeleteFunc(slices.Clone(a), func(e loss.Entry) bool { return e.Kind != loss.KindGroup && e.Kind != loss.KindQueue })
+	if got := strings.Join(namesIn(groups), " "); got != want || len(groups.Exceptions()) > 0 {
+		s.Errorf("the account is %+v, want %s", groups, want)
+	}
+}
+
+func TestGroupsThatThePatternsLeaveOutAreNamed(t *testing.T) {
+	s := withQueues(t)
+	s.runJob(s.west, mirrorjob.Request{Update: &mirrorjob.Update{ExcludedGroups: &[]string{"out-.*"}}})
+	s.setStart(s.east, "out-queue", 1)
+	s.commitAs(s.east, "out-readers", 1)
+	s.commitAs(s.east, "readers", 1)
+	s.configure(s.east, "out-unrelated", "consumer.session.timeout.ms=50000")
+	r, err := s.tryToPromote(s.west, false)
+	require.NoError(t, err)
+	s.expectNamed(r.Account, "group:out-readers queue:out-queue")
+
+	s.commitAs(s.west, "out-readers", 2)
+	plan, _, err := s.copyBack(reverse.Options{})
+	require.NoError(t, err)
+	s.expectNamed(plan.Account, "group:out-readers")
+}
+
+func TestAPromotionNamesOffsetsThatTheSourceHasDeleted(t *testing.T) {
+	s := withQueues(t)
+	for _, queue := range []string{"deleted", "stays"} {
+		s.setStart(s.east, queue, 3)
+		s.expectStart(s.west, queue, 3)
+	}
+	s.commitAs(s.west, "own", 1)
+	deleted, err := kadm.NewClient(s.east.Client()).DeleteGroup(s.ctx, "deleted")
+	require.NoError(t, errors.Join(err, deleted.Err))
+	r, err := s.tryToPromote(s.west, false)
+	require.NoError(t, err)
+	s.expectNamed(r.Account, "queue:deleted")
+	s.expectStart(s.west, "deleted", 3)
+}
+
+func TestAReversalNamesGroupsThatBeganAnewAfterTheFailover(t *testing.T) {
+	s := withQueues(t)
+	s.setStart(s.east, "copied", 1)
+	s.expectStart(s.west, "copied", 1)
+	s.failOverAt(3)
+	s.setStart(s.east, "q", 1)
+	s.setStart(s.east, "finished", 3)
+	s.commitAs(s.east, "readers", 2)
+	for _, queue := range []string{"copied", "q", "finished", "new"} {
+		s.setStart(s.west, queue, 3)
+	}
+	s.commitAs(s.west, "readers", 3)
+	plan, _, err := s.reverse(s.west, reverse.Options{})
+	require.NoError(t, err)
+	s.expectNamed(plan.Account, "group:q group:readers")
 }

@@ -12,12 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/mirror/reverse"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -112,6 +114,30 @@ func TestATransactionThatTheFailoverHasAbortedIsNamedAndSaved(t *testing.T) {
 	}
 	f("on the disk", "-2", 0)
 	f("only in the object store", "1", 12)
+}
+
+func TestADrillAndAFailoverNameOpenTransactions(t *testing.T) {
+	s := mirrored(t)
+	s.end(s.begin("ended", "x"), kgo.TryAbort, 5)
+	s.begin("open", "y", "z")
+	admin := brokertest.Mirrors(t, s.west.Addr)
+	check := func(a loss.Account) error {
+		a = slices.DeleteFunc(a, func(e loss.Entry) bool { return e.Kind != loss.KindTransaction })
+		if len(a) != 1 || !a[0].Expected || !strings.HasSuffix(a[0].Detail(), "(offsets 5 to 6)") {
+			return fmt.Errorf("the account has %+v", a)
+		}
+		return nil
+	}
+	require.Eventually(t, func() error { // until a checkpoint has the records
+		r, err := mirrors.Result[mirrorjob.DrillResult](s.ctx, admin, mirrorjob.Request{Mirror: "m", Drill: &mirrorjob.Drill{DryRun: true}})
+		if err != nil {
+			return err
+		}
+		return check(r.Account)
+	})
+	r, err := mirrors.Result[mirrorjob.FailoverResult](s.ctx, admin, mirrorjob.Request{Mirror: "m", Failover: &mirrorjob.Failover{}})
+	require.NoError(t, err)
+	require.NoError(t, check(r.Account))
 }
 
 func TestMarkersAndAbortedRecordsAreNoLoss(t *testing.T) {

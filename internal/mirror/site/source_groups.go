@@ -103,14 +103,29 @@ func (o GroupOffsets) Map(change func(GroupPartition, Committed) (Committed, boo
 // have been told long ago that the transaction is committed. If naming every partition for every group is too much, it does so
 // only for the groups whose partition of the offsets topic may have an open transaction.
 func (m *Mirror) ReadGroups(ctx context.Context, groups []Group, last ...model.TopicPartition) (found Commits, failed map[string]error) {
+	return m.readGroups(ctx, slices.DeleteFunc(slices.Clone(groups), func(g Group) bool { return !m.Filter.Group(g.ID) }), last)
+}
+
+// ReadUnselectedGroups returns the offsets of the source's groups that the mirror's patterns leave out. They are incomplete after an error.
+func (m *Mirror) ReadUnselectedGroups(ctx context.Context) (Commits, error) {
+	if spec := m.Meta().Spec; len(spec.Groups)+len(spec.ExcludedGroups) == 0 {
+		return Commits{}, nil
+	}
+	groups, err := m.ListGroups(ctx)
+	found, failed := m.readGroups(ctx, slices.DeleteFunc(groups, func(g Group) bool { return m.Filter.Group(g.ID) }), nil)
+	for _, id := range slices.Sorted(maps.Keys(failed)) {
+		err = cmp.Or(err, fmt.Errorf("the patterns leave out group %q: %w", id, failed[id]))
+	}
+	return found, err
+}
+
+func (m *Mirror) readGroups(ctx context.Context, groups []Group, last []model.TopicPartition) (found Commits, failed map[string]error) {
 	found, failed = Commits{Offsets: GroupOffsets{}, ShareStarts: GroupOffsets{}}, map[string]error{}
 	var consumers, settled []string
 	for _, g := range groups {
-		switch {
-		case !m.Filter.Group(g.ID):
-		case g.Share:
+		if g.Share {
 			failed[g.ID] = m.fetchShareStarts(ctx, g.ID, found.ShareStarts)
-		default:
+		} else {
 			consumers = append(consumers, g.ID)
 		}
 	}

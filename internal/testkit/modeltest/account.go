@@ -58,7 +58,7 @@ func (c comparison) namesRecord(account loss.Account, r *heldRecord) bool {
 			return e.Name == r.Topic
 		case e.Kind == loss.KindRetention: // "later" may have come
 			return e.Name == r.Topic && c.expiredMeanwhile(r)
-		case e.Name != partition, e.Kind != loss.KindPartition && (e.Kind != loss.KindTransaction || e.Records == nil):
+		case e.Name != partition, e.Kind != loss.KindPartition && (e.Kind != loss.KindTransaction || e.Records == nil || e.Side == loss.Source):
 			return false
 		case e.Records == nil:
 			return true

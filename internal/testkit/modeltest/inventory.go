@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -282,6 +283,11 @@ func (w *world) compareOpen(c comparison, row loss.Row) {
 	for name, first := range c.before[c.was].Items[row.Kind] {
 		topic := name[:strings.LastIndex(name, "-")]
 		told := admitsUnknown(c.told) || c.namesTopic(c.told, topic) || slices.ContainsFunc(c.told, func(e loss.Entry) bool {
+			if e.Kind == loss.KindPartition && e.Name == name && e.Records != nil { // a tail that begins later does not name it
+				from, _ := e.Records.From.Value()
+				offset, _ := strconv.ParseInt(first, 10, 64)
+				return from <= offset
+			}
 			return e.Kind == row.Kind && (e.Name == name || e.Name == topic) || e.Kind == loss.KindPartition && e.Name == name
 		})
 		switch {

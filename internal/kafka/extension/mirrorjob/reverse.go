@@ -190,6 +190,8 @@ type GroupOffset struct {
 	// topic, or offsets in an open transaction.
 	Moved bool `json:"moved,omitempty"`
 	InUse bool `json:"in_use,omitempty"`
+	// Began is set if the group had no offset in the topic when that was promoted, and so has begun where its reset policy says.
+	Began bool `json:"began,omitempty"`
 }
 
 // OffsetChange is what a reversal does with an offset of the old side.

@@ -77,6 +77,8 @@ type Copier struct {
 	planned    time.Time // when Plan began
 	unfencedAt time.Time // when this run last lifted a fence
 	announced  bool      // the mirror knows of this run
+	// unselected has the groups that have committed in chronik, and that the mirror's patterns leave out.
+	unselected loss.Holdings
 	// all has the plan's partitions in order, and existing those that Kafka had at the time of planning.
 	all, existing []*partition
 	partitions    map[partitionKey]*partition

@@ -268,8 +268,11 @@ func (c *Copier) movedGroups(ctx context.Context, listed kadm.ListedGroups) (pla
 		local[l.Group][l.Topic] = l
 	}
 	for _, id := range slices.Sorted(maps.Keys(local)) {
+		g := &groupPlan{id: id, share: listed[id].ProtocolType == "share", local: local[id], atPromotion: found.AtPromotion}
 		if c.Groups(id) {
-			plans = append(plans, &groupPlan{id: id, share: listed[id].ProtocolType == "share", local: local[id], atPromotion: found.AtPromotion})
+			plans = append(plans, g)
+		} else if g.local != nil {
+			c.unselected.Add(g.kind(), id, "")
 		}
 	}
 	return plans, nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -106,7 +107,7 @@ func (c *Copier) Plan(ctx context.Context, topics []Topic) (*Plan, error) {
 		return nil, err
 	}
 	c.plan.Groups, c.plan.Account = summarize(groups)
-	c.plan.Account = append(c.account(), c.plan.Account...)
+	c.plan.Account = slices.Concat(c.account(), c.plan.Account, loss.LeftBehind(loss.Here, c.unselected, loss.Holdings{}))
 	return c.plan, nil
 }
 

@@ -309,20 +309,23 @@ func storedOffsets(ctx context.Context, m *site.Mirror, topics []string) (*mirro
 	if err != nil {
 		return nil, err
 	}
-	slices.Sort(topics)
 	// A start offset that an operator has set is no commit, so only a comparison shows it.
-	reset := map[site.GroupTopic]bool{}
+	reset, atPromotion := map[site.GroupTopic]bool{}, map[string]map[string]int64{}
+	for _, name := range topics {
+		atPromotion[name] = note.SumsAtPromotion.Of(m.Meta(), name)
+	}
 	for key, sum := range site.SumsOf(local.ShareStarts) {
-		copied, noted := note.SumsAtPromotion.Of(m.Meta(), key.Topic)[key.Group]
+		copied, noted := atPromotion[key.Topic][key.Group]
 		reset[key] = site.In(m.Image().Topics.ByName(key.Topic), m.Name, model.MirrorPromoted) && (!noted || sum != copied)
 	}
 	r := new(mirrorjob.ReverseResult)
 	for at, c := range site.Each(local.Offsets, local.ShareStarts) {
 		key := site.GroupTopic{Group: at.Group, Topic: at.Topic}
-		if _, wanted := slices.BinarySearch(topics, at.Topic); wanted {
+		if sums, wanted := atPromotion[at.Topic]; wanted {
+			_, noted := sums[at.Group]
 			r.Offsets = append(r.Offsets, mirrorjob.GroupOffset{
 				GroupPartition: mirrorjob.GroupPartition{Group: at.Group, Topic: at.Topic, Partition: at.Partition},
-				Offset:         c.Offset, Moved: local.HasMoved(key) || reset[key], InUse: local.InUse[key],
+				Offset:         c.Offset, Moved: local.HasMoved(key) || reset[key], InUse: local.InUse[key], Began: sums != nil && !noted,
 			})
 		}
 	}
