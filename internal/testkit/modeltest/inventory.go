@@ -192,7 +192,7 @@ func (w *world) compareItems(c comparison, row loss.Row) {
 		what := fmt.Sprintf("%s has %s as %s instead of %s", c, i, after.state(i), before.state(i))
 		switch {
 		case after.state(i) == before.state(i):
-			if c.replaces() && c.saysLeftBehind(i) {
+			if c.replaces() && c.saysLeftBehind(i) && (w.sides == nil || !w.sides.newPassword[i]) {
 				w.report(kindAccount, "%s has %s, which the account calls lost: %s", c, i, describe(c.final))
 			}
 		case c.replaces() && w.carries(c.audit, row) && !w.sides.apart[i]:

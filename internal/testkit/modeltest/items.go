@@ -155,6 +155,9 @@ func (w *world) putUser(ctx context.Context, c *client.Cluster, a arguments) (er
 			_, failure = c.AlterUserSCRAMs(ctx, []kadm.DeleteSCRAM{{User: name, Mechanism: mechanism}}, nil)
 		} else if a["value"] == i+1 {
 			_, failure = c.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: name, Mechanism: mechanism, Iterations: 4096, Password: "secret"}})
+			if a["side"] != bothSides {
+				w.sides.newPassword[item{loss.KindUser, name}] = true
+			}
 		}
 		err = cmp.Or(err, failure)
 	}

@@ -33,6 +33,8 @@ type sides struct {
 	// own has the items that the operator has changed where clients are not, since they last moved. apart has all that ever were,
 	// of which each side may keep its own value.
 	own, apart map[item]bool
+	// newPassword has the users whose password was set on one side alone. No reading shows that, but an account names it.
+	newPassword map[item]bool
 	// overrides has the mirror's --set, and reversed is set once the mirror has changed its direction.
 	overrides map[string]string
 	reversed  bool
@@ -79,7 +81,8 @@ const (
 func (w *world) beginSides() {
 	w.sides = &sides{
 		erased: map[erasure]int64{}, revoked: map[item]bool{}, removed: map[item]bool{}, own: map[item]bool{}, apart: map[item]bool{},
-		abandoned: map[string]bool{}, returned: map[[16]byte]bool{},
+		newPassword: map[item]bool{},
+		abandoned:   map[string]bool{}, returned: map[[16]byte]bool{},
 	}
 	if w.cluster["sides"] != restoringSide {
 		w.beginMirrored()
