@@ -20,6 +20,15 @@ func covers(all acl.Set, b acl.Binding) bool {
 	})
 }
 
+// allows reports whether a set covers an ALLOW, or one for a wider operation. Replacing READ by ALL revokes nothing.
+func allows(all acl.Set, b acl.Binding) bool {
+	return b.Permission == acl.Allow && slices.ContainsFunc(applyingTo(all, b.Type, b.Name), func(other acl.Binding) bool {
+		wider := b
+		wider.Operation = other.Operation
+		return other.Operation.Allows(b.Operation) && covers(all, wider)
+	})
+}
+
 // spelledOut returns a set's ACLs, with the literal ones that its wildcards and prefixes stand for on the mirror's names.
 func (s *Scope) spelledOut(all acl.Set) []acl.Binding {
 	var literals []acl.Binding
@@ -79,7 +88,7 @@ func (s *Scope) planShared(p *Plan, atSource acl.Set) {
 		}
 	}
 	after := s.Here.With(nil, p.Remove)
-	p.Lingering = slices.DeleteFunc(revoked, func(b acl.Binding) bool { return b.Permission != acl.Allow || !covers(after, b) })
+	p.Lingering = slices.DeleteFunc(revoked, func(b acl.Binding) bool { return !allows(after, b) || allows(atSource, b) })
 }
 
 // overridden returns the ALLOWs of one cluster that a DENY limits which only the other cluster has. A denial revokes a right too,
@@ -145,10 +154,11 @@ func (s *Scope) PlanReversal(atSource acl.Set, r Reversal) (shared []acl.Binding
 	staying := atSource.With(nil, revoked)
 	for _, b := range revoked {
 		switch {
+		case allows(s.Here, b):
 		case !r.Follows && b.Permission == acl.Allow:
 			change(loss.Applications, b, true, false, "it was revoked here; revoke it at the old side too")
-		case r.Follows && b.Permission == acl.Allow && covers(staying, b):
-			account.Expect(loss.KindACL, b.String(), "it was revoked here, and a wildcard or prefix there still grants it; "+
+		case r.Follows && allows(staying, b):
+			account.Expect(loss.KindACL, b.String(), "it was revoked here, and a wider ACL there still grants it; "+
 				"remove or narrow that").Side = loss.OldSide
 		case r.Follows && atSource.Has(b):
 			change(loss.OldSide, b, false, true, "it was revoked here")

@@ -16,6 +16,9 @@ func TestTheOldSideRemovesOnlyWhatWasRevoked(t *testing.T) {
 		"replaced by a prefix": {"+ann read topic a1", "+ann read topic a1", "+ann read topic a*", "", ""},
 		"not copied back":      {"+ann read group own", "+ann read group own", "+ann read group own", "", ""},
 		"promoted since":       {"+ann read topic a4", "+ann read topic a4", "", "", ""},
+		"widened":              {"+ann read topic a*", "+ann read topic a1", "+ann all topic a1", "", ""},
+		"implied by another":   {"+ann describe topic a*", "+ann describe topic a1", "+ann read topic a1", "", ""},
+		"narrowed":             {"+ann all topic a*", "+ann all topic a1", "+ann read topic a1", "", "+ann all topic a1"},
 		"part of a wildcard":   {"+ann read topic *", "+ann read topic a1, +ann read topic a2", "+ann read topic a2", "", "+ann read topic a1"},
 	} {
 		s := scope(model.RightsMirrored, acl.Set{})
@@ -40,6 +43,7 @@ func TestAReversalNamesEveryRightThatComesBack(t *testing.T) {
 		"revoked here, back to Kafka":  {"", ann, ann, false, "1 shared, exception"},
 		"revoked below a wildcard":     {"", ann, "+ann read topic *", false, "1 shared, exception"},
 		"revoked, and a prefix stays":  {"", ann, "+ann read topic a*", true, "1 shared, expected"},
+		"widened below a prefix":       {"+ann all topic a4", ann, "+ann read topic a*", true, "1 shared"},
 		"unchanged below a prefix":     {ann, ann, "+ann read topic a*", true, "1 shared"},
 		"revoked at the old side":      {ann, ann, "", true, "0 shared, exception"},
 		"revoked at Kafka":             {ann, ann, "", false, "0 shared, expected"},

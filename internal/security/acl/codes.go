@@ -84,6 +84,9 @@ func (o Operation) String() string {
 
 func (o Operation) specific() bool { return o > AnyOperation && o < operationsEnd }
 
+// Allows reports whether allowing o allows an operation. For example, ALL allows READ, and READ allows DESCRIBE.
+func (o Operation) Allows(other Operation) bool { return o == other || o == All || o.implies(other) }
+
 // implies reports whether allowing o also allows another operation.
 func (o Operation) implies(other Operation) bool {
 	switch o {
