@@ -202,7 +202,9 @@ func requireConsent(r bucketjob.Restore, account loss.Account) error {
 	if slices.ContainsFunc(exceptions, isByAge) {
 		text += "\n--keep-expired keeps the records that have expired."
 	}
-	if r.TakeOver {
+	if r.DeleteOldPoints {
+		text += "\nFirst save what you need from a spare cluster, or let the old points expire."
+	} else if r.TakeOver {
 		text += "\nA take-over locks the old cluster out, and lets the sweep delete what the bucket has of this. Restore without " +
 			"--take-over, and first save what you need, from the old disks or from a spare cluster."
 	}

@@ -60,6 +60,8 @@ type Facts struct {
 	Unwritten map[string]string
 	// Unknown has the reason for each group whose offsets at the source are not known. The id "all" stands for every group.
 	Unknown map[string]string
+	// Missing reports whether the source no longer shows a group's offsets in a topic.
+	Missing func(site.GroupTopic) bool
 }
 
 // Bounds returns where the source's logs start, and where their records will end here.
@@ -139,7 +141,28 @@ func Of(ctx context.Context, m *site.Mirror, f *Facts) (_ loss.Account, kept map
 	logs := loss.Of(now, source, here, stored)
 	rewound, kept := f.addGroups(mirror, &source)
 	groups := slices.DeleteFunc(loss.Of(now, source, rewound), func(e loss.Entry) bool { return e.Kind != loss.KindGroup })
-	return loss.Join(logs, doubts, groups), kept
+	return loss.Join(logs, doubts, groups, f.outlivedCopies(m)), kept
+}
+
+// outlivedCopies returns a notice for each group that goes on from copied offsets which the source no longer has. The mirror keeps
+// those, since the source may have lost them. But it may also have deleted them so that the group starts anew.
+func (f *Facts) outlivedCopies(m *site.Mirror) (all loss.Account) {
+	atSource := map[string]bool{}
+	for _, t := range f.Topics {
+		atSource[t.Name] = !t.DeletedAtSource()
+	}
+	outlived := func(key site.GroupTopic) bool {
+		wasRead := m.Filter.Group(key.Group) && f.Unknown[key.Group] == "" && f.Unknown[loss.All] == ""
+		return atSource[key.Topic] && wasRead && f.Missing(key) && !f.Local.HasMoved(key)
+	}
+	add := func(kind string, copies site.GroupOffsets) {
+		for _, id := range slices.Sorted(maps.Keys(copies.Select(outlived))) {
+			all.Add(kind, id, "it goes on from offsets that the source does not have; if they were deleted there to start anew, delete them here too")
+		}
+	}
+	add(loss.KindGroup, f.Local.Offsets)
+	add(loss.KindQueue, f.Local.ShareStarts)
+	return all.AsNotices()
 }
 
 // addDoubt adds what the partition lacks besides its bounds.

@@ -51,6 +51,15 @@ func (j *job) account(ctx context.Context, p *plan) (_ site.Commits, err error) 
 // facts describes the plan's logs. What the source has taken since the last contact is unknown.
 func (j *job) facts(p *plan) *account.Facts {
 	facts := &account.Facts{Topics: p.selected, Settings: j.settings, Rewinds: true, Named: len(j.request.Topics) > 0}
+	details := map[string]topicDetail{}
+	for _, t := range p.topics {
+		if t.to != nil {
+			details[t.Name] = t.detail()
+		}
+	}
+	facts.Missing = func(key site.GroupTopic) bool {
+		return details[key.Topic].Groups[key.Group].Missing != 0 || details[key.Topic].Queues[key.Group].Missing != 0
+	}
 	overdue := note.CheckpointOverdue.Of(j.Meta())
 	for _, one := range logsOf(p.topics...) {
 		l := account.Log{Log: one.log, Copy: p.states[one.log.ID], Keep: one.End, SourceStart: model.NoOffset, Deleted: one.Deleted}

@@ -213,13 +213,17 @@ func (p *promotion) review(ctx context.Context, facts *account.Facts, s *snapsho
 		facts.Ran[key] = facts.Ran[key] || site.RanAtSource(mirror, key, position)
 	}
 	facts.Wanted, facts.Moved = site.Commits{Offsets: s.groups.Offsets, ShareStarts: s.groups.ShareStarts}, s.groups.Moved
+	facts.Missing = func(key site.GroupTopic) bool {
+		_, exists := s.positions[key]
+		return !exists && s.groups.Failed[key.Group] == nil
+	}
 	var revoked loss.Account
 	if len(p.request.Groups) == 0 {
 		revoked = site.RevokedRights(mirror)
 		p.listTopics(facts)
 	}
 	compared, kept := account.Of(ctx, p.Mirror, facts)
-	err = p.requireConsent(p.reversed, revoked, compared, p.outlivedCopies(facts, s), p.schemasLeftOut, p.inventory)
+	err = p.requireConsent(p.reversed, revoked, compared, p.schemasLeftOut, p.inventory)
 	r.LeftOutGroups, r.KeptGroups = map[string]string{}, nil
 	for _, e := range r.Exceptions {
 		if e.Kind == loss.KindGroup && e.Name != "all" {
@@ -236,28 +240,6 @@ func (p *promotion) review(ctx context.Context, facts *account.Facts, s *snapsho
 	})
 	r.Groups = groupsOf(copied)
 	return err
-}
-
-// outlivedCopies returns a notice for each group that goes on from copied offsets which the source no longer has. The mirror keeps
-// those, since the source may have lost them. But it may also have deleted them so that the group starts anew.
-func (p *promotion) outlivedCopies(facts *account.Facts, s *snapshot) (all loss.Account) {
-	if facts.Unknown[loss.All] != "" {
-		return nil
-	}
-	topics := namesOf(atSource(facts.Topics))
-	outlived := func(key site.GroupTopic) bool {
-		_, exists := s.positions[key]
-		wasRead := p.Filter.Group(key.Group) && facts.Unknown[key.Group] == "" && s.groups.Failed[key.Group] == nil
-		return topics[key.Topic] && wasRead && !exists && !facts.Local.HasMoved(key)
-	}
-	add := func(kind string, copies site.GroupOffsets) {
-		for _, id := range slices.Sorted(maps.Keys(copies.Select(outlived))) {
-			all.Add(kind, id, "it goes on from offsets that the source does not have; if they were deleted there to start anew, delete them here too")
-		}
-	}
-	add(loss.KindGroup, facts.Local.Offsets)
-	add(loss.KindQueue, facts.Local.ShareStarts)
-	return all.AsNotices()
 }
 
 // unknownGroups returns the reason for each group whose offsets a snapshot lacks.

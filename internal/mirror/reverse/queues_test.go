@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/mirror/reverse"
@@ -252,15 +253,27 @@ func TestGroupsThatThePatternsLeaveOutAreNamed(t *testing.T) {
 	s.expectNamed(plan.Account, "group:out-readers")
 }
 
-func TestAPromotionNamesOffsetsThatTheSourceHasDeleted(t *testing.T) {
+func TestOffsetsThatTheSourceHasDeletedAreNamed(t *testing.T) {
 	s := withQueues(t)
 	for _, queue := range []string{"deleted", "stays"} {
 		s.setStart(s.east, queue, 3)
 		s.expectStart(s.west, queue, 3)
 	}
 	s.commitAs(s.west, "own", 1)
+	admin, request := brokertest.Mirrors(t, s.west.Addr), mirrorjob.Request{Mirror: "m", Failover: &mirrorjob.Failover{DryRun: true}}
+	awaitFailover := func(groups int, named bool) {
+		require.Eventually(t, func() error {
+			r, err := mirrors.Result[mirrorjob.FailoverResult](s.ctx, admin, request)
+			if err == nil && (r.Groups != groups || slices.Contains(namesIn(r.Account), "queue:deleted") != named) {
+				err = fmt.Errorf("a failover restores %d groups, and loses %+v", r.Groups, r.Account)
+			}
+			return err
+		})
+	}
+	awaitFailover(3, false)
 	deleted, err := kadm.NewClient(s.east.Client()).DeleteGroup(s.ctx, "deleted")
 	require.NoError(t, errors.Join(err, deleted.Err))
+	awaitFailover(2, true)
 	r, err := s.tryToPromote(s.west, false)
 	require.NoError(t, err)
 	s.expectNamed(r.Account, "queue:deleted")

@@ -36,7 +36,7 @@ func accountLines(a loss.Account) (lines []string) {
 	for len(a) > 0 {
 		e := a[0]
 		n := 1
-		for ; n < len(a) && e.Notice && a[n].Notice && e.Side == a[n].Side && e.Reason == a[n].Reason && (e.Kind == a[n].Kind || e.Name == loss.All); n++ {
+		for ; n < len(a) && sameNotice(e, a[n]); n++ {
 			switch {
 			case e.Name == loss.All:
 				e.Kind += ", " + a[n].Kind
@@ -78,4 +78,9 @@ func alike(a, b loss.Entry) bool {
 	counted := a.Records != nil && b.Records != nil && a.Offsets != nil && b.Offsets != nil && (a.Committed == nil) == (b.Committed == nil)
 	return counted && a.Kind == loss.KindPartition && a.Expected && b.Expected &&
 		a.Records.Topic == b.Records.Topic && a.Side == b.Side && a.Reason == b.Reason
+}
+
+// sameNotice reports whether two notices differ only in their names, or are both about a whole row.
+func sameNotice(a, b loss.Entry) bool {
+	return a.Notice && b.Notice && a.Side == b.Side && a.Detail() == b.Detail() && (a.Kind == b.Kind || a.Name == loss.All)
 }

@@ -27,3 +27,14 @@ func TestAccountSumsUpExpectedLosses(t *testing.T) {
 		t.Errorf("got\n%s", got)
 	}
 }
+
+func TestNoticesShareALineOnlyIfTheirOffsetsAreEqual(t *testing.T) {
+	var a loss.Account
+	for i, end := range []int{1, 1, 5} {
+		a.Add(loss.KindTransaction, string(rune('a'+i)), "it is open").Records = &loss.Records{From: loss.Exactly(0), End: loss.Exactly(end)}
+	}
+	lines := accountLines(a.AsNotices())
+	if len(lines) != 2 || lines[0] != "transaction a; b: it is open (offsets 0 to 0)" || lines[1] != "transaction c: it is open (offsets 0 to 4)" {
+		t.Errorf("got %q", lines)
+	}
+}
