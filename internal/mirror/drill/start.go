@@ -37,9 +37,10 @@ func (j Job) start(ctx context.Context, m *site.Mirror, d mirrorjob.Drill, progr
 	if err != nil {
 		return nil, err
 	}
-	r := &mirrorjob.DrillResult{Topics: site.Names(topics), Account: loss.Account{}}
+	r := &mirrorjob.DrillResult{Topics: site.Names(topics)}
 	if !slices.ContainsFunc(topics, (*meta.Topic).ReadOnly) {
-		return r, nil // an earlier command has started it
+		r.Account.Expect("drill", m.Name, "an earlier run has started it, and has named what its applications lack").Uncounted()
+		return r, nil
 	}
 	if r.Failover, err = failover.Job(j).Run(ctx, m, mirrorjob.Failover{Topics: r.Topics, DryRun: true}, progress); err != nil {
 		return nil, err
