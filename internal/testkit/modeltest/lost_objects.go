@@ -182,6 +182,12 @@ func (w *world) readRemoteLogs(image *meta.Image) error {
 			if !remote.Exists() {
 				continue
 			}
+			// A log whose records are all deleted has no batch to read, and still a manifest.
+			for _, err := range w.store.logs().Keys(context.Background(), remote) {
+				if err != nil {
+					return fmt.Errorf("the manifest of %s-%d as of index %d: %w", t.Name, number, image.Index, err)
+				}
+			}
 			for _, err := range w.store.logs().Batches(context.Background(), remote, max(remote.Start, t.StartOf(number))) {
 				if err != nil {
 					return fmt.Errorf("%s-%d as of index %d: %w", t.Name, number, image.Index, err)
