@@ -86,6 +86,13 @@ func (c comparison) expiredMeanwhile(r *heldRecord) bool {
 	return t != nil && (t.retention.bytes >= 0 || t.retention.compacts || c.before[c.was].at.Sub(r.Timestamp).Milliseconds() < t.retention.millis)
 }
 
+// saysKeepsLess reports whether the account names a setting by which the clients' new side keeps less of a topic than the source.
+func (a *audit) saysKeepsLess(topic string) bool {
+	return slices.ContainsFunc(a.told, func(e loss.Entry) bool {
+		return e.Kind == loss.KindSetting && strings.HasPrefix(e.Name, topic+": ") && strings.HasSuffix(e.Reason, "keeps less")
+	})
+}
+
 // saysLeftBehind reports whether the last attempt's account has an item as one that does not come along.
 func (a *audit) saysLeftBehind(i item) bool {
 	return slices.ContainsFunc(a.final, func(e loss.Entry) bool { return e.Notice && e.Kind == i.kind && e.Name == i.name })
