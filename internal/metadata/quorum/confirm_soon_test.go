@@ -19,6 +19,7 @@ func TestConfirmSoonCostsNoMessages(t *testing.T) {
 		v := startVoters(t)
 		l := v.leader()
 		require.NoError(t, l.Confirm(t.Context()))
+		v.awaitSameImage() // the cluster is not idle until the new leader's first entries are replicated
 		before := v.w.sent.Load()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 		defer cancel()
