@@ -213,7 +213,7 @@ func (w *world) retentionsOf(c comparison, name string) (all []retention) {
 	for _, s := range sites {
 		t := c.before[s].topics[name]
 		if c.before[s].topics == nil && c.saysKeepsLess(name) {
-			t = c.after[s].topics[name] // the side was down, and has had these settings of its own
+			t = c.after[s].topics[name] // the side was down, so its settings could only be read afterwards
 		}
 		if t != nil && w.related(t, c.before[c.was].topics[name]) {
 			all = append(all, t.retention)

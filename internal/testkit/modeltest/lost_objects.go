@@ -182,7 +182,7 @@ func (w *world) readRemoteLogs(image *meta.Image) error {
 			if !remote.Exists() {
 				continue
 			}
-			// A log whose records are all deleted has no batch to read, and still a manifest.
+			// Keys reads the manifest. Batches does not if all records of the log are deleted.
 			for _, err := range w.store.logs().Keys(context.Background(), remote) {
 				if err != nil {
 					return fmt.Errorf("the manifest of %s-%d as of index %d: %w", t.Name, number, image.Index, err)
