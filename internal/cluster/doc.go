@@ -6,7 +6,7 @@
 //   - membership registers a node, holds its lease, and runs the active controller; bootstrap founds and joins a cluster.
 //   - relay takes a node's own requests to a partition's leader; balancer reassigns partitions automatically.
 //   - repair replaces damaged segments with the other replicas' records.
-//   - tiering copies logs to the object store; restorepoint records cuts there, and sweeps; restore brings a cluster back.
+//   - tierpolicy decides which records of a tiered topic are copied, evicted and expired. The folder bucket acts on it.
 //
 // # A node joins
 //

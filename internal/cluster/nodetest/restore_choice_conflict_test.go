@@ -3,9 +3,9 @@ package nodetest_test
 import (
 	"testing"
 
-	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
-	"github.com/chronik/chronik/internal/cluster/tiering"
-	"github.com/chronik/chronik/internal/cluster/tiering/policy"
+	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
+	"github.com/chronik/chronik/internal/bucket/tiering"
+	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
@@ -22,7 +22,7 @@ func TestARestoreDoesNotGuessBetweenAClusterAndItsClone(t *testing.T) {
 		}
 		c.writePoint("shared", 10, "t", 1, meta.Bucket{})
 		c.writePoint("shared", 20, "__consumer_offsets", 1, meta.Bucket{}) // the clone has deleted all topics
-		require.NoError(t, c.store.Put(c.ctx(), tiering.OwnerPrefix("shared")+policy.ConflictName(11), []byte("\n")))
+		require.NoError(t, c.store.Put(c.ctx(), tiering.OwnerPrefix("shared")+tierpolicy.ConflictName(11), []byte("\n")))
 		for _, text := range []string{"two clusters have written", "--list", "--at", "--folder=shared"} {
 			wantError(t, refusal(), text)
 		}
@@ -33,7 +33,7 @@ func TestARestoreDoesNotGuessBetweenAClusterAndItsClone(t *testing.T) {
 		}
 
 		require.NoError(t, c.store.Delete(c.ctx(), []string{other.Key, point.NewestKey("other")}))
-		c.writePoint("shared", 20+policy.ReclaimGap, "t", 1, meta.Bucket{}) // after `store accept`
+		c.writePoint("shared", 20+tierpolicy.ReclaimGap, "t", 1, meta.Bucket{}) // after `store accept`
 		if r := c.restore(bucketjob.Restore{DryRun: true}); hasNote(r, "two clusters") {
 			t.Errorf("the notes are %q", r.Notes)
 		}

@@ -10,8 +10,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
-	"github.com/chronik/chronik/internal/cluster/restorepoint"
-	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/bucket/restorepoint"
+	"github.com/chronik/chronik/internal/bucket/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"

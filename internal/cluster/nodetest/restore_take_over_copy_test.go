@@ -4,7 +4,7 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/bucket/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"

@@ -11,7 +11,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/chronik/chronik/internal/cluster/tiering/policy"
+	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 )
@@ -77,7 +77,7 @@ func (r *Retention) expireProducers() <-chan time.Time {
 	return nil
 }
 
-// RemoteObjects yields the objects of a remote log; see policy.RetentionStart. It may be called concurrently.
+// RemoteObjects yields the objects of a remote log; see tierpolicy.RetentionStart. It may be called concurrently.
 type RemoteObjects func(*model.RemoteLog) iter.Seq[model.RemoteObject]
 
 // retentionParallelism is how many partitions may wait for RemoteObjects at once.
@@ -131,7 +131,7 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 	}
 	start, err := log.RetentionStart(now, p.Mirror().belowCheckpoint(p.Offsets().HighWatermark))
 	// Checked afterwards: if the log has given up records that are only remote, its result would delete them.
-	if p.HasRemoteOnly() || policy.HasFuture(state.Remote, now) {
+	if p.HasRemoteOnly() || tierpolicy.HasFuture(state.Remote, now) {
 		start, err = p.tieredRetentionStart(now, objects)
 	}
 	p.logRetentionFailure(err)
@@ -150,7 +150,7 @@ func (p *Partition) tieredRetentionStart(now model.Timestamp, objects RemoteObje
 	if objects != nil {
 		listed = objects(tiers.Remote)
 	}
-	return policy.RetentionStart(policy.TotalRetention(p.Values()), &tiers, listed, now), nil
+	return tierpolicy.RetentionStart(tierpolicy.TotalRetention(p.Values()), &tiers, listed, now), nil
 }
 
 func (r *Retention) removeBelowStarts(ctx context.Context) {

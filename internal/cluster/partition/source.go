@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
-	"github.com/chronik/chronik/internal/cluster/tiering/policy"
+	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 )
@@ -19,8 +19,8 @@ func (p *Partition) Source() Source { return Source{p} }
 
 // CopyState returns what the partition's leader needs to decide on a copy to the object store, without the fields that
 // only the copier knows. It returns ErrNotLeader unless this node leads in the given epoch.
-func (c Source) CopyState(epoch model.LeaderEpoch, objectBytes int64) (policy.Log, error) {
-	return onLog(c.p, func(log *storage.Log) (l policy.Log, err error) {
+func (c Source) CopyState(epoch model.LeaderEpoch, objectBytes int64) (tierpolicy.Log, error) {
+	return onLog(c.p, func(log *storage.Log) (l tierpolicy.Log, err error) {
 		o := c.p.Offsets()
 		state := c.p.State() // after the offsets: the log gives up only what the state has as remote
 		if !state.Leading || state.LeaderEpoch != epoch {
@@ -31,7 +31,7 @@ func (c Source) CopyState(epoch model.LeaderEpoch, objectBytes int64) (policy.Lo
 			return l, err
 		}
 		remote := state.Remote
-		l = policy.Log{
+		l = tierpolicy.Log{
 			Remote: remote, Start: state.Start, LocalStart: o.LocalStart, Sealed: log.SegmentBase(stable), Stable: stable,
 			Diverged: log.EndOffset() < remote.End || replica.Diverges(log, remote, remote.End),
 		}
@@ -47,16 +47,16 @@ func (c Source) CopyState(epoch model.LeaderEpoch, objectBytes int64) (policy.Lo
 }
 
 // Tiers returns what retention needs to know about the log in both tiers.
-func (c Source) Tiers() (policy.Tiers, error) {
-	return onLog(c.p, func(log *storage.Log) (policy.Tiers, error) {
+func (c Source) Tiers() (tierpolicy.Tiers, error) {
+	return onLog(c.p, func(log *storage.Log) (tierpolicy.Tiers, error) {
 		o := c.p.Offsets()
-		t := policy.Tiers{Remote: c.p.State().Remote, Start: o.Start, LocalStart: o.LocalStart, Committed: c.p.Mirror().belowCheckpoint(o.HighWatermark)}
+		t := tierpolicy.Tiers{Remote: c.p.State().Remote, Start: o.Start, LocalStart: o.LocalStart, Committed: c.p.Mirror().belowCheckpoint(o.HighWatermark)}
 		spans, err := log.Spans()
 		if err != nil {
 			return t, err
 		}
 		for _, s := range spans {
-			t.Segments = append(t.Segments, policy.Span(s))
+			t.Segments = append(t.Segments, tierpolicy.Span(s))
 		}
 		t.UncopiedBytes, err = log.BytesBetween(t.Remote.End, math.MaxInt64)
 		return t, err

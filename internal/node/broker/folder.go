@@ -4,9 +4,9 @@ import (
 	"context"
 	"time"
 
+	"github.com/chronik/chronik/internal/bucket/restorepoint"
+	"github.com/chronik/chronik/internal/bucket/tiering"
 	"github.com/chronik/chronik/internal/cluster/membership"
-	"github.com/chronik/chronik/internal/cluster/restorepoint"
-	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )

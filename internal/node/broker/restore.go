@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/chronik/chronik/internal/cluster/restore"
+	"github.com/chronik/chronik/internal/bucket/restore"
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/audit"

@@ -1,7 +1,7 @@
 package broker
 
 import (
-	"github.com/chronik/chronik/internal/cluster/restorepoint"
+	"github.com/chronik/chronik/internal/bucket/restorepoint"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
 

@@ -9,7 +9,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/bucket/tiering"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"

@@ -6,8 +6,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chronik/chronik/internal/bucket/tiering"
 	"github.com/chronik/chronik/internal/cluster/partition"
-	"github.com/chronik/chronik/internal/cluster/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"

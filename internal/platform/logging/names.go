@@ -44,9 +44,9 @@ var loggerOfPackage = map[string]string{
 	"internal/coordinator/share":       "share",
 	"internal/log/storage":             "storage",
 	"internal/log/tier":                "tiering",
-	"internal/cluster/tiering":         "tiering",
-	"internal/cluster/restorepoint":    "tiering",
-	"internal/cluster/restore":         "tiering",
+	"internal/bucket/tiering":          "tiering",
+	"internal/bucket/restorepoint":     "tiering",
+	"internal/bucket/restore":          "tiering",
 }
 
 // Names returns the names of all loggers, sorted.

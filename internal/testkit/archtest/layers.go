@@ -20,9 +20,10 @@ func layers() [][]string {
 		folder("security", "acl certificate credential proxy quota sealing", "sasl"),
 		folder("log", "journal pacing segment", "storage tier", "datadir"),
 		folder("metadata", "balance meta", "controller", "kraft quorum"),
-		folder("cluster", "lifecycle peer replica throttle tiering/policy", "partition", "membership replication", "balancer bootstrap relay",
-			"repair tiering", "restorepoint", "restore"),
+		folder("cluster", "lifecycle peer replica throttle tierpolicy", "partition", "membership replication", "balancer bootstrap relay",
+			"repair"),
 		folder("coordinator", "coordinatortest", "sharestate", "group share transaction"),
+		folder("bucket", "tiering", "restorepoint", "restore"),
 		folder("client"),
 		folder("mirror"),
 		folder("gateway", "memory", "body forward oidc", "login", "console records"),
@@ -56,7 +57,7 @@ func restrictions() []Restriction {
 	const ours, stores = modulePath + "/internal/", "internal/platform/objstore/"
 	return []Restriction{
 		{
-			Imports: []string{ours + "log", ours + "metadata", ours + "cluster", ours + "coordinator", ours + "node"},
+			Imports: []string{ours + "log", ours + "metadata", ours + "cluster", ours + "coordinator", ours + "bucket", ours + "node"},
 			In: []string{"internal/client", "internal/gateway", "internal/tools/bench", "internal/tools/nodes", "cmd/chronik-bench", "test",
 				"internal/mirror/fence", "internal/mirror/reverse", "internal/mirror/source"},
 			// The first runs in a node. The others use the balancer's planner, Kafka's assignors for comparison, and the metadata image.

@@ -18,7 +18,7 @@ func purePackages() []string {
 		"internal/log/pacing",
 		"internal/metadata/balance", "internal/metadata/controller", "internal/metadata/meta",
 		"internal/cluster/lifecycle", "internal/cluster/replica",
-		"internal/cluster/restorepoint/rules", "internal/cluster/throttle", "internal/cluster/tiering/policy",
+		"internal/bucket/restorepoint/rules", "internal/cluster/throttle", "internal/cluster/tierpolicy",
 		"internal/node/adopt/plan", "internal/mirror/fetch/rules",
 		"internal/coordinator/group", "internal/coordinator/group/assignor", "internal/coordinator/group/tasks",
 		"internal/coordinator/group/topology", "internal/coordinator/share/inflight", "internal/coordinator/transaction",

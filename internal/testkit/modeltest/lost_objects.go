@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
-	"github.com/chronik/chronik/internal/cluster/tiering"
+	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
+	"github.com/chronik/chronik/internal/bucket/tiering"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/tier"

@@ -8,9 +8,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/cluster/restorepoint/point"
-	"github.com/chronik/chronik/internal/cluster/tiering/policy"
+	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -70,7 +70,7 @@ func (w *world) restore(a arguments) bool {
 	asked := bucketjob.Restore{From: w.store.url, TakeOver: a["take-over"] == 1 && a["with"] != lostObject || a["with"] == formerCluster}
 	// Old disks leave a conflict in the folder, and their advice names it. The end of a conflict shows only in the next point.
 	newest, _ := point.ParseKey(bucket.Newest.Key)
-	if len(w.store.foreign) > 0 || old != nil && calm || bucket.Generation-newest.Generation >= policy.ReclaimGap {
+	if len(w.store.foreign) > 0 || old != nil && calm || bucket.Generation-newest.Generation >= tierpolicy.ReclaimGap {
 		asked.Folder = bucket.ID
 	}
 	if at := time.Now().Add(-min(a.duration("back-ms"), w.cluster.duration("points-ms"))); a["back-ms"] > 0 && !calm &&

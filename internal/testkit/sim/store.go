@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
+	"github.com/chronik/chronik/internal/bucket/restorepoint/rules"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 )

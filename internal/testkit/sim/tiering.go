@@ -5,9 +5,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronik/chronik/internal/bucket/restorepoint/rules"
 	"github.com/chronik/chronik/internal/cluster/replica"
-	"github.com/chronik/chronik/internal/cluster/restorepoint/rules"
-	"github.com/chronik/chronik/internal/cluster/tiering/policy"
+	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -102,7 +102,7 @@ func (p *process) tendLogs() {
 		s, t := p.tierSettings(p.image, i), p.tiers(h, topic)
 		now := model.TimestampOf(p.clock())
 		p.applyRetention(i, &s, &t, now)
-		start, due := policy.LocalStart(&s, &t, now)
+		start, due := tierpolicy.LocalStart(&s, &t, now)
 		if start > t.Remote.LocalStart {
 			p.advanceLocalStart(topic, start)
 		}
@@ -112,26 +112,26 @@ func (p *process) tendLogs() {
 			}
 			l := h.policyLog(&t, name)
 			l.Due, l.Phase = due, uint32(i*7919)
-			(&upload{p: p, h: h, partition: i, name: name, from: t.Remote, plan: policy.Decide(&s, &l, now)}).begin()
+			(&upload{p: p, h: h, partition: i, name: name, from: t.Remote, plan: tierpolicy.Decide(&s, &l, now)}).begin()
 		}
 	}
 }
 
-func (p *process) tierSettings(image *meta.Image, i int) policy.Settings {
+func (p *process) tierSettings(image *meta.Image, i int) tierpolicy.Settings {
 	values := p.valuesOf(image, i)
-	return policy.SettingsOf(&values, i >= p.c.plan.partitions, &p.c.plan.tiered.node)
+	return tierpolicy.SettingsOf(&values, i >= p.c.plan.partitions, &p.c.plan.tiered.node)
 }
 
 // tiers describes a replica's log. Where its segments end depends on the node, as replicas roll at different offsets.
-func (p *process) tiers(h *hostedReplica, topic *meta.Topic) policy.Tiers {
-	t := policy.Tiers{Remote: topic.RemoteOf(0), Start: topic.StartOf(0)}
+func (p *process) tiers(h *hostedReplica, topic *meta.Topic) tierpolicy.Tiers {
+	t := tierpolicy.Tiers{Remote: topic.RemoteOf(0), Start: topic.StartOf(0)}
 	t.LocalStart = max(t.Start, t.Remote.LocalStart, h.log.start)
 	t.Committed = max(h.machine.HighWatermark(), t.LocalStart)
 	length := model.Offset(p.c.plan.tiered.segmentOffsets)
 	number := func(o model.Offset) model.Offset { return (o + model.Offset(3*p.node.index)) / length }
 	for k, b := range h.log.batches {
 		if k == 0 || number(b.BaseOffset()) != number(h.log.batches[k-1].BaseOffset()) {
-			t.Segments = append(t.Segments, policy.Span{})
+			t.Segments = append(t.Segments, tierpolicy.Span{})
 		}
 		s := &t.Segments[len(t.Segments)-1]
 		s.End, s.Bytes, s.Newest = b.NextOffset(), s.Bytes+int64(len(b)), max(s.Newest, b.MaxTimestamp())
@@ -140,8 +140,8 @@ func (p *process) tiers(h *hostedReplica, topic *meta.Topic) policy.Tiers {
 	return t
 }
 
-func (h *hostedReplica) policyLog(t *policy.Tiers, next rules.LogObject) policy.Log {
-	l := policy.Log{
+func (h *hostedReplica) policyLog(t *tierpolicy.Tiers, next rules.LogObject) tierpolicy.Log {
+	l := tierpolicy.Log{
 		Remote: t.Remote, Start: t.Start, LocalStart: t.LocalStart, Stable: max(h.log.producers.LastStable(t.Committed), t.LocalStart),
 		Diverged: h.log.EndOffset() < t.Remote.End || replica.Diverges(h.log, t.Remote, t.Remote.End),
 		Uploaded: h.copier.uploaded.Generation == next.Generation && h.copier.uploaded.LeaderEpoch == next.LeaderEpoch,
@@ -166,7 +166,7 @@ func bytesOf(batches []record.Batch) (bytes int64) {
 }
 
 // applyRetention has the log start raised if total retention calls for it. The store may fail at any object.
-func (p *process) applyRetention(i int, s *policy.Settings, t *policy.Tiers, now model.Timestamp) {
+func (p *process) applyRetention(i int, s *tierpolicy.Settings, t *tierpolicy.Tiers, now model.Timestamp) {
 	objects := func(yield func(model.RemoteObject) bool) {
 		for _, o := range p.c.store.partsOf(t.Remote) {
 			if !p.c.store.works() || !yield(o.RemoteObject) {
@@ -174,7 +174,7 @@ func (p *process) applyRetention(i int, s *policy.Settings, t *policy.Tiers, now
 			}
 		}
 	}
-	if start := policy.RetentionStart(s.Total, t, objects, now); start > t.Start {
+	if start := tierpolicy.RetentionStart(s.Total, t, objects, now); start > t.Start {
 		p.c.checkers.Tiers.checkRetention(p.c.checkers, p, i, t.Start, start)
 		p.advanceLogStart(i, start)
 	}
@@ -212,7 +212,7 @@ type upload struct {
 	partition int
 	name      rules.LogObject
 	from      *model.RemoteLog
-	plan      policy.Plan
+	plan      tierpolicy.Plan
 
 	epochs []model.EpochStart
 	added  []*object
@@ -220,18 +220,18 @@ type upload struct {
 
 func (u *upload) begin() {
 	switch u.plan.Action {
-	case policy.Wait:
-	case policy.CommitStart:
+	case tierpolicy.Wait:
+	case tierpolicy.CommitStart:
 		u.p.advanceLogStart(u.partition, u.h.log.start)
-	case policy.Amend, policy.Drop:
+	case tierpolicy.Amend, tierpolicy.Drop:
 		u.commit(model.RemoteLog{})
-	case policy.Extend, policy.Rewrite:
+	case tierpolicy.Extend, tierpolicy.Rewrite:
 		if !u.readLog() {
 			u.p.corruptionFound()
 			return
 		}
 		u.h.copier.busy, u.h.copier.uploaded = true, u.name
-		if u.plan.Action == policy.Rewrite || !u.from.Exists() {
+		if u.plan.Action == tierpolicy.Rewrite || !u.from.Exists() {
 			u.write(nil)
 			return
 		}
@@ -250,7 +250,7 @@ func (u *upload) readLog() bool {
 		u.epochs = append(u.epochs, model.EpochStart{Epoch: epoch, Start: start})
 	}
 	start, rest := u.plan.From, u.h.log.between(u.plan.From, u.plan.To)
-	for len(rest) > 0 && (u.plan.Action == policy.Rewrite || len(u.added) < u.plan.Objects) {
+	for len(rest) > 0 && (u.plan.Action == tierpolicy.Rewrite || len(u.added) < u.plan.Objects) {
 		count := 0
 		for bytes := 0; count < len(rest) && bytes < u.p.c.plan.tiered.node.ObjectBytes; count++ {
 			if rest[count].CheckCRC() != nil {

@@ -5,7 +5,7 @@ import (
 	"path/filepath"
 	"regexp"
 
-	"github.com/chronik/chronik/internal/cluster/tiering/policy"
+	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/test/interop/harness"
 )
 
@@ -73,7 +73,7 @@ func (b builds) movesRestored(c *harness.Check) {
 
 	s.runs(b.now, 1) // the old cluster's points have not expired, so the sweep has nothing to delete in its folder
 	c.Await(func() error {
-		return harness.ErrorUnless(len(s.files("*/owner/"+policy.FenceName("*"))) > 0, "the old cluster's folder has no fence")
+		return harness.ErrorUnless(len(s.files("*/owner/"+tierpolicy.FenceName("*"))) > 0, "the old cluster's folder has no fence")
 	})
 	s.evict(4)
 	s.movesBucket(b.now)
@@ -128,7 +128,7 @@ func (b builds) rollsBackRepairs(c *harness.Check) {
 	// Ending a conflict with a clone makes the cluster skip generations.
 	owner := filepath.Join(filepath.Dir(s.files(markerFiles)[0]), "owner")
 	c.NoError(os.MkdirAll(owner, 0o700))
-	c.WriteFile(filepath.Join(owner, policy.ConflictName(1)), "\n")
+	c.WriteFile(filepath.Join(owner, tierpolicy.ConflictName(1)), "\n")
 	s.runs(b.now, 1)
 	s.do("cluster store accept --allow-loss --yes")
 	s.await("cluster verify orders --accept-loss --yes", "")

@@ -1,8 +1,8 @@
 package mistakes
 
 const (
-	policyDir = "internal/cluster/tiering/policy"
-	rulesDir  = "internal/cluster/restorepoint/rules"
+	policyDir = "internal/cluster/tierpolicy"
+	rulesDir  = "internal/bucket/restorepoint/rules"
 	tierDir   = "internal/log/tier"
 )
 
