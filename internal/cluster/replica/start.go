@@ -27,30 +27,39 @@ type StartPlan struct {
 // metadata as v. The caller carries the plan out before it applies v. The plan depends on no earlier event, so after a
 // crash it is simply made again.
 //
-// A log begins at the local start: the greater of start and remote.LocalStart. There are two exceptions, both for logs
-// that lack committed records.
-//
-//   - A leader that cannot continue the deleted and the remote records starts over after them, so that none of their
-//     offsets is used again.
-//   - A follower that has diverged from the remote log keeps its records until a leader truncates them. Raising its start
-//     would remove the epochs that show the divergence, should it be elected uncleanly before that.
+// Normally a log begins at the local start: the greater of start, below which records are deleted, and remote.LocalStart, below which
+// only the object store needs them. The exceptions are for logs that lack committed records, as after an unclean election.
 func PlanStart(node model.NodeID, v *View, log StartLog, start model.Offset, remote *model.RemoteLog) StartPlan {
-	end, local := log.EndOffset(), max(start, remote.LocalStart)
-	binding := remote.End
-	if remote.Compacted {
-		binding = 0 // the log is whole, and the remote log is rewritten from it
-	}
-	switch {
-	case v.Leader != node:
-		if Diverges(log, remote, min(end, local)) {
-			local = start
+	local := max(start, remote.LocalStart)
+	if v.Leader != node {
+		if Diverges(log, remote, min(log.EndOffset(), local)) {
+			// The follower keeps its records until a leader truncates them. The local start would remove the epochs that show the
+			// divergence, which it needs if it is elected uncleanly before that.
+			return raiseStart(log, start)
 		}
-	case end < max(local, binding),
-		// Only an unclean election makes a diverged log the leader's. It stays the whole ISR until it has started over.
-		Diverges(log, remote, binding) && binding > start && len(v.ISR()) == 1:
-		return StartPlan{Start: max(local, binding), StartOver: true}
+		return raiseStart(log, local)
 	}
-	return StartPlan{Start: max(log.StartOffset(), min(local, end))}
+	// stored is the end of the records that the leader has to continue because the object store has them. A compacted log has none:
+	// it is whole on disk, and the remote log is rewritten from it.
+	stored := remote.End
+	if remote.Compacted {
+		stored = 0
+	}
+	switch next := max(local, stored); {
+	case log.EndOffset() < next:
+		// The log is too short. If it ends at 5 and the store at 8, new records would get the offsets 5 to 7 a second time.
+		return StartPlan{Start: next, StartOver: true}
+	case len(v.ISR()) == 1 && start < stored && Diverges(log, remote, stored):
+		// The log has other records than the store, and not only among the deleted ones. Only an unclean election makes such a log
+		// the leader's, and it stays the whole ISR until it has started over.
+		return StartPlan{Start: next, StartOver: true}
+	}
+	return raiseStart(log, local)
+}
+
+// raiseStart returns the plan to keep a log, and to move its start towards an offset: never back, and not beyond its end.
+func raiseStart(log StartLog, to model.Offset) StartPlan {
+	return StartPlan{Start: max(log.StartOffset(), min(to, log.EndOffset()))}
 }
 
 // Diverges reports whether a log is known to have other records than the remote log below end, which is not beyond the

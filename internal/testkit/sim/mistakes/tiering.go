@@ -54,7 +54,7 @@ func tieringRules() []Mistake {
 			Edit{policyDir + "/copy.go", `case l.Uploaded, `, `case `},
 		),
 		simulated("leader-behind-the-store", "lets a leader write other records at offsets that are in the object store",
-			Edit{replicaDir + "/start.go", `case end < max(local, binding),`, `case end < start,`},
+			Edit{replicaDir + "/start.go", `case log.EndOffset() < next:`, `case log.EndOffset() < start:`},
 		),
 		simulated("upload-swept", "sweeps objects that can still be committed",
 			Edit{rulesDir + "/sweep.go", `o.Generation <= t.RemoteOf(o.Partition).Generation ||`,
