@@ -24,7 +24,7 @@ type Election struct {
 	// Otherwise it is valid only while unclean.leader.election.enable is true, which is UncleanByDefault if the image
 	// does not set it.
 	Unclean, Demanded, UncleanByDefault bool `json:",omitzero"`
-	// Doubtful marks a clean election that depends on an unconfirmed answer; see unconfirmed.go.
+	// Doubtful marks a clean election that depends on an unconfirmed answer; see elections.go.
 	Doubtful bool `json:",omitzero"`
 	// LogEnd is the log end offset of a leader that is elected uncleanly. An earlier release leaves it out.
 	LogEnd *model.Offset `json:",omitzero"`

@@ -1,15 +1,77 @@
 package controller
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
+
+// # How a partition gets its leader
+//
+// This file holds elections, and election_rules.go decides them. The terms:
+//
+//   - The ISR is the partition's set of in-sync replicas, as the metadata has it. It has n members, and a majority of them is
+//     m = ⌊n/2⌋+1. A member is lost if its disk is known to lack records. It still counts in n, but is not asked.
+//   - A record is committed once at least m members have it on disk. Only then is acks=all acknowledged. Unlike in Kafka, a member
+//     of the ISR may therefore lack committed records, and the controller has to ask before it elects.
+//   - A replica is normal in a leader epoch once it has on disk all that the epoch's leader had when it was elected. Only normal
+//     replicas count for a commit. Each stores its normal epoch: the last epoch in which it was normal.
+//   - Of two logs, the better has the greater normal epoch or, if those are equal, the greater end.
+//
+// The steps:
+//
+//  1. A command commits "no leader" in a new leader epoch e: the leader was fenced, has restarted, or is to hand over. A replica
+//     that has applied e accepts no more records of older epochs. Supervisor.partitionChanged opens the election.
+//  2. The controller asks the members that are unfenced and not lost (ask). Each answers with its normal epoch and its log end,
+//     but only once it has applied e, so the answer stays true. It is discarded if the broker is fenced or restarts.
+//  3. After each answer, each change of the metadata and each timeout, choose goes through the rules. They say to wait, or name a
+//     winner: in the plain case, the best log among at least n − m + 1 answers.
+//  4. The command ElectLeaders makes the winner the leader of epoch e + 1, unless the epoch or the winner's registration has
+//     changed meanwhile. The ISR stays as it is.
+//  5. The followers truncate what the new leader lacks, copy what they lack, and so become normal in e + 1 (package replica).
+//  6. If the rules have elected the former leader again, for records that only it has, handover.go has it pass them on, and then
+//     begins again at step 1.
+//
+// Nothing but steps 1 and 4 is in the metadata. A new controller finds the partition without a leader, and asks again.
+//
+// # Why no committed record is lost
+//
+// A committed record is on m of the n members, so any n − m + 1 answers include one of those. Nor can the old leader commit more
+// behind the election's back: those who have answered ignore it, and the others are fewer than m. The best log is at least as good
+// as that of the member with the record. If its normal epoch is the same, it is a longer copy of the same leader's log. If it is
+// greater, it has all that a later leader was elected with, and by the same argument that leader had the record. This holds across
+// changes of the ISR, since a leader makes one only if a majority of the new ISR has all that may be committed (replica/isr.go).
+//
+// # An example
+//
+// The ISR is {1, 2, 3}, so a commit takes two members, and an election two answers. Node 1 leads in epoch 4, and all are normal in it.
+//
+//  1. Node 1 has the records below offset 12, node 2 those below 8, and node 3 those below 10. So all below 10 are committed.
+//  2. Node 1 dies, and is fenced. The partition has no leader in epoch 5, and the controller asks nodes 2 and 3.
+//  3. Node 2 answers (normal epoch 4, end 8). One answer is too few: electing node 2 would lose offsets 8 and 9.
+//  4. Node 3 answers (4, 10). That is the best log of two answers, so node 3 leads in epoch 6.
+//  5. Node 2 copies offsets 8 and 9, and is then normal in epoch 6. New records, from offset 10 on, are committed on nodes 2 and 3.
+//  6. Node 1 returns, and truncates its offsets 10 and 11. They were never committed.
+//
+// Suppose that node 3 commits one record in step 5, and dies before node 1 has truncated. Then node 1 answers (4, 12), and node 2
+// answers (6, 11). Node 2 wins by its normal epoch although its log is shorter, and so the committed offset 10 is kept.
+//
+// # Where that argument is not enough
+//
+//   - acks=1 is acknowledged before the commit, as node 1's last two records may have been. A leader that fails loses such
+//     records, as in Kafka. One that hands over, because it stops, is reassigned or unfit, or another is preferred, must not. It is
+//     still up, and says in its answer how far it has acknowledged (rules 2 and 11 to 13).
+//   - The argument trusts disks. One that was restored from a snapshot looks to its node exactly like one that has crashed (ADR 39),
+//     so a replica's answers are unconfirmed from a crash until it has caught up with a leader. Had node 3 answered (4, 6) from a
+//     snapshot, only node 1 would have had offsets 8 and 9. So the election waits a while for the other members (rules 5 and 6). If
+//     it goes on without one, it is recorded as doubtful, and replicas set aside what they truncate.
+//   - With fewer than n − m + 1 members left, the partition waits, for ever if need be. Only an operator can allow an unclean
+//     election, which may lose committed records (rule 1, and unclean.go for when it is allowed).
+//
+// A broker that is the whole ISR, and not lost, needs none of this: the command that unfences it also elects it (leaderAfter).
 
 // Question asks a broker for the state of its replicas of leaderless partitions.
 type Question struct {
@@ -25,7 +87,7 @@ type QuestionItem struct {
 	Topic       model.TopicID
 	Partition   model.Partition
 	LeaderEpoch model.LeaderEpoch
-	// CatchUp makes it a question to the leader of LeaderEpoch, which answers once Successor has caught up; see handover.go.
+	// CatchUp makes it a question to the leader of LeaderEpoch, which answers once Successor has caught up (step 6).
 	CatchUp   bool         `json:",omitzero"`
 	Successor model.NodeID `json:",omitzero"`
 }
@@ -42,18 +104,17 @@ type AnswerItem struct {
 	Topic       model.TopicID
 	Partition   model.Partition
 	LeaderEpoch model.LeaderEpoch // copied from the question
-	// NormalEpoch is the last leader epoch in which the replica was in the state normal
-	// (docs/internals/replication.md). LogEnd is its log end offset, fsynced or not.
+	// NormalEpoch is the last leader epoch in which the replica was normal. LogEnd is its log end offset, fsynced or not.
 	NormalEpoch model.LeaderEpoch
 	LogEnd      model.Offset
 	// HighWatermark is the end of what the replica knows to be committed.
 	HighWatermark model.Offset `json:",omitzero"`
 	// LastEpoch is the leader epoch of the last record. Elections ignore it; see compareLogs.
 	LastEpoch model.LeaderEpoch
-	// Unconfirmed is set if the replica has not caught up with a leader since its node crashed; see unconfirmed.go.
+	// Unconfirmed is set if the replica has not caught up with a leader since its node crashed (rules 5 and 6).
 	Unconfirmed bool `json:",omitzero"`
 	// Acknowledged is the offset below which records may have been acknowledged without a commit, when the replica led in LedEpoch.
-	// Only the former leader sets them, and none of an earlier release; see handover.go.
+	// Only the former leader sets them, and none of an earlier release (rules 11 to 13).
 	LedEpoch     model.LeaderEpoch `json:",omitzero"`
 	Acknowledged model.Offset      `json:",omitzero"`
 }
@@ -66,8 +127,8 @@ type election struct {
 	opened    time.Time
 	// members lists the ISR, in order, and then the other replicas, which are asked only in an unclean election.
 	members   []member
-	submitted time.Time // when ElectLeaders last named a leader; zero: never
-	leader    model.NodeID
+	submitted time.Time    // when ElectLeaders last named a leader; zero: never
+	leader    model.NodeID // the leader that it named
 	unclean   uncleanState
 	wait      memberWait
 	handover  handover
@@ -81,8 +142,10 @@ type member struct {
 	asked    time.Time
 	answered bool
 	answer   AnswerItem
-	leaving  bool // its broker is shutting down, a reassignment is about to remove it, or fitter replicas can decide
-	grade    Grade
+	// leaving is set if it had better not lead: its broker is shutting down, a reassignment is about to remove it, or fitter
+	// replicas can decide without it.
+	leaving bool
+	grade   Grade // how unfit it is to lead; see fitness.go
 }
 
 func (e *election) state() *meta.Partition { return &e.topic.Partitions[e.partition] }
@@ -209,11 +272,7 @@ func (s *Supervisor) advanceElections(now time.Time, elections []*election) {
 			s.deferElection(e)
 			continue
 		}
-		winner := s.chooseWithoutLoss(now, e)
-		uncleanly := winner == nil && len(candidates) > 0
-		if uncleanly {
-			winner = s.chooseUncleanly(now, e, candidates)
-		}
+		winner, uncleanly := s.choose(now, e, candidates), len(candidates) > 0
 		if winner == nil {
 			continue
 		}
@@ -227,7 +286,7 @@ func (s *Supervisor) advanceElections(now time.Time, elections []*election) {
 		decided = append(decided, Election{
 			Topic: e.topic.ID, Partition: e.partition, LeaderEpoch: e.epoch, Leader: winner.node, BrokerEpoch: winner.epoch,
 			Unclean: uncleanly, Demanded: e.unclean.demanded, UncleanByDefault: s.local.UncleanByDefault,
-			Doubtful: !uncleanly && s.image.Version.RecordsUncleanElections() && len(s.awaitedMembers(e)) > 0, LogEnd: logEnd,
+			Doubtful: !uncleanly && s.image.Version.RecordsUncleanElections() && len(s.missingAfterCrash(e)) > 0, LogEnd: logEnd,
 		})
 	}
 	if len(decided) > 0 {
@@ -259,7 +318,7 @@ func (s *Supervisor) ask(now time.Time, e *election, candidates []model.NodeID) 
 			if m.node == e.leader && !e.submitted.IsZero() {
 				e.submitted, s.electing = time.Time{}, time.Time{} // the submitted command can no longer take effect
 			}
-			*m = member{node: m.node}
+			*m = member{node: m.node} // it may return with less than it has reported
 		}
 		if !asked {
 			continue
@@ -279,128 +338,10 @@ func (s *Supervisor) ask(now time.Time, e *election, candidates []model.NodeID) 
 
 func (s *Supervisor) retryBy(at time.Time) { s.retryAt = earliest(s.retryAt, at) }
 
-// answerTimeout is how long an election waits for all possible answers even if it has enough, so that among equal
-// replicas the first in ISR order wins, not the fastest.
-const answerTimeout = 30 * time.Millisecond
-
-// preferredAnswerTimeout is how long a preferred leader election waits for the preferred replica's answer. Without
-// that answer the previous leader would probably win again, and the request fail. A busy node needs a few hundred
-// milliseconds. The partition has no leader meanwhile, so the wait ends long before a node that hangs is fenced.
-const preferredAnswerTimeout = time.Second
-
-// choose returns the member to elect, or nil if that cannot be decided yet.
-//
-// Any set of answersNeeded answers includes a replica with every committed record. So a leaving broker is ignored if
-// the other answers are enough, and if they may still become enough, the election waits briefly for them.
-func (s *Supervisor) choose(now time.Time, e *election) *member {
-	need := s.answersNeeded(e)
-	var answered, staying []*member
-	canAnswer, canStay := 0, 0
-	for i := range e.inSync() {
-		m := &e.members[i]
-		if !mayLead(s.image, e.state(), m.node) {
-			continue // a lost member's answer counts only in an unclean election
-		}
-		canAnswer++
-		if !m.leaving {
-			canStay++
-		}
-		if !m.answered {
-			continue
-		}
-		answered = append(answered, m)
-		if !m.leaving {
-			staying = append(staying, m)
-		}
-	}
-	timeout := answerTimeout
-	if s.awaitsPreferred(e) {
-		timeout = preferredAnswerTimeout
-	}
-	if deadline := e.opened.Add(timeout); len(answered) < canAnswer && now.Before(deadline) {
-		s.retryBy(deadline)
-		return nil
-	}
-	if len(answered) >= need && slices.ContainsFunc(answered, isUnconfirmed) {
-		return s.chooseAfterCrash(now, e, answered)
-	}
-	e.wait = memberWait{}
-	if first := s.choosePreferred(e, staying); first != nil {
-		return first
-	}
-	switch {
-	case len(staying) >= need:
-		return best(staying)
-	case len(answered) < need:
-		return nil
-	}
-	winner := best(answered)
-	if winner.leaving && canStay >= need && now.Before(e.opened.Add(s.timing.Retry)) {
-		return nil // the others have been asked; their answers or the retry lead back here
-	}
-	return winner
-}
-
-// awaitsPreferred reports whether this is a preferred leader election whose preferred replica can answer but has not.
-func (s *Supervisor) awaitsPreferred(e *election) bool {
-	p := e.state()
-	return p.PreferFirst && slices.ContainsFunc(e.inSync(), func(m member) bool {
-		return m.node == p.Replicas[0] && !m.answered && mayLead(s.image, p, m.node)
-	})
-}
-
-// choosePreferred returns the preferred replica in a preferred leader election, if it has every record that may be
-// committed. That is so if the members that have more, or have not answered, are not a majority. Their extra records
-// are uncommitted; chooseWithoutLoss sees to those that are acknowledged. Otherwise it returns nil.
-func (s *Supervisor) choosePreferred(e *election, staying []*member) *member {
-	p := e.state()
-	i := slices.IndexFunc(staying, func(m *member) bool { return m.node == p.Replicas[0] })
-	if !p.PreferFirst || i < 0 {
-		return nil
-	}
-	first, more := staying[i], 0
-	for k := range e.inSync() {
-		m := &e.members[k]
-		if m.node != first.node && (!m.answered || compareLogs(&m.answer, &first.answer) > 0) {
-			more++
-		}
-	}
-	if more >= isr.Majority(len(e.inSync())) {
-		return nil
-	}
-	return first
-}
-
-func (s *Supervisor) answersNeeded(e *election) int {
-	return isr.ElectionAnswers(len(e.inSync()))
-}
-
 // MinInsync returns a topic's min.insync.replicas according to the image, which does not include the brokers' static settings.
 func MinInsync(image *meta.Image, t *meta.Topic) (int, error) {
 	values, err := image.TopicLayers(t, model.NoNode, nil).TopicValues()
 	return values.MinInsyncReplicas, err
-}
-
-// best returns the member with the most up-to-date log. Among equals it prefers one that is not leaving, the fittest, and the first.
-func best(answered []*member) *member {
-	winner := answered[0]
-	for _, m := range answered[1:] {
-		order := compareLogs(&m.answer, &winner.answer)
-		if order == 0 && winner.leaving == m.leaving {
-			order = cmp.Compare(winner.grade, m.grade)
-		}
-		if order > 0 || order == 0 && winner.leaving && !m.leaving {
-			winner = m
-		}
-	}
-	return winner
-}
-
-// compareLogs compares two replicas by the last epoch in which they were normal, and then by log end offset. The epoch
-// of the last record would be wrong: a leader may commit records of older epochs, which a longer log from an epoch in
-// between can lack (figure 8 of the Raft paper).
-func compareLogs(a, b *AnswerItem) int {
-	return cmp.Or(cmp.Compare(a.NormalEpoch, b.NormalEpoch), cmp.Compare(a.LogEnd, b.LogEnd))
 }
 
 // awaitsSuccessor reports whether an open election may need a leaving node's answer, and can end with another leader.

@@ -5,15 +5,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// A handover is an election whose former leader is still up: it stops, is reassigned or unfit, or another replica is preferred. It
-// keeps the records that the former leader has acknowledged with acks=1, although they are not committed:
+// A handover is an election whose former leader is still up. If the rules elect that leader again, to keep what it has acknowledged
+// with acks=1 (rule 13 in election_rules.go), this file sees the handover through:
 //
-//	election ── the winner and a majority have them ──▶ the winner leads
+//	election ── the winner and a majority have the records ──▶ the winner leads
 //	  │   ▲
 //	  ▼   └── it reports that they have them
 //	the former leader leads again, and delays its acknowledgements (a catch-up)
@@ -68,33 +67,8 @@ func (s *Supervisor) openHandover(old *meta.Image, key partitionKey, p *meta.Par
 	return h
 }
 
-// beginCatchUp is called when an election has ended, and begins the catch-up that was decided with it, if any.
-func (s *Supervisor) beginCatchUp(key partitionKey, e *election, p *meta.Partition) {
-	if c := e.handover.next; c != nil && c.leader == p.Leader && c.epoch == p.LeaderEpoch {
-		s.catchUps[key] = c
-	}
-}
-
-// chooseWithoutLoss is choose, but returns the former leader if acknowledged records would otherwise be at risk.
-func (s *Supervisor) chooseWithoutLoss(now time.Time, e *election) *member {
-	e.handover.next = nil
-	former := e.formerLeader()
-	if former == nil && s.awaitsFormerLeader(now, e) {
-		return nil
-	}
-	winner := s.choose(now, e)
-	if winner == nil || former == nil {
-		return winner
-	}
-	successor := e.intendedSuccessor(former, winner)
-	if e.keepsAcknowledged(former, winner, successor) || s.givesUpOn(now, e, former) {
-		return winner
-	}
-	unanswered := func(m member) bool { return !m.answered && mayLead(s.image, e.state(), m.node) }
-	if deadline := e.opened.Add(unfitLeaderWait); now.Before(deadline) && slices.ContainsFunc(e.inSync(), unanswered) {
-		s.retryBy(deadline) // they may have the records
-		return nil
-	}
+// planCatchUp returns the catch-up that is to follow if the former leader is elected again, or nil if the handover is given up.
+func (e *election) planCatchUp(now time.Time, former, successor *member) *catchUp {
 	next := &catchUp{
 		leader: former.node, successor: successor.node, epoch: e.epoch + 1, preferFirst: e.state().PreferFirst, firstBegan: now, began: now,
 	}
@@ -102,59 +76,16 @@ func (s *Supervisor) chooseWithoutLoss(now time.Time, e *election) *member {
 		next.firstBegan, next.successes = c.firstBegan, c.successes
 	}
 	if next.successes < catchUpsMax && (former.leaving || next.preferFirst) {
-		e.handover.next = next
+		return next
 	}
-	return former
+	return nil
 }
 
-// formerLeader returns the member that has answered as the last leader, with records that it may have acknowledged, or nil.
-//
-// It has every committed record, given enough answers: a later leader that has committed anything has made a majority normal in a
-// later epoch, and one of those has answered.
-func (e *election) formerLeader() (former *member) {
-	newest := model.NoLeaderEpoch
-	for i := range e.inSync() {
-		m := &e.members[i]
-		if !m.answered || !e.state().Trusts(m.node) {
-			continue
-		}
-		newest = max(newest, m.answer.NormalEpoch)
-		if m.answer.Acknowledged > 0 && (former == nil || m.answer.LedEpoch > former.answer.LedEpoch) {
-			former = m
-		}
+// beginCatchUp is called when an election has ended, and begins the catch-up that was decided with it, if any.
+func (s *Supervisor) beginCatchUp(key partitionKey, e *election, p *meta.Partition) {
+	if c := e.handover.next; c != nil && c.leader == p.Leader && c.epoch == p.LeaderEpoch {
+		s.catchUps[key] = c
 	}
-	if former == nil || former.answer.LedEpoch < newest {
-		return nil
-	}
-	return former
-}
-
-// awaitsFormerLeader reports whether the election has to wait for a member that is, or may be, the former leader. An election after a
-// failure never waits: its former leader is fenced or lost.
-func (s *Supervisor) awaitsFormerLeader(now time.Time, e *election) bool {
-	h, p := &e.handover, e.state()
-	if h.former != model.NoNode && !mayLead(s.image, p, h.former) {
-		h.former = model.NoNode // if it returns, it has forgotten what it has acknowledged
-	}
-	for i := range e.inSync() {
-		m := &e.members[i]
-		suspected := m.node == h.former || !h.known && (p.PreferFirst || m.leaving)
-		if !suspected || m.answered || !mayLead(s.image, p, m.node) {
-			continue
-		}
-		deadline := e.opened.Add(formerLeaderWait)
-		if s.isUnfit(partitionKey{e.topic.ID, e.partition}, p, m.node) {
-			if !servesFollowers(m.grade) {
-				continue
-			}
-			deadline = e.opened.Add(unfitLeaderWait)
-		}
-		if now.Before(deadline) {
-			s.retryBy(deadline)
-			return true
-		}
-	}
-	return false
 }
 
 // servesFollowers reports whether followers may get records from a leader of a grade.
@@ -163,50 +94,6 @@ func servesFollowers(g Grade) bool { return g != Unreachable && g < Stuck }
 // isUnfit reports whether a node has to give a partition up, since it has a better replica.
 func (s *Supervisor) isUnfit(key partitionKey, p *meta.Partition, node model.NodeID) bool {
 	return s.verdicts.hasBetter(s.image, PartitionRef{key.topic, key.partition}, p, node)
-}
-
-// intendedSuccessor returns the preferred replica if the election is held for its sake, and otherwise the winner.
-func (e *election) intendedSuccessor(former, winner *member) *member {
-	p := e.state()
-	i := slices.IndexFunc(e.inSync(), func(m member) bool { return m.node == p.Replicas[0] && m.answered && !m.leaving })
-	if !p.PreferFirst || former.leaving || i < 0 {
-		return winner
-	}
-	return &e.members[i]
-}
-
-// keepsAcknowledged reports whether the winner can be elected without a catch-up. A majority needs the records too, so that they
-// survive if the winner stops before it has passed them on.
-func (e *election) keepsAcknowledged(former, winner, successor *member) bool {
-	led := &former.answer
-	has := func(m *member) bool {
-		return m.answered && m.answer.NormalEpoch == led.LedEpoch && m.answer.LogEnd >= led.Acknowledged
-	}
-	switch {
-	case winner != successor && (!has(successor) || e.handover.before != nil):
-		return false // the preferred replica has lost to a producer
-	case winner == former:
-		return !former.leaving || led.Acknowledged <= led.HighWatermark
-	case led.Acknowledged <= led.HighWatermark:
-		return true
-	}
-	holders := 0
-	for i := range e.inSync() {
-		if has(&e.members[i]) {
-			holders++
-		}
-	}
-	return has(winner) && holders >= isr.Majority(len(e.inSync()))
-}
-
-// givesUpOn reports whether a former leader is replaced whatever it has acknowledged, like one that has failed.
-func (s *Supervisor) givesUpOn(now time.Time, e *election, former *member) bool {
-	if !s.isUnfit(partitionKey{e.topic.ID, e.partition}, e.state(), former.node) {
-		return false
-	}
-	c := e.handover.before
-	tried := c != nil && (c.successes >= catchUpsMax || !c.succeeded && now.Sub(c.firstBegan) >= unfitCatchUpWait)
-	return tried || !servesFollowers(former.grade)
 }
 
 // catchUpAnswered handles an answer that belongs to no election. It reports whether that has ended a catch-up.

@@ -29,7 +29,7 @@ func electAfter(image *meta.Image, node model.NodeID, down bool) []meta.Record {
 // leaderAfter decides the leader of one partition after a node has come up or gone down. lost lists the lost members
 // after that event. If elect is false, nothing changes; otherwise leader is the new leader, or NoNode.
 //
-// An election needs answers from |ISR| − majority + 1 members (docs/internals/replication.md). If the node is the
+// An election needs answers from |ISR| − majority + 1 members (elections.go). If the node is the
 // whole ISR, there is nobody else to ask or to elect, so it is elected at once, in a new epoch. Otherwise a
 // partition that it led becomes leaderless, which starts an election among the other members.
 func leaderAfter(p *meta.Partition, lost []model.NodeID, node model.NodeID, down bool) (leader model.NodeID, elect bool) {

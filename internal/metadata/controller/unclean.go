@@ -63,8 +63,7 @@ func (s *Supervisor) candidates(now time.Time, e *election) []model.NodeID {
 		if !s.local.uncleanEnabled(s.image, e.topic) {
 			return nil
 		}
-		if at := u.stuckSince.Add(s.timing.Unclean); now.Before(at) {
-			s.retryBy(at)
+		if s.waitsUntil(now, u.stuckSince.Add(s.timing.Unclean)) {
 			return nil
 		}
 	}
@@ -80,28 +79,6 @@ func (s *Supervisor) uncleanSettingChanged(delta meta.Delta) bool {
 	return len(s.elections) > 0 && slices.ContainsFunc(delta.Configs, func(r meta.Resource) bool {
 		return r.Type == meta.TopicResource || r.Type == meta.BrokerResource
 	})
-}
-
-// chooseUncleanly returns the candidate to elect. It returns nil if none has answered, or while it briefly waits for the rest.
-func (s *Supervisor) chooseUncleanly(now time.Time, e *election, candidates []model.NodeID) *member {
-	var answered []*member
-	for i := range e.members {
-		if m := &e.members[i]; m.answered && slices.Contains(candidates, m.node) {
-			answered = append(answered, m)
-		}
-	}
-	deadline := e.unclean.askedAt.Add(s.timing.Retry)
-	if p := e.state(); len(p.Lost) == len(p.ISR) { // the logs may be far apart, so a late answer is worth more
-		deadline = deadline.Add(s.timing.Restart)
-	}
-	if len(answered) < len(candidates) && now.Before(deadline) {
-		s.retryBy(deadline)
-		return nil
-	}
-	if len(answered) == 0 {
-		return nil
-	}
-	return best(answered)
 }
 
 // noteUnclean records the winner of an unclean election that is about to be submitted.

@@ -1,15 +1,15 @@
 package mistakes
 
 const (
-	controllerDir = "internal/metadata/controller"
-	alterISRGo    = controllerDir + "/alter_isr.go"
-	electionsGo   = controllerDir + "/elections.go"
-	reassignGo    = controllerDir + "/reassign.go"
-	registerGo    = controllerDir + "/register_partitions.go"
-	uncleanGo     = controllerDir + "/unclean.go"
-	outOfSyncGo   = controllerDir + "/elect_uncleanly.go"
-	checkGo       = "internal/metadata/meta/check.go"
-	stepsGo       = "internal/metadata/quorum/steps.go"
+	controllerDir   = "internal/metadata/controller"
+	alterISRGo      = controllerDir + "/alter_isr.go"
+	electionRulesGo = controllerDir + "/election_rules.go"
+	reassignGo      = controllerDir + "/reassign.go"
+	registerGo      = controllerDir + "/register_partitions.go"
+	uncleanGo       = controllerDir + "/unclean.go"
+	outOfSyncGo     = controllerDir + "/elect_uncleanly.go"
+	checkGo         = "internal/metadata/meta/check.go"
+	stepsGo         = "internal/metadata/quorum/steps.go"
 )
 
 // reassignments returns the mistakes in partition reassignment.
@@ -37,23 +37,23 @@ func elections() []Mistake {
 			Edit{replicaGo, `case applied < r.question, r.role == truncating:`, `case r.role == truncating:`},
 		),
 		simulated("one-answer-elects", "elects a leader after a single replica has answered",
-			Edit{electionsGo, `return isr.ElectionAnswers(len(e.inSync()))`, `return 1`},
+			Edit{electionRulesGo, `return isr.ElectionAnswers(len(e.inSync()))`, `return 1`},
 		),
 		simulated("min-insync-in-election", "derives the number of answers that an election needs from the commit quorum",
-			Edit{electionsGo, `
+			Edit{electionRulesGo, `
 	return isr.ElectionAnswers(len(e.inSync()))`, `
 	n := len(e.inSync())
 	minInsync, _ := MinInsync(s.image, e.topic)
 	return max(1, n-isr.CommitQuorum(n, minInsync)+1)`},
 		),
 		simulated("last-record-epoch-compared", "ranks answers by the last record's epoch, not the normal epoch",
-			Edit{electionsGo, `cmp.Compare(a.NormalEpoch, b.NormalEpoch)`, `cmp.Compare(a.LastEpoch, b.LastEpoch)`},
+			Edit{electionRulesGo, `cmp.Compare(a.NormalEpoch, b.NormalEpoch)`, `cmp.Compare(a.LastEpoch, b.LastEpoch)`},
 		),
 		simulated("first-in-isr-elected", "elects the first ISR member that has answered, whatever its log holds",
-			Edit{electionsGo, `range answered[1:] {`, `range answered[:0] {`},
+			Edit{electionRulesGo, `range answered[1:] {`, `range answered[:0] {`},
 		),
 		simulated("first-elected-regardless", "elects the preferred replica on request, whatever its log holds",
-			Edit{electionsGo, `if more >= isr.Majority(len(e.inSync())) {`, `if more < 0 {`},
+			Edit{electionRulesGo, `return more < isr.Majority(len(e.inSync()))`, `return more >= 0`},
 		),
 		simulated("emptied-disk-answers", "does not mark a replica as Lost whose disk was emptied",
 			Edit{registerGo, `emptied := old == nil || old.Directory != c.Directory`, `emptied := false`},
@@ -72,7 +72,7 @@ func elections() []Mistake {
 		simulated("unclean-while-clean", "holds an unclean election while a clean one is possible",
 			Edit{uncleanGo, `e != nil && !cleanlyElectable(s.image, e.state()) {`, `e != nil {`},
 			Edit{uncleanGo, `if cleanlyElectable(s.image, p) {`, `if false {`},
-			Edit{uncleanGo, `if len(answered) < len(candidates) && now.Before(deadline) {`, `if false {`},
+			Edit{electionRulesGo, `len(answered) < len(candidates) && s.waitsUntil(now, deadline) || `, ``},
 			Edit{outOfSyncGo, `if cleanlyElectable(image, p) {`, `if false {`},
 		),
 		simulated("unclean-out-of-sync", "elects a replica outside the ISR although an ISR member is available",

@@ -104,7 +104,7 @@ func isrChanges() []Mistake {
 func handovers() []Mistake {
 	return []Mistake{
 		simulated("handover-drops-acknowledged", "hands over to a replica that lacks what the former leader has acknowledged",
-			Edit{controllerDir + "/handover.go", `if winner == nil || former == nil {`, `if true {`},
+			Edit{electionRulesGo, `case t.former == nil, e.keepsAcknowledged(`, `case true, e.keepsAcknowledged(`},
 		),
 		simulated("acknowledged-beside-down-follower", "acknowledges with acks=1 what no follower has, while all are down or it stops",
 			Edit{replicaDir + "/handover.go", `case r.needsMajority():`, `case false:`},

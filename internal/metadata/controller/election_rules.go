@@ -1,0 +1,352 @@
+package controller
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/chronik/chronik/internal/kafka/isr"
+	"github.com/chronik/chronik/internal/kafka/model"
+)
+
+// choose returns the member to elect, or nil if the election has to wait. elections.go explains the terms. candidates is empty
+// unless an unclean election is necessary and allowed.
+//
+// The first of rules 1 to 10 that applies decides. If it names a winner, the first of rules 11 to 13 that applies has the last word.
+// Each wait has a limit, except those for the answers without which no election is possible (rules 1 and 4).
+func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeID) *member {
+	t := s.tally(e)
+	e.handover.next = nil
+	if !t.quorum || !t.unconfirmed {
+		e.wait = memberWait{}
+	}
+	var winner *member
+	switch {
+	// 1. An unclean election takes the best log among its candidates, after a short wait for all of them.
+	case len(candidates) > 0:
+		return s.bestCandidate(now, e, candidates)
+	// 2. A handover waits for the former leader. Only that knows what it has acknowledged with acks=1.
+	case t.former == nil && s.awaitsFormerLeader(now, e):
+		return nil
+	// 3. Wait a moment for all members that are up, so that among equal logs the first wins, and not the fastest.
+	case len(t.silent) > 0 && s.waitsUntil(now, e.opened.Add(t.answerTimeout(e))):
+		return nil
+	// 4. Wait for n − m + 1 answers. Fewer may all lack a committed record.
+	case !t.quorum:
+		return nil
+	// 5. If the quorum depends on an unconfirmed answer, wait a while for the rest of the ISR, even for members that are down.
+	case t.unconfirmed && s.awaitsMembersAfterCrash(now, e):
+		return nil
+	// 6. With an unconfirmed answer only the best log is safe. Rules 7 and 8 pass it over, by counting on each disk to be whole.
+	case t.unconfirmed:
+		winner = best(t.answered)
+	// 7. A preferred leader election takes the first replica, if that has all that may be committed.
+	case t.preferred != nil && e.hasAllCommitted(t.preferred):
+		winner = t.preferred
+	// 8. If the members that are not leaving are a quorum by themselves, take the best of them. This is the usual case.
+	case len(t.staying) >= s.answersNeeded(e):
+		winner = best(t.staying)
+	// 9. Before electing one that is leaving, wait briefly if rule 8 may yet apply. The answers, or the repeated question, lead back here.
+	case best(t.answered).leaving && t.mayStay >= s.answersNeeded(e) && now.Before(e.opened.Add(s.timing.Retry)):
+		return nil
+	// 10. Take the best log.
+	default:
+		winner = best(t.answered)
+	}
+	switch {
+	// 11. The winner stands, unless that endangers what a former leader has acknowledged with acks=1, and that can still pass it on.
+	case t.former == nil, e.keepsAcknowledged(t.former, winner), s.givesUpOn(now, e, t.former):
+		return winner
+	// 12. Wait briefly for the members that have not answered. They may have those records.
+	case len(t.silent) > 0 && s.waitsUntil(now, e.opened.Add(unfitLeaderWait)):
+		return nil
+	// 13. Elect the former leader again, so that its successor can catch up.
+	default:
+		e.handover.next = e.planCatchUp(now, t.former, e.intendedSuccessor(t.former, winner))
+		return t.former
+	}
+}
+
+// tally sorts the members of the ISR that may lead by their answers. Those that are fenced or lost are left out.
+type tally struct {
+	// answered and silent have and have not answered, in ISR order. staying has answered, and is not leaving.
+	answered, silent, staying []*member
+	// mayStay counts those that are not leaving, whether they have answered or not.
+	mayStay int
+	// quorum is set if there are enough answers, and unconfirmed if any answer is unconfirmed.
+	quorum, unconfirmed bool
+	// preferred is the first replica, if this is a preferred leader election and that is among staying.
+	preferred *member
+	// former is the result of election.formerLeader.
+	former *member
+}
+
+func (s *Supervisor) tally(e *election) tally {
+	t, p := tally{former: e.formerLeader()}, e.state()
+	for i := range e.inSync() {
+		m := &e.members[i]
+		if !mayLead(s.image, p, m.node) {
+			continue
+		}
+		if !m.leaving {
+			t.mayStay++
+		}
+		if !m.answered {
+			t.silent = append(t.silent, m)
+			continue
+		}
+		t.answered, t.unconfirmed = append(t.answered, m), t.unconfirmed || m.answer.Unconfirmed
+		if !m.leaving {
+			t.staying = append(t.staying, m)
+		}
+	}
+	t.quorum, t.preferred = len(t.answered) >= s.answersNeeded(e), e.preferredAmong(t.staying)
+	return t
+}
+
+// answersNeeded returns n − m + 1.
+func (s *Supervisor) answersNeeded(e *election) int {
+	return isr.ElectionAnswers(len(e.inSync()))
+}
+
+// preferredAmong returns the first replica, if this is a preferred leader election and that is one of some members.
+func (e *election) preferredAmong(members []*member) *member {
+	p := e.state()
+	if i := slices.IndexFunc(members, func(m *member) bool { return m.node == p.Replicas[0] }); p.PreferFirst && i >= 0 {
+		return members[i]
+	}
+	return nil
+}
+
+// waitsUntil reports whether a deadline is still ahead. If so, the elections are looked at again by then.
+func (s *Supervisor) waitsUntil(now, deadline time.Time) bool {
+	if !now.Before(deadline) {
+		return false
+	}
+	s.retryBy(deadline)
+	return true
+}
+
+// best returns the member with the best log. Among equals it prefers one that is not leaving, the fittest, and the first.
+func best(answered []*member) *member {
+	winner := answered[0]
+	for _, m := range answered[1:] {
+		order := compareLogs(&m.answer, &winner.answer)
+		if order == 0 && winner.leaving == m.leaving {
+			order = cmp.Compare(winner.grade, m.grade)
+		}
+		if order > 0 || order == 0 && winner.leaving && !m.leaving {
+			winner = m
+		}
+	}
+	return winner
+}
+
+// compareLogs compares two replicas by the last epoch in which they were normal, and then by log end offset. The epoch
+// of the last record would be wrong: a leader may commit records of older epochs, which a longer log from an epoch in
+// between can lack (figure 8 of the Raft paper).
+func compareLogs(a, b *AnswerItem) int {
+	return cmp.Or(cmp.Compare(a.NormalEpoch, b.NormalEpoch), cmp.Compare(a.LogEnd, b.LogEnd))
+}
+
+// Rule 1.
+
+// bestCandidate returns the winner of an unclean election. It returns nil if no candidate has answered, or while it waits for the rest.
+func (s *Supervisor) bestCandidate(now time.Time, e *election, candidates []model.NodeID) *member {
+	var answered []*member
+	for i := range e.members {
+		if m := &e.members[i]; m.answered && slices.Contains(candidates, m.node) {
+			answered = append(answered, m)
+		}
+	}
+	deadline := e.unclean.askedAt.Add(s.timing.Retry)
+	if p := e.state(); len(p.Lost) == len(p.ISR) { // the logs may be far apart, so a late answer is worth more
+		deadline = deadline.Add(s.timing.Restart)
+	}
+	if len(answered) < len(candidates) && s.waitsUntil(now, deadline) || len(answered) == 0 {
+		return nil
+	}
+	return best(answered)
+}
+
+// Rule 2.
+
+// formerLeader returns the member that has answered as the last leader, with records that it may have acknowledged, or nil.
+//
+// It has every committed record, given enough answers: a later leader that has committed anything has made a majority normal in a
+// later epoch, and one of those has answered.
+func (e *election) formerLeader() (former *member) {
+	newest := model.NoLeaderEpoch
+	for i := range e.inSync() {
+		m := &e.members[i]
+		if !m.answered || !e.state().Trusts(m.node) {
+			continue
+		}
+		newest = max(newest, m.answer.NormalEpoch)
+		if m.answer.Acknowledged > 0 && (former == nil || m.answer.LedEpoch > former.answer.LedEpoch) {
+			former = m
+		}
+	}
+	if former == nil || former.answer.LedEpoch < newest {
+		return nil
+	}
+	return former
+}
+
+// awaitsFormerLeader reports whether the election has to wait for a member that is, or may be, the former leader. An election after a
+// failure never waits: its former leader is fenced or lost.
+func (s *Supervisor) awaitsFormerLeader(now time.Time, e *election) bool {
+	h, p := &e.handover, e.state()
+	if h.former != model.NoNode && !mayLead(s.image, p, h.former) {
+		h.former = model.NoNode // if it returns, it has forgotten what it has acknowledged
+	}
+	for i := range e.inSync() {
+		m := &e.members[i]
+		suspected := m.node == h.former || !h.known && (p.PreferFirst || m.leaving)
+		if !suspected || m.answered || !mayLead(s.image, p, m.node) {
+			continue
+		}
+		deadline := e.opened.Add(formerLeaderWait)
+		if s.isUnfit(partitionKey{e.topic.ID, e.partition}, p, m.node) {
+			if !servesFollowers(m.grade) {
+				continue
+			}
+			deadline = e.opened.Add(unfitLeaderWait)
+		}
+		if s.waitsUntil(now, deadline) {
+			return true
+		}
+	}
+	return false
+}
+
+// Rule 3.
+
+const (
+	// answerTimeout is how long an election waits for all possible answers even if it has enough.
+	answerTimeout = 30 * time.Millisecond
+	// preferredAnswerTimeout is how long a preferred leader election waits for the preferred replica's answer. Without
+	// that answer the previous leader would probably win again, and the request fail. A busy node needs a few hundred
+	// milliseconds. The partition has no leader meanwhile, so the wait ends long before a node that hangs is fenced.
+	preferredAnswerTimeout = time.Second
+)
+
+func (t *tally) answerTimeout(e *election) time.Duration {
+	if e.preferredAmong(t.silent) != nil {
+		return preferredAnswerTimeout
+	}
+	return answerTimeout
+}
+
+// Rule 5.
+
+// memberWait is an election's wait for the rest of the ISR after a crash.
+type memberWait struct {
+	// since is when the answers became a quorum, or zero while they are none.
+	since time.Time
+	// recovering is set once an awaited member was seen to recover its logs.
+	recovering bool
+}
+
+// awaitsMembersAfterCrash reports whether the election still waits for a member of missingAfterCrash.
+func (s *Supervisor) awaitsMembersAfterCrash(now time.Time, e *election) bool {
+	missing := s.missingAfterCrash(e)
+	if len(missing) == 0 {
+		return false
+	}
+	if e.wait.since.IsZero() {
+		e.wait.since = now
+	}
+	e.wait.recovering = e.wait.recovering || slices.ContainsFunc(missing, s.isRecovering)
+	if e.wait.recovering {
+		return s.waitsUntil(now, e.wait.since.Add(s.timing.Recovery))
+	}
+	return s.waitsUntil(now, e.wait.since.Add(s.timing.Restart))
+}
+
+// missingAfterCrash returns the members of the ISR that have not answered, unless the confirmed answers are a quorum. One more answer
+// would make up for one bad disk, but all disks may be snapshots. Lost members count on neither side.
+func (s *Supervisor) missingAfterCrash(e *election) (missing []*member) {
+	confirmed, unconfirmed := 0, false
+	for i := range e.inSync() {
+		switch m := &e.members[i]; {
+		case !e.state().Trusts(m.node):
+		case m.answered && m.answer.Unconfirmed:
+			unconfirmed = true
+		case m.answered:
+			confirmed++
+		default:
+			missing = append(missing, m)
+		}
+	}
+	if !unconfirmed || confirmed >= s.answersNeeded(e) {
+		return nil
+	}
+	return missing
+}
+
+// isRecovering reports whether a member's broker has registered, and has not been unfenced since.
+func (s *Supervisor) isRecovering(m *member) bool {
+	b := s.image.Brokers.ByID(m.node)
+	return b != nil && b.Fenced && b.UnsyncedSince < b.Epoch
+}
+
+// Rule 7.
+
+// hasAllCommitted reports whether a member that has answered has every record that may be committed, even if its log is not the best.
+// That is so if the members that have more, or have not answered, are no majority: a record that only they have is not committed.
+func (e *election) hasAllCommitted(candidate *member) bool {
+	more := 0
+	for i := range e.inSync() {
+		if m := &e.members[i]; !m.answered || compareLogs(&m.answer, &candidate.answer) > 0 {
+			more++
+		}
+	}
+	return more < isr.Majority(len(e.inSync()))
+}
+
+// Rules 11 to 13.
+
+// intendedSuccessor returns the preferred replica if the election is held for its sake, and otherwise the winner.
+func (e *election) intendedSuccessor(former, winner *member) *member {
+	p := e.state()
+	i := slices.IndexFunc(e.inSync(), func(m member) bool { return m.node == p.Replicas[0] && m.answered && !m.leaving })
+	if !p.PreferFirst || former.leaving || i < 0 {
+		return winner
+	}
+	return &e.members[i]
+}
+
+// keepsAcknowledged reports whether the winner can be elected without a catch-up. A majority needs the records too, so that they
+// survive if the winner stops before it has passed them on.
+func (e *election) keepsAcknowledged(former, winner *member) bool {
+	led, successor := &former.answer, e.intendedSuccessor(former, winner)
+	has := func(m *member) bool {
+		return m.answered && m.answer.NormalEpoch == led.LedEpoch && m.answer.LogEnd >= led.Acknowledged
+	}
+	switch {
+	case winner != successor && (!has(successor) || e.handover.before != nil):
+		return false // the preferred replica has lost to a producer
+	case winner == former:
+		return !former.leaving || led.Acknowledged <= led.HighWatermark
+	case led.Acknowledged <= led.HighWatermark:
+		return true
+	}
+	holders := 0
+	for i := range e.inSync() {
+		if has(&e.members[i]) {
+			holders++
+		}
+	}
+	return has(winner) && holders >= isr.Majority(len(e.inSync()))
+}
+
+// givesUpOn reports whether a former leader is replaced whatever it has acknowledged, like one that has failed.
+func (s *Supervisor) givesUpOn(now time.Time, e *election, former *member) bool {
+	if !s.isUnfit(partitionKey{e.topic.ID, e.partition}, e.state(), former.node) {
+		return false
+	}
+	c := e.handover.before
+	tried := c != nil && (c.successes >= catchUpsMax || !c.succeeded && now.Sub(c.firstBegan) >= unfitCatchUpWait)
+	return tried || !servesFollowers(former.grade)
+}
