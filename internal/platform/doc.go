@@ -5,6 +5,7 @@
 //   - sendfile, tuning and host use the kernel: zero-copy sends, garbage collection and timers, facts about the machine.
 //   - errno recognizes the errors of sockets, also on Windows.
 //   - fips refuses or exempts what GODEBUG=fips140=only would panic at.
+//   - invariants switches on the checks that only builds for tests make.
 //   - logging has the loggers' names and levels; histogram counts latencies; release has the version.
 //   - bounded, loopback, plaintext, printable, properties and units handle input that others have chosen.
 //   - turns shares a bounded resource among users; retry has sleeps and backoff; jobs runs work that a client polls.

@@ -81,6 +81,7 @@ func TestAUsersTopicSettingsLeaveRoomInTheSnapshot(t *testing.T) {
 func TestAUsersDeletedTopicsPushOutOnlyItsOwn(t *testing.T) {
 	c := softDeletingCluster(t)
 	oldest := c.deleted("oldest", nil)
+	partition := meta.Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: model.NoNode}
 	var records []meta.Record
 	idOf := func(n int) (id model.TopicID) {
 		binary.BigEndian.PutUint64(id[8:], uint64(n+1))
@@ -89,6 +90,7 @@ func TestAUsersDeletedTopicsPushOutOnlyItsOwn(t *testing.T) {
 	for n := range softDeletedTopicsMax {
 		at := model.TimestampOf(c.now.Add(time.Duration(n+1) * time.Millisecond))
 		records = append(records, &meta.TopicRecord{ID: idOf(n), Name: "t", Creator: "loop"},
+			&meta.PartitionRecord{Topic: idOf(n), Partition: partition},
 			&meta.SoftDeleteTopicRecord{ID: idOf(n), Deleted: at, Until: at + 1000})
 	}
 	image, err := c.image.After(records, c.image.Index)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/invariants"
 )
 
 // Apply returns the image after the records of the log entry at index, and the delta to it. i is not modified. An
@@ -49,9 +50,9 @@ func (i *Image) afterAll(records iter.Seq2[Record, error], index uint64) (*Image
 		n++
 	}
 	next := e.finish()
-	if checking {
+	if invariants.Enabled {
 		if err := next.Check(); err != nil {
-			panic(fmt.Sprintf("metadata entry %d: %v", index, err))
+			invariants.Must(fmt.Errorf("metadata entry %d: %w", index, err))
 		}
 	}
 	return next, nil

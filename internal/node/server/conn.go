@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/platform/headroom"
+	"github.com/chronik/chronik/internal/platform/invariants"
 	"github.com/chronik/chronik/internal/platform/sendfile"
 )
 
@@ -344,6 +345,9 @@ func (c *conn) recoverPanic(r *Request, err *error) {
 	p := recover()
 	if p == nil {
 		return
+	}
+	if _, ok := p.(invariants.Breach); ok { // only in builds for tests, which must not miss it
+		panic(p)
 	}
 	*err = &endError{ClosedPanic, errPanic}
 	n, ok := c.server.closeLogs[ClosedPanic].allow(time.Now())
