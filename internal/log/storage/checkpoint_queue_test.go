@@ -1,7 +1,9 @@
 package storage
 
 import (
+	"errors"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -178,4 +180,30 @@ func TestASealedSegmentIsRecordedSoonAfterTheRoll(t *testing.T) {
 			t.Errorf("expected %+v, without the segment at %d", found, missing.base)
 		}
 	})
+}
+
+// Linux reports a failed write-back to one sync only, and may drop the pages. A checkpoint that has begun before the failure
+// must not take the success of its own sync for proof that the records are on the disk.
+func TestACheckpointDoesNotRepeatAFailedSync(t *testing.T) {
+	var b *fixture
+	armed, failing := false, false
+	b = newFixture(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) error {
+		switch {
+		case armed && op.Kind == vfs.OpWrite: // of an index: the checkpoint has begun, and does not hold syncing yet
+			armed, failing = false, true
+			b.log.commit()
+		case failing && op.Kind == vfs.OpSyncData:
+			failing = false
+			return syscall.EIO
+		}
+		return nil
+	}), smallSegments())
+	for range 4 {
+		b.append(1)
+	}
+	armed = true
+	err := b.log.saved.checkpoint()
+	if l := b.log; !errors.Is(err, ErrFenced) || l.SyncedEnd() != 0 || l.DurableEnd() != 0 || l.RecoveryPoint() != 0 {
+		t.Errorf("the checkpoint: %v; synced to %d, durable to %d, recovery point %d", err, l.SyncedEnd(), l.DurableEnd(), l.RecoveryPoint())
+	}
 }

@@ -318,6 +318,11 @@ func (l *Log) Flush(ctx context.Context) error {
 // syncAll makes everything durable at once, for operations other than appends. The caller holds
 // syncing.
 func (l *Log) syncAll() error {
+	// A sync may have failed while the caller waited for syncing. Linux reports that once, so this one would succeed
+	// although the records are not on the disk.
+	if err := l.disk.Err(); err != nil {
+		return err
+	}
 	l.mu.Lock()
 	u := l.takeUnsyncedLocked()
 	l.mu.Unlock()

@@ -165,8 +165,8 @@ func (l *Log) syncUnlessClosed() error {
 	l.mu.RLock()
 	closed := l.closed
 	l.mu.RUnlock()
-	if err := l.disk.Err(); err != nil || closed {
-		return err
+	if closed {
+		return l.disk.Err()
 	}
 	return l.syncAll()
 }

@@ -231,7 +231,7 @@ func (ae *activeEnd) closeFile() {
 	l.syncing.Lock()
 	defer l.syncing.Unlock()
 	s := l.active()
-	if l.disk.Err() == nil && l.needsSync() {
+	if l.needsSync() {
 		_ = l.syncAll() // waiters get the error of the fence
 	}
 	if l.disk.Err() == nil && ae.cut {
