@@ -16,7 +16,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
@@ -25,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // site runs the command lines of up to three nodes in the test's process.
@@ -145,36 +145,17 @@ func wantText(t *testing.T, got string, texts ...string) {
 	}
 }
 
-// create creates a topic with one partition on the given nodes.
-func (s *site) create(topic string, replicas ...int32) {
+// client returns a new client of node 1, which knows nothing of the cluster as it was before.
+func (s *site) client(opts ...kgo.Opt) *testclient.Client {
 	s.t.Helper()
-	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Topics = []kmsg.CreateTopicsRequestTopic{{
-		Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
-	}}
-	_, err := request.RequestWith(brokertest.Context(s.t), brokertest.Client(s.t, s.address(1)))
-	require.NoError(s.t, err)
-}
-
-func (s *site) write(topic string, values ...string) {
-	s.t.Helper()
-	client := brokertest.Client(s.t, s.address(1))
-	defer client.Close()
-	for _, value := range values {
-		require.NoError(s.t, client.ProduceSync(brokertest.Context(s.t), &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
-	}
+	return brokertest.Client(s.t, s.address(1), opts...)
 }
 
 func (s *site) wantRecords(topic string, want ...string) {
 	s.t.Helper()
-	client, ctx := brokertest.Client(s.t, s.address(1), kgo.ConsumeTopics(topic)), brokertest.Context(s.t)
+	client := s.client(kgo.ConsumeTopics(topic))
 	defer client.Close()
-	var got []string
-	for len(got) < len(want) && ctx.Err() == nil {
-		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
-	}
-	if !slices.Equal(got, want) {
+	if got := client.ReadValues(len(want)); !slices.Equal(got, want) {
 		s.t.Fatalf("%s has %q, want %q", topic, got, want)
 	}
 }
@@ -203,11 +184,11 @@ func TestRecoverAfterTwoOfThreeAreLost(t *testing.T) {
 	recovery := func(more ...string) []string { return s.line(1, "old1", "recover", append(more, "--bootstrap")...) }
 	one, two, three := founder(1), founder(2), founder(3)
 	s.awaitReady(one, two, three)
-	s.create("followed", 2, 3, 1)
-	s.create("elsewhere", 2, 3)
-	s.create("own", 1)
+	s.client().CreateTopicOn("followed", [][]int32{{2, 3, 1}})
+	s.client().CreateTopicOn("elsewhere", [][]int32{{2, 3}})
+	s.client().CreateTopicOn("own", [][]int32{{1}})
 	for _, topic := range []string{"followed", "elsewhere", "own"} {
-		s.write(topic, "a", "b")
+		s.client().Write(topic, "a", "b")
 	}
 	s.wantOutput("", recovery("--yes"), "node 1 is running: stop it first")
 	one.stop()
@@ -236,13 +217,13 @@ func TestRecoverAfterTwoOfThreeAreLost(t *testing.T) {
 	one = founder(1)
 	s.awaitReady(one)
 	for _, topic := range []string{"followed", "own"} {
-		s.write(topic, "c")
+		s.client().Write(topic, "c")
 		s.wantRecords(topic, "a", "b", "c")
 	}
-	admin := kadm.NewClient(brokertest.Client(t, s.address(1)))
+	admin := brokertest.Client(t, s.address(1)).Admin
 	_, err := admin.ElectLeaders(brokertest.Context(t), kadm.ElectLiveReplica, kadm.TopicsSet{"elsewhere": {0: {}}})
 	require.NoError(t, err)
-	s.write("elsewhere", "c")
+	s.client().Write("elsewhere", "c")
 	s.wantRecords("elsewhere", "c")
 
 	s.wantLeftOut(founder)
@@ -291,15 +272,15 @@ func TestRecoverAStandaloneNode(t *testing.T) {
 	line := s.alone(1, "data")
 	n := s.start(line)
 	s.awaitReady(n)
-	s.create("own", 1)
-	s.write("own", "a")
+	s.client().CreateTopicOn("own", [][]int32{{1}})
+	s.client().Write("own", "a")
 	n.stop()
 	require.NoError(t, os.RemoveAll(filepath.Join(s.root, "data", quorum.SpareDir)))
 	require.NoError(t, os.Remove(filepath.Join(s.root, "data", datadir.MetadataLog, "quorum-state")))
 	s.wantRefusal(s.start(line), "repeat this command with `recover` added")
 	s.wantOutput("yes\n", append(slices.Clone(line), "recover"), "This node's metadata is damaged", "Recovered.", "error: <nil>")
 	s.awaitReady(s.start(line))
-	s.write("own", "b")
+	s.client().Write("own", "b")
 	s.wantRecords("own", "a", "b")
 	s.wantOutput("", append(s.alone(1, "mistyped"), "recover"), "is not the data directory of a cluster's node")
 }

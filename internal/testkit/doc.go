@@ -9,6 +9,7 @@
 //   - modeltest runs whole nodes in virtual time, and compares each replica with a model (docs/internals/model-test.md).
 //   - brokertest runs real brokers, in the test's process or as processes.
 //   - virtual runs real brokers in virtual time, with disks and network in memory, for tests that wait for their timers.
+//   - testclient is the client that the nodes of both return. It creates topics, writes and reads.
 //   - archtest checks the rules of the source tree, such as the order of these folders.
 //   - require ends a test on an error, and polls for a condition.
 //   - logtest captures log output.

@@ -7,8 +7,6 @@ import (
 
 	"github.com/IBM/sarama"
 	kafkago "github.com/segmentio/kafka-go"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -31,7 +29,7 @@ func testSarama(t *testing.T, c *brokertest.Cluster) {
 	cfg.Consumer.MaxWaitTime = saramaFetchWait
 	for i, node := range c.Nodes {
 		topic := fmt.Sprint("sarama-", i+1)
-		createThrough(t, node, topic, 3)
+		node.Raw(t).CreateTopic(topic, 3, 3)
 		producer, err := sarama.NewSyncProducer([]string{node.Addr}, cfg)
 		require.NoError(t, err)
 		for n := range 30 {
@@ -67,7 +65,7 @@ func testKafkaGo(t *testing.T, c *brokertest.Cluster) {
 	ctx := brokertest.Context(t)
 	for i, node := range c.Nodes {
 		topic := fmt.Sprint("kafka-go-", i+1)
-		createThrough(t, node, topic, 1)
+		node.Raw(t).CreateTopic(topic, 1, 3)
 		writer := &kafkago.Writer{Addr: kafkago.TCP(node.Addr), Topic: topic, RequiredAcks: kafkago.RequireAll,
 			BatchTimeout: time.Millisecond}
 		for n := range 10 {
@@ -89,13 +87,4 @@ func testKafkaGo(t *testing.T, c *brokertest.Cluster) {
 			t.Error(err)
 		}
 	}
-}
-
-// createThrough creates a topic with three replicas through this very node, which therefore knows it afterwards.
-func createThrough(t *testing.T, node *brokertest.Broker, name string, partitions int32) {
-	t.Helper()
-	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: 3}
-	request := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
-	created := node.Raw(t).Ask(request).(*kmsg.CreateTopicsResponse).Topics[0]
-	require.NoError(t, kerr.ErrorForCode(created.ErrorCode))
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -26,16 +25,10 @@ func expectValues(t *testing.T, b *brokertest.Broker, want []string, opts ...kgo
 	t.Helper()
 	ctx := brokertest.Context(t)
 	consumer := b.Client(append(opts, kgo.ConsumeTopics("t"))...)
-	var got []string
-	for len(got) < len(want) {
-		fetches := consumer.PollFetches(ctx)
-		require.NoError(t, fetches.Err())
-		fetches.EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
-	}
-	if !slices.Equal(got, want) {
+	if got := consumer.ReadValues(len(want)); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
-	ends, err := kadm.NewClient(consumer).ListEndOffsets(ctx, "t")
+	ends, err := consumer.Admin.ListEndOffsets(ctx, "t")
 	require.NoError(t, err)
 	if end, _ := ends.Lookup("t", 0); end.Offset != int64(len(want)) {
 		t.Errorf("the partition ends at %d, %d records were produced", end.Offset, len(want))

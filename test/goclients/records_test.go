@@ -7,7 +7,6 @@ import (
 
 	"github.com/IBM/sarama"
 	kafkago "github.com/segmentio/kafka-go"
-	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -81,7 +80,7 @@ func TestKafkaGoProducesAndConsumesWithAGroup(t *testing.T) {
 		}
 		require.NoError(t, reader.Close())
 	}
-	committed, err := kadm.NewClient(b.Client()).FetchOffsets(ctx, "group")
+	committed, err := b.Client().Admin.FetchOffsets(ctx, "group")
 	require.NoError(t, err)
 	if at, _ := committed.Lookup("kafka-go", 0); at.At != 50 {
 		t.Errorf("the group committed offset %d, want 50", at.At)
@@ -92,7 +91,7 @@ func TestSaramaProducesOnOverRestarts(t *testing.T) {
 	t.Parallel()
 	listener := "listeners=PLAINTEXT://127.0.0.1:" + brokertest.FreePort(t)
 	b := brokertest.Start(t, t.TempDir(), listener)
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	cfg := sarama.NewConfig()
 	cfg.Version = sarama.V2_8_0_0
 	cfg.Producer.Idempotent, cfg.Net.MaxOpenRequests = true, 1

@@ -39,12 +39,12 @@ func startSASLBroker(t *testing.T, provider *oauthtest.Server) *brokertest.Broke
 		"sasl.oauthbearer.jwks.endpoint.url="+provider.JWKSURL, "sasl.oauthbearer.expected.issuer="+provider.Issuer,
 		"sasl.oauthbearer.expected.audience="+provider.Audience, "connection.failed.authentication.delay.ms=0")
 	ctx := brokertest.Context(t)
-	admin := kadm.NewClient(b.Client(asAlice()))
+	client := b.Client(asAlice())
 	for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
-		altered, err := admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "alice", Mechanism: m, Iterations: 4096, Password: saslPassword}})
+		altered, err := client.Admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "alice", Mechanism: m, Iterations: 4096, Password: saslPassword}})
 		require.NoError(t, errors.Join(err, altered.Error()))
 	}
-	brokertest.CreateTopic(t, admin, "t", 1, 1)
+	client.CreateTopic("t", 1, 1)
 	return b
 }
 

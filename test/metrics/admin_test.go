@@ -22,16 +22,11 @@ func TestAdminListener(t *testing.T) {
 	b := brokertest.Start(t, t.TempDir())
 	admin := strings.TrimSuffix(b.ConsoleURL(), "/")
 
-	ctx := brokertest.Context(t)
 	c := b.Client(kgo.DefaultProduceTopic("orders"), kgo.AllowAutoTopicCreation(), kgo.ConsumeTopics("orders"))
 	for range 3 {
-		require.NoError(t, c.ProduceSync(ctx, kgo.StringRecord("value")).FirstErr())
+		c.Send(kgo.StringRecord("value"))
 	}
-	for read := 0; read < 3; {
-		fetches := c.PollFetches(ctx)
-		require.NoError(t, fetches.Err())
-		read += fetches.NumRecords()
-	}
+	c.Read(3)
 	c.Close() // what is in flight is answered and counted
 
 	parser := expfmt.NewTextParser(model.LegacyValidation)

@@ -28,7 +28,7 @@ func (f *fixture) firstOffset() int64 {
 	f.t.Helper()
 	consumer := f.node.Client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	defer consumer.Close()
-	return consumer.PollRecords(f.ctx(), 1).Records()[0].Offset
+	return consumer.Read(1)[0].Offset
 }
 
 // What the cleaner removes leaves the store within the interval. A log that is no longer compacted is evicted, with its

@@ -127,7 +127,7 @@ func TestPartitionsDoNotWaitForEachOther(t *testing.T) {
 		for p := range int32(partitions) {
 			records = append(records, &kgo.Record{Partition: p})
 		}
-		require.NoError(t, f.client.ProduceSync(f.ctx(), records...).FirstErr())
+		f.client.Send(records...)
 		for p := model.Partition(1); p < partitions; p++ {
 			f.await("a copy", func() bool { return f.topic().RemoteOf(p).End == 1 })
 		}
@@ -140,7 +140,7 @@ func TestCopyingStopsAtAnOpenTransaction(t *testing.T) {
 		f.produce(2)
 		producer := f.node.Client(kgo.TransactionalID("x"), kgo.DefaultProduceTopic(topic), kgo.TransactionTimeout(5*time.Minute))
 		require.NoError(t, producer.BeginTransaction())
-		require.NoError(t, producer.ProduceSync(f.ctx(), kgo.StringRecord("aborted")).FirstErr())
+		producer.Send(kgo.StringRecord("aborted"))
 		f.produced++
 		f.produce(12)
 		f.await("the decided records", func() bool { return f.remote().End >= 2 })

@@ -10,7 +10,6 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -57,7 +56,7 @@ func TestAFullDiskEvictsNothingInDoubt(t *testing.T) {
 		f, disk := newFixture(t), &shrinkingDisk{FS: vfs.NewMem()}
 		f.start(disk, "log.dir.reserve.bytes=-1")
 		f.create(1, 1)
-		brokertest.CreateTopic(t, f.admin, "deleted", 1, 1)
+		f.client.CreateTopic("deleted", 1, 1)
 		_, err := f.admin.DeleteTopic(f.ctx(), "deleted")
 		require.NoError(t, err)
 		f.copyFirstSegment()

@@ -24,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -48,7 +49,7 @@ type fixture struct {
 	store    *memstore.Store
 	log      logtest.Buffer
 	node     *virtual.Node // whose metadata the test looks at
-	client   *kgo.Client
+	client   *testclient.Client
 	admin    *kadm.Client
 	produced int
 }
@@ -68,10 +69,10 @@ func (f *fixture) start(disk vfs.FS, settings ...string) {
 	f.connect(f.node.Client)
 }
 
-func (f *fixture) connect(client func(...kgo.Opt) *kgo.Client) {
+func (f *fixture) connect(client func(...kgo.Opt) *testclient.Client) {
 	f.client = client(kgo.DefaultProduceTopic(topic), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0),
 		kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	f.admin = kadm.NewClient(f.client)
+	f.admin = f.client.Admin
 }
 
 // startOne starts one broker, and creates a tiered topic with further settings.
@@ -87,13 +88,7 @@ func (f *fixture) ctx() context.Context { return brokertest.Context(f.t) }
 
 func (f *fixture) create(partitions int32, replicas int16, settings ...string) {
 	f.t.Helper()
-	configs := make(map[string]*string)
-	for _, s := range append([]string{"remote.storage.enable=true", "segment.bytes=1048576"}, settings...) {
-		name, value, _ := strings.Cut(s, "=")
-		configs[name] = &value
-	}
-	_, err := f.admin.CreateTopic(f.ctx(), partitions, replicas, configs, topic)
-	require.NoError(f.t, err)
+	f.client.CreateTopic(topic, partitions, replicas, append([]string{"remote.storage.enable=true", "segment.bytes=1048576"}, settings...)...)
 	f.await("the topic", func() bool { return f.topic() != nil })
 }
 
@@ -135,7 +130,7 @@ func (f *fixture) produce(n int) {
 
 func (f *fixture) send(r *kgo.Record) {
 	f.t.Helper()
-	require.NoError(f.t, f.client.ProduceSync(f.ctx(), r).FirstErr())
+	f.client.Send(r)
 	f.produced++
 }
 
@@ -175,9 +170,8 @@ func (f *fixture) awaitEvicted() {
 func (f *fixture) awaitLocalRetention() {
 	f.t.Helper()
 	const other = "other"
-	_, err := f.admin.CreateTopic(f.ctx(), 1, 1, map[string]*string{"remote.storage.enable": new("true"), "local.retention.ms": new("1")}, other)
-	require.NoError(f.t, err)
-	require.NoError(f.t, f.client.ProduceSync(f.ctx(), &kgo.Record{Topic: other}).FirstErr())
+	f.client.CreateTopic(other, 1, 1, "remote.storage.enable=true", "local.retention.ms=1")
+	f.client.Send(&kgo.Record{Topic: other})
 	f.await("the eviction of another topic", func() bool { return f.node.Image().Topics.ByName(other).HasRemoteOnly(0) })
 }
 
@@ -194,18 +188,14 @@ func (f *fixture) segments(node *virtual.Node) (bases []int) {
 // checkRecords consumes the topic from its start, which has to be at an offset.
 func (f *fixture) checkRecords(start int) {
 	f.t.Helper()
-	consumer, ctx := f.node.Client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())), f.ctx()
+	consumer, next := f.node.Client(kgo.ConsumeTopics(topic)), start
 	defer consumer.Close()
-	for next := start; next < f.produced; {
-		fetches := consumer.PollFetches(ctx)
-		require.NoError(f.t, ctx.Err())
-		for _, r := range fetches.Records() {
-			if int(r.Offset) != next || !slices.Equal(r.Value, valueAt(next)) {
-				f.t.Fatalf("got offset %d, or other bytes, in place of %d", r.Offset, next)
-			}
-			next++
+	consumer.ReadUntil(func() bool { return next >= f.produced }, func(r *kgo.Record) {
+		if int(r.Offset) != next || !slices.Equal(r.Value, valueAt(next)) {
+			f.t.Fatalf("got offset %d, or other bytes, in place of %d", r.Offset, next)
 		}
-	}
+		next++
+	})
 }
 
 // remoteOffsets returns the offsets of the records that a remote log has.

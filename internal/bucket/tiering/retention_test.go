@@ -137,9 +137,8 @@ func TestAFullDiskEvictsBeforeItPurges(t *testing.T) {
 		f, disk := newFixture(t), &shrinkingDisk{FS: vfs.NewMem()}
 		f.start(disk, "log.dir.reserve.bytes=-1")
 		f.create(1, 1)
-		_, err := f.admin.CreateTopic(f.ctx(), 1, 1, nil, "deleted")
-		require.NoError(t, err)
-		_, err = f.admin.DeleteTopic(f.ctx(), "deleted")
+		f.client.CreateTopic("deleted", 1, 1)
+		_, err := f.admin.DeleteTopic(f.ctx(), "deleted")
 		require.NoError(t, err)
 		f.produce(12)
 		f.await("a copy of the first segment", func() bool { return f.remote().End >= 10 })

@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -73,7 +72,7 @@ func TestTieringIsSwitchedDuringWrites(t *testing.T) {
 
 func TestANodeWithoutAStoreRefusesTiering(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		admin, ctx := kadm.NewClient(virtual.Start(t, broker.Options{}).Client()), brokertest.Context(t)
+		admin, ctx := virtual.Start(t, broker.Options{}).Client().Admin, brokertest.Context(t)
 		check := func(err error, message string) {
 			t.Helper()
 			if !errors.Is(err, kerr.InvalidConfig) || !strings.Contains(message, "Set remote.storage.url") {

@@ -165,7 +165,7 @@ func TestATopicIsReadAsItsRegistryReadsIt(t *testing.T) {
 			if found {
 				record.Value = []byte(value)
 			}
-			require.NoError(t, producer.ProduceSync(r.ctx, record).FirstErr())
+			producer.Send(record)
 		}
 		state, err := reader.Read(r.ctx, schemacopy.From{Cluster: cluster, Topic: "_schemas"})
 		require.NoError(t, err)

@@ -22,7 +22,7 @@ func TestColdReadRateShortensFetchesUntilItIsLifted(t *testing.T) {
 		uncached := vfs.NewFaulty(vfs.NewMem(), func(vfs.Op) error { return nil })
 		node := virtual.Start(t, broker.Options{FS: uncached}, setting+"=1048576")
 		cl := node.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
-		admin := kadm.NewClient(cl)
+		admin := cl.Admin
 		created, err := admin.CreateTopic(t.Context(), 2, 1, nil, "t")
 		require.NoError(t, err)
 
@@ -32,7 +32,7 @@ func TestColdReadRateShortensFetchesUntilItIsLifted(t *testing.T) {
 		for partition := range int32(2) {
 			for range 2 {
 				r := &kgo.Record{Topic: "t", Partition: partition, Value: make([]byte, valueBytes)}
-				require.NoError(t, cl.ProduceSync(t.Context(), r).FirstErr())
+				cl.Send(r)
 			}
 			p := kmsg.NewFetchRequestTopicPartition()
 			p.Partition, p.PartitionMaxBytes = partition, 2*batchBytes

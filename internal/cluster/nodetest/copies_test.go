@@ -1,7 +1,6 @@
 package nodetest_test
 
 import (
-	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,11 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/chronik/chronik/internal/platform/vfs"
-	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // copies are copies of nodes' disks, and the records that were written before the last of them.
@@ -65,10 +61,7 @@ func (c *machines) addNonVoter(id int) {
 
 // createTopic makes a topic the last entry of all metadata logs.
 func (c *machines) createTopic(name string) {
-	c.withClient(func(ctx context.Context, client *kgo.Client) {
-		_, err := kadm.NewClient(client).CreateTopic(ctx, 1, 3, nil, name)
-		require.NoError(c.t, err)
-	})
+	c.withClient(func(client *testclient.Client) { client.CreateTopic(name, 1, 3) })
 	time.Sleep(500 * time.Millisecond)
 }
 

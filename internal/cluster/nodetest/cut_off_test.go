@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -35,7 +34,7 @@ func brokersListed(t *testing.T, node *virtual.Node, library string, topics []km
 func TestWhomACutOffNodeTurnsAway(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		cluster := virtual.StartCluster(t, logger(t), nil)
-		brokertest.EnsureTopic(t, kadm.NewClient(cluster.Client()), "t", 1, 3)
+		cluster.Client().EnsureTopic("t", 1, 3)
 		cutOff(cluster, 3, true)
 		defer cutOff(cluster, 3, false)
 		named := []kmsg.MetadataRequestTopic{{Topic: new("t")}}
@@ -84,8 +83,8 @@ func TestACutOffCoordinatorAnswersACommit(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		cluster := virtual.StartCluster(t, logger(t), nil)
 		client := cluster.Client(kgo.RequestTimeoutOverhead(time.Minute))
-		admin := kadm.NewClient(client)
-		brokertest.EnsureTopic(t, admin, "t", 1, 3)
+		admin := client.Admin
+		client.EnsureTopic("t", 1, 3)
 		var offsets kadm.Offsets
 		offsets.AddOffset("t", 0, 0, -1)
 		require.Eventually(t, func() error { return admin.CommitAllOffsets(t.Context(), "g", offsets) })
@@ -116,7 +115,7 @@ func TestLibrdkafkaFindsACoordinatorThroughoutAShortOutage(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		cluster := virtual.StartCluster(t, logger(t), nil)
 		client := cluster.Client(kgo.SoftwareNameAndVersion("librdkafka", "1"))
-		require.Eventually(t, func() error { return kadm.NewClient(client).FindGroupCoordinators(t.Context(), "g").Error() })
+		require.Eventually(t, func() error { return client.Admin.FindGroupCoordinators(t.Context(), "g").Error() })
 		ticker := time.NewTicker(50 * time.Millisecond)
 		defer ticker.Stop()
 		for _, cut := range []bool{true, false} {

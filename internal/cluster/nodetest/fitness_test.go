@@ -9,12 +9,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -68,9 +65,9 @@ func TestANodeThatIsStuckHandsOverUntilItRecovers(t *testing.T) {
 					return stuck(ended)
 				}
 			}))
-			admin := kadm.NewClient(c.Nodes[1].Client())
-			brokertest.CreateTopic(t, admin, "old", 3, 3)
-			go admin.CreateTopic(t.Context(), 3, 3, nil, "new")
+			client := c.Nodes[1].Client()
+			client.CreateTopic("old", 3, 3)
+			go client.Admin.CreateTopic(t.Context(), 3, 3, nil, "new")
 			time.Sleep(5 * time.Second)
 			if led := ledByFirst(t, c, "old") + ledByFirst(t, c, "new"); led > 0 || log.Count("This node cannot lead") == 0 {
 				t.Errorf("it leads %d partitions, or has not said why it cannot", led)
@@ -80,7 +77,7 @@ func TestANodeThatIsStuckHandsOverUntilItRecovers(t *testing.T) {
 			if led := ledByFirst(t, c, "old"); led != 1 {
 				t.Errorf("after its recovery it leads %d partitions", led)
 			}
-			produce(t, c.Client(producing()...), "new", 3, "x")
+			c.Client(producing()...).WriteToEach("new", 3, "x")
 		})
 	}
 	f("an operation hangs", func(ended <-chan struct{}) error { <-ended; return nil })
@@ -98,7 +95,7 @@ func TestANodeThatTakesLongOverALargeTopicKeepsItsLeaders(t *testing.T) {
 			<-turn
 			return nil
 		}))
-		admin := kadm.NewClient(c.Nodes[1].Client())
+		admin := c.Nodes[1].Client().Admin
 		go admin.CreateTopic(t.Context(), 120, 3, nil, "new")
 		time.Sleep(25 * time.Second)
 		moved := slices.ContainsFunc(c.Nodes[0].Image().Topics.ByName("new").Partitions, func(p meta.Partition) bool { return p.LeaderEpoch != 0 })
@@ -119,15 +116,15 @@ func TestALogThatCannotBeOpenedHandsOverAlone(t *testing.T) {
 			})
 		}, "leader.imbalance.check.interval.seconds=5")
 		client := c.Nodes[1].Client(producing()...)
-		brokertest.CreateTopic(t, kadm.NewClient(client), "old", 3, 3)
-		go kadm.NewClient(client).CreateTopic(t.Context(), 3, 3, nil, "new")
+		client.CreateTopic("old", 3, 3)
+		go client.Admin.CreateTopic(t.Context(), 3, 3, nil, "new")
 		for range 4 {
 			time.Sleep(4 * time.Second)
 			if old, closed := ledByFirst(t, c, "old"), ledByFirst(t, c, "new"); old != 1 || closed != 0 {
 				t.Fatalf("it leads %d open partitions and %d closed ones", old, closed)
 			}
 		}
-		produce(t, client, "new", 3, "x")
+		client.WriteToEach("new", 3, "x")
 	})
 }
 
@@ -150,11 +147,11 @@ func TestOneFullDirectoryOfTwoHandsOverOnlyItsPartitions(t *testing.T) {
 		c := startWithDisk(t, new(logtest.Buffer), func(disk vfs.FS) vfs.FS { return fullDirectory{disk, &full} },
 			"log.dirs=/first,/second", "log.dir.reserve.bytes=1000000")
 		client := c.Client(producing()...)
-		brokertest.CreateTopic(t, kadm.NewClient(client), "t", 24, 3)
+		client.CreateTopic("t", 24, 3)
 		full.Store(true)
 		for range 2 {
 			time.Sleep(time.Second)
-			produce(t, client, "t", 24, "x")
+			client.WriteToEach("t", 24, "x")
 		}
 		if led := ledByFirst(t, c, "t"); led == 0 || led == 8 {
 			t.Errorf("it leads %d of its 8 partitions", led)

@@ -6,10 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/platform/vfs"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -37,8 +34,8 @@ func TestNoLeaderIsPlacedOnAFullDisk(t *testing.T) {
 		time.Sleep(time.Second) // the quorum may have a new leader
 		for i := range 3 {
 			topic := fmt.Sprint("t", i)
-			brokertest.CreateTopic(t, kadm.NewClient(client), topic, 3, 3)
-			produce(t, client, topic, 3, "x")
+			client.CreateTopic(topic, 3, 3)
+			client.WriteToEach(topic, 3, "x")
 			for _, p := range c.Nodes[1].Image().Topics.ByName(topic).Partitions {
 				if p.Leader == 1 || p.LeaderEpoch != 0 {
 					t.Errorf("%s has %+v", topic, p)
@@ -52,7 +49,7 @@ func TestLeadersDoNotMoveBetweenFullDisks(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		var log logtest.Buffer
 		c := startWithFullDisks(t, &log, 1, 2, 3)
-		brokertest.CreateTopic(t, kadm.NewClient(c.Client()), "t", 3, 3)
+		c.Client().CreateTopic("t", 3, 3)
 		time.Sleep(20 * time.Second)
 		for _, p := range c.Nodes[0].Image().Topics.ByName("t").Partitions {
 			if p.LeaderEpoch != 0 {

@@ -32,21 +32,14 @@ type handoverCluster struct {
 func startHandoverCluster(t *testing.T) *handoverCluster {
 	c := &handoverCluster{Cluster: virtual.StartCluster(t, new(logtest.Buffer).Logger(slog.LevelWarn), nil), t: t}
 	client := c.Client()
-	c.admin = kadm.NewClient(client)
+	c.admin = client.Admin
 	describe := kmsg.NewPtrDescribeQuorumRequest()
 	describe.Topics = []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: make([]kmsg.DescribeQuorumRequestTopicPartition, 1)}}
 	quorum, err := describe.RequestWith(t.Context(), client)
 	require.NoError(t, err)
 	c.controller = int(quorum.Topics[0].Partitions[0].LeaderID)
 	c.leader, c.follower = c.controller%3+1, (c.controller+1)%3+1
-	create := kmsg.NewPtrCreateTopicsRequest()
-	create.Topics = []kmsg.CreateTopicsRequestTopic{{
-		Topic: "t", NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{int32(c.leader), int32(c.follower)}}},
-		Configs:           []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("2")}},
-	}}
-	_, err = create.RequestWith(t.Context(), client)
-	require.NoError(t, err)
+	client.CreateTopicOn("t", [][]int32{{int32(c.leader), int32(c.follower)}}, "min.insync.replicas=2")
 
 	producer := c.Client(producing(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())...)
 	ctx, cancel := context.WithCancel(t.Context())
@@ -99,14 +92,9 @@ func (c *handoverCluster) wantNothingLost() {
 	if len(missing) < 20 {
 		c.t.Fatalf("only %d records were acknowledged", len(missing))
 	}
-	ctx, cancel := context.WithTimeout(c.t.Context(), 20*time.Second)
-	defer cancel()
-	for consumer := c.Client(kgo.ConsumeTopics("t")); len(missing) > 0 && ctx.Err() == nil; {
-		consumer.PollFetches(ctx).EachRecord(func(r *kgo.Record) { delete(missing, string(r.Value)) })
-	}
-	if len(missing) > 0 {
-		c.t.Errorf("%d acknowledged records are lost", len(missing))
-	}
+	consumer := c.Client(kgo.ConsumeTopics("t"))
+	consumer.Timeout = 20 * time.Second
+	consumer.ReadUntil(func() bool { return len(missing) == 0 }, func(r *kgo.Record) { delete(missing, string(r.Value)) })
 }
 
 func TestPlannedWorkKeepsWhatAcksOneHasAcknowledged(t *testing.T) {

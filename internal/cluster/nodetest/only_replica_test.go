@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
@@ -16,7 +14,6 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/vfs"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -60,10 +57,10 @@ func TestAnOnlyReplicaOnAnOldCopyIsReportedUntilTheLossIsAccepted(t *testing.T) 
 	for name, without := range map[string][]string{"whole": nil, "without dot files": {virtual.Dir + "/.*", virtual.Dir + "/*/*.tmp"}} {
 		virtual.Run(t, name, func(t *testing.T) {
 			c := virtual.StartCluster(t, slog.New(slog.NewTextHandler(t.Output(), nil)), nil)
-			admin := kadm.NewClient(c.Client())
-			brokertest.CreateTopic(t, admin, "t", 1, 1)
-			brokertest.CreateTopic(t, admin, "replicated", 1, 3)
-			write(t, c.Client(producing()...), "first")
+			client := c.Client()
+			client.CreateTopic("t", 1, 1)
+			client.CreateTopic("replicated", 1, 3)
+			c.Client(producing()...).WriteUnique("t", "first")
 			id := int(c.Nodes[0].Image().Topics.ByName("t").Partitions[0].Replicas[0])
 			restart := func(meanwhile func(disk vfs.FS)) {
 				c.Stop(id)
@@ -73,7 +70,7 @@ func TestAnOnlyReplicaOnAnOldCopyIsReportedUntilTheLossIsAccepted(t *testing.T) 
 			old := vfs.NewMem()
 			restart(func(disk vfs.FS) { removeMatching(t, virtual.CopyDir(t, old, disk, virtual.Dir), without...) })
 			wantFault(t, c.Nodes[id-1], "")
-			wantOffset(t, write(t, c.Client(producing()...), "lost"), 1)
+			wantOffset(t, c.Client(producing()...).WriteUnique("t", "lost"), 1)
 
 			restart(func(disk vfs.FS) { virtual.CopyDir(t, disk, old, virtual.Dir) })
 			wantFault(t, c.Nodes[id-1], "old copy")
@@ -85,7 +82,7 @@ func TestAnOnlyReplicaOnAnOldCopyIsReportedUntilTheLossIsAccepted(t *testing.T) 
 			wantFault(t, c.Nodes[id-1], "")
 			restart(func(vfs.FS) {})
 			wantFault(t, c.Nodes[id-1], "")
-			wantOffset(t, write(t, c.Client(producing()...), "next"), 2+storage.SkippedOffsets)
+			wantOffset(t, c.Client(producing()...).WriteUnique("t", "next"), 2+storage.SkippedOffsets)
 		})
 	}
 }
@@ -103,13 +100,13 @@ func startOn(t *testing.T, disk vfs.FS) *virtual.Node {
 func newLastRun(t *testing.T, settings ...string) lastRun {
 	r := lastRun{stopped: vfs.NewMem()}
 	n := startOn(t, r.stopped)
-	brokertest.CreateTopic(t, kadm.NewClient(n.Client()), "t", 1, 1, settings...)
-	write(t, n.Client(producing()...), "first")
-	write(t, n.Client(producing()...), "second")
+	n.Client().CreateTopic("t", 1, 1, settings...)
+	n.Client(producing()...).WriteUnique("t", "first")
+	n.Client(producing()...).WriteUnique("t", "second")
 	n.Stop()
 	r.earlier = virtual.CopyDir(t, vfs.NewMem(), r.stopped, logDir)
 	n = startOn(t, r.stopped)
-	write(t, n.Client(producing()...), "third")
+	n.Client(producing()...).WriteUnique("t", "third")
 	r.killed, r.powerLost = r.stopped.Clone(), r.stopped.Crash()
 	require.NoError(t, vfs.WriteFileAtomically(r.powerLost, virtual.Dir+"/"+datadir.BootFile, []byte("an earlier boot")))
 	n.Stop()
@@ -125,7 +122,7 @@ func TestASingleNodeReportsTheLossesThatItCanKnowOf(t *testing.T) {
 			for i := range model.Offset(2) {
 				n := startOn(t, disk)
 				wantFault(t, n, fault)
-				wantOffset(t, write(t, n.Client(producing()...), "new"), next+i)
+				wantOffset(t, n.Client(producing()...).WriteUnique("t", "new"), next+i)
 				disk = disk.Clone() // as after a kill
 				n.Stop()
 			}
@@ -173,23 +170,23 @@ func TestAKilledNodeNeedsItsJournal(t *testing.T) {
 		const records = 5
 		disk := vfs.NewMem()
 		n := startOn(t, disk)
-		brokertest.CreateTopic(t, kadm.NewClient(n.Client()), "t", 1, 1)
+		n.Client().CreateTopic("t", 1, 1)
 		client := n.Client(producing()...)
 		for range records {
-			write(t, client, "deferred")
+			client.WriteUnique("t", "deferred")
 		}
 		whole, without := disk.Clone(), disk.Clone()
 		n.Stop()
 
 		n = startOn(t, whole)
 		wantFault(t, n, "")
-		wantOffset(t, write(t, n.Client(producing()...), "new"), records)
+		wantOffset(t, n.Client(producing()...).WriteUnique("t", "new"), records)
 		n.Stop()
 
 		removeMatching(t, without, logDir+"/"+journal.Dir)
 		n = startOn(t, without)
 		wantFault(t, n, "The journal of")
-		wantOffset(t, write(t, n.Client(producing()...), "new"), 1+storage.SkippedOffsets)
+		wantOffset(t, n.Client(producing()...).WriteUnique("t", "new"), 1+storage.SkippedOffsets)
 	})
 }
 
@@ -202,6 +199,6 @@ func TestRelaxedFlushingLosesRecordsWithoutAnAlarm(t *testing.T) {
 		require.NoError(t, errors.Join(err, vfs.WriteFileAtomically(r.powerLost, path, noted)))
 		n := startOn(t, r.powerLost)
 		wantFault(t, n, "")
-		wantOffset(t, write(t, n.Client(producing()...), "new"), 2)
+		wantOffset(t, n.Client(producing()...).WriteUnique("t", "new"), 2)
 	})
 }

@@ -7,7 +7,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -17,9 +16,9 @@ import (
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -45,10 +44,9 @@ func TestNoPointLacksWhatCompactionHasRemoved(t *testing.T) {
 			})
 			b := virtual.Start(t, broker.Options{Logger: logger, Store: store}, settings(never, "log.cleaner.backoff.ms=20")...)
 			client := b.Client(producing()...)
-			write := func(r *kgo.Record) { require.NoError(t, client.ProduceSync(t.Context(), r).FirstErr()) }
-			brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1, "cleanup.policy=compact",
+			client.EnsureTopic("t", 1, 1, "cleanup.policy=compact",
 				"segment.ms=1", "delete.retention.ms=0", "min.cleanable.dirty.ratio=0")
-			write(&kgo.Record{Topic: "t", Key: []byte("first"), Value: []byte("v")})
+			client.Send(&kgo.Record{Topic: "t", Key: []byte("first"), Value: []byte("v")})
 			awaitEach(t, store, "t", func(p point.Partition) bool { return p.From == 1 })
 			store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
 				if call.Op == objstore.OpPut && strings.Contains(call.Key, "/logs/") {
@@ -57,10 +55,10 @@ func TestNoPointLacksWhatCompactionHasRemoved(t *testing.T) {
 				return memstore.None
 			})
 			armed.Store(true)
-			write(second)
+			client.Send(second)
 			<-cut
 			require.Eventually(t, func() error {
-				write(&kgo.Record{Topic: "t", Key: []byte("later"), Value: []byte("new")})
+				client.Send(&kgo.Record{Topic: "t", Key: []byte("later"), Value: []byte("new")})
 				if hasOffset(t, client, 1) {
 					return errors.New("the record is not removed")
 				}
@@ -93,7 +91,7 @@ func TestNoPointLacksWhatCompactionHasRemoved(t *testing.T) {
 }
 
 // hasOffset reports whether the topic t has a record at an offset.
-func hasOffset(t *testing.T, client *kgo.Client, offset int64) bool {
+func hasOffset(t *testing.T, client *testclient.Client, offset int64) bool {
 	t.Helper()
 	metadata, err := kmsg.NewPtrMetadataRequest().RequestWith(t.Context(), client)
 	require.NoError(t, err)

@@ -6,8 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
 	"github.com/chronik/chronik/internal/bucket/tiering"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -15,7 +13,6 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -26,7 +23,7 @@ func TestACopyOfTheDisksWritesNoPoints(t *testing.T) {
 		store, disk := memstore.New(), vfs.NewMem()
 		b := virtual.Start(t, broker.Options{FS: disk, Store: store}, settings(never)...)
 		client := b.Client(producing()...)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
+		client.EnsureTopic("t", 1, 1)
 		fillFirstObjects(t, store, client, "t", 1)
 		b.Stop()
 		later := newest(t, store)
@@ -42,7 +39,7 @@ func TestACopyOfTheDisksWritesNoPoints(t *testing.T) {
 		})
 		logger, log := newLog(t)
 		b = virtual.Start(t, broker.Options{FS: disk, Logger: logger, Store: view}, settings(never)...)
-		produce(t, b.Client(producing()...), "t", 1, "second")
+		b.Client(producing()...).Write("t", "second")
 		require.Eventually(t, func() error {
 			if !t.Failed() && !strings.Contains(log.String(), "a copy of the other's disks") {
 				return errors.New("no line says why there is no point")
@@ -62,11 +59,11 @@ func TestAnOldSnapshotChangesNothingInTheStore(t *testing.T) {
 			given := settings("remote.storage.lag.max.ms="+lag, "log.retention.check.interval.ms=20")
 			evictTopic := func(topic string) {
 				b := virtual.Start(t, broker.Options{FS: disk, Store: store}, given...)
-				brokertest.CreateTopic(t, kadm.NewClient(b.Client()), topic, 1, 1, "local.retention.ms=1")
-				produce(t, b.Client(producing()...), topic, 1, "value")
+				b.Client().CreateTopic(topic, 1, 1, "local.retention.ms=1")
+				b.Client(producing()...).Write(topic, "value")
 				require.Until(t, "the eviction", func() bool { return b.Image().Topics.ByName(topic).HasRemoteOnly(0) })
 				for cut := model.Offset(2); lag != "-1" && cut <= 3; cut++ { // the second point shows that the first is stamped
-					produce(t, b.Client(producing()...), topic, 1, "value")
+					b.Client(producing()...).Write(topic, "value")
 					awaitCut(t, store, topic, cut)
 				}
 				b.Stop()
@@ -97,13 +94,13 @@ func TestPointsPauseWhileTheMarkerIsMissing(t *testing.T) {
 		logger, log := newLog(t)
 		b := virtual.Start(t, broker.Options{Logger: logger, Store: store}, settings(never)...)
 		client := b.Client(producing()...)
-		brokertest.CreateTopic(t, kadm.NewClient(b.Client()), "t", 1, 1)
+		b.Client().CreateTopic("t", 1, 1)
 		fillFirstObjects(t, store, client, "t", 1)
 		key := tiering.MarkerKey(b.Image().Bucket.ID)
 		marker, err := store.GetAll(t.Context(), key, 100)
 		require.NoError(t, err)
 		require.NoError(t, store.Delete(t.Context(), []string{key}))
-		produce(t, client, "t", 1, "second")
+		client.Write("t", "second")
 		require.Until(t, "the doubt", func() bool { return log.Count("chronik cluster store accept") > 1 })
 		if cut := partitionOf(newest(t, store), "t", 0).Cut; cut != 1 {
 			t.Fatalf("a point was written up to %d", cut)

@@ -22,10 +22,10 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -65,9 +65,9 @@ func TestEveryPointIsAConsistentCut(t *testing.T) {
 		cluster := virtual.StartCluster(t, logger, store, settings("remote.storage.object.bytes=4096", "remote.restore.retention.ms=0",
 			"remote.sweep.interval.ms=100", "log.retention.check.interval.ms=100", "log.cleaner.backoff.ms=100")...)
 		client := cluster.Client(producing()...)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "transactions", transactionPartitions, 3, "segment.ms=100", "local.retention.bytes=1")
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "consumed", 1, 3)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "compacted", 1, 3, "segment.ms=50", "cleanup.policy=compact",
+		client.EnsureTopic("transactions", transactionPartitions, 3, "segment.ms=100", "local.retention.bytes=1")
+		client.EnsureTopic("consumed", 1, 3)
+		client.EnsureTopic("compacted", 1, 3, "segment.ms=50", "cleanup.policy=compact",
 			"delete.retention.ms=0", "min.cleanable.dirty.ratio=0")
 
 		ctx, stop := context.WithCancel(t.Context())
@@ -148,13 +148,13 @@ func transact(ctx context.Context, reach chronik.Options, id string, committed *
 }
 
 // consume commits the offset after each record as soon as that is acknowledged.
-func consume(ctx context.Context, client *kgo.Client) {
+func consume(ctx context.Context, client *testclient.Client) {
 	for ctx.Err() == nil {
 		time.Sleep(loadPause)
 		if r, err := client.ProduceSync(ctx, &kgo.Record{Topic: "consumed", Value: []byte("v")}).First(); err == nil {
 			var offsets kadm.Offsets
 			offsets.AddOffset("consumed", 0, r.Offset+1, -1)
-			_, _ = kadm.NewClient(client).CommitOffsets(ctx, "group", offsets) // a later one follows
+			_, _ = client.Admin.CommitOffsets(ctx, "group", offsets) // a later one follows
 		}
 	}
 }
@@ -171,7 +171,7 @@ func compactedRecord(offset int) (key string, value []byte) {
 	return "latest", fmt.Append(nil, offset)
 }
 
-func overwrite(ctx context.Context, client *kgo.Client) {
+func overwrite(ctx context.Context, client *testclient.Client) {
 	for offset := 0; ctx.Err() == nil; offset++ {
 		time.Sleep(loadPause / 5)
 		key, value := compactedRecord(offset)

@@ -14,7 +14,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -54,16 +53,16 @@ func TestDeletedRecordsLeaveTheStore(t *testing.T) {
 			client := b.Client(producing(kgo.TransactionalID("open"), kgo.TransactionTimeout(900e9))...)
 			plain := b.Client(producing()...)
 			for _, topic := range []string{"trimmed", "purged", "open"} {
-				brokertest.EnsureTopic(t, kadm.NewClient(plain), topic, 1, 1)
+				plain.EnsureTopic(topic, 1, 1)
 			}
 			require.NoError(t, client.BeginTransaction())
-			produce(t, client, "open", 1, "undecided")
+			client.Write("open", "undecided")
 			for range 5 {
-				produce(t, plain, "trimmed", 1, "deleted record")
-				produce(t, plain, "purged", 1, "deleted topic")
-				produce(t, client, "open", 1, "undecided")
+				plain.Write("trimmed", "deleted record")
+				plain.Write("purged", "deleted topic")
+				client.Write("open", "undecided")
 			}
-			produce(t, plain, "trimmed", 1, "kept record")
+			plain.Write("trimmed", "kept record")
 			awaitHeld(t, store, "kept record", true)
 			awaitHeld(t, store, "deleted topic", true)
 			folder, _, _ := strings.Cut(store.Keys()[0], "/")
@@ -76,10 +75,10 @@ func TestDeletedRecordsLeaveTheStore(t *testing.T) {
 
 			var before kadm.Offsets
 			before.AddOffset("trimmed", 0, 5, -1)
-			deleted, err := kadm.NewClient(plain).DeleteRecords(t.Context(), before)
+			deleted, err := plain.Admin.DeleteRecords(t.Context(), before)
 			require.NoError(t, err)
 			require.NoError(t, deleted.Error())
-			_, err = kadm.NewClient(plain).DeleteTopic(t.Context(), "purged")
+			_, err = plain.Admin.DeleteTopic(t.Context(), "purged")
 			require.NoError(t, err)
 			for _, text := range []string{"deleted record", "deleted topic", orphan} {
 				awaitHeld(t, store, text, false)
@@ -109,10 +108,10 @@ func TestTopicThatIsDeletedBeforeTheFirstPointLeavesTheStore(t *testing.T) {
 		})
 		b := virtual.Start(t, broker.Options{Store: store}, settings("remote.restore.retention.ms=0", "remote.sweep.interval.ms=30", "delete.topic.grace.ms=0")...)
 		client := b.Client(producing()...)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
-		produce(t, client, "t", 1, "v")
+		client.EnsureTopic("t", 1, 1)
+		client.Write("t", "v")
 		awaitHeld(t, store, ".root", true)
-		_, err := kadm.NewClient(client).DeleteTopic(t.Context(), "t")
+		_, err := client.Admin.DeleteTopic(t.Context(), "t")
 		require.NoError(t, err)
 		store.SetHook(nil)
 		awaitHeld(t, store, "/logs/", false)
@@ -124,11 +123,11 @@ func TestLastPointExpiresOnceNoMoreAreWritten(t *testing.T) {
 		store := memstore.New()
 		b := virtual.Start(t, broker.Options{Store: store}, settings(never, "remote.restore.retention.ms=0", "remote.sweep.interval.ms=30")...)
 		client := b.Client(producing()...)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
+		client.EnsureTopic("t", 1, 1)
 		fillFirstObjects(t, store, client, "t", 1)
-		produce(t, client, "t", 1, "second")
+		client.Write("t", "second")
 		setLag := func(value string) {
-			altered, err := kadm.NewClient(client).AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "remote.storage.lag.max.ms", Value: &value}})
+			altered, err := client.Admin.AlterBrokerConfigs(t.Context(), []kadm.AlterConfig{{Name: "remote.storage.lag.max.ms", Value: &value}})
 			require.NoError(t, err)
 			require.NoError(t, altered[0].Err)
 		}

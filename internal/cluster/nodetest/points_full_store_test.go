@@ -38,8 +38,8 @@ func TestACopyOfTheDisksDeletesNothingOfTheOriginalInAFullStore(t *testing.T) {
 				"delete.topic.grace.ms=0", "log.retention.check.interval.ms=500", "remote.log.copy.interval.ms=500",
 			})
 			original := through(t, virtual.Start(t, broker.Options{FS: disk, Store: store}, given...), store)
-			original.create("big", 1, "local.retention.ms=1")
-			original.write("big", "secret")
+			original.kafka.CreateTopic("big", 1, -1, "local.retention.ms=1")
+			original.kafka.WriteKeyed("big", "secret")
 			require.Until(t, "the record leaves the disk", func() bool { return original.Image().Topics.ByName("big").HasRemoteOnly(0) })
 			if lag != "-1" {
 				original.awaitPoint()
@@ -87,11 +87,11 @@ func TestAFullStoreIsFreedWithoutAWrite(t *testing.T) {
 				store := memstore.New()
 				c := startNode(t, store, "remote.storage.lag.max.ms="+lag, "remote.restore.retention.ms=1000", "remote.sweep.interval.ms=500",
 					"delete.topic.grace.ms=0", "log.retention.check.interval.ms=500", "remote.log.copy.interval.ms=500")
-				c.create("big", 1, "local.retention.ms=1")
-				c.create("other", 1)
-				c.write("other", "kept")
-				c.write("big", "secret"+strings.Repeat(" ", 1500))
-				c.write("big", long(15)...)
+				c.kafka.CreateTopic("big", 1, -1, "local.retention.ms=1")
+				c.kafka.CreateTopic("other", 1, -1)
+				c.kafka.WriteKeyed("other", "kept")
+				c.kafka.WriteKeyed("big", "secret"+strings.Repeat(" ", 1500))
+				c.kafka.WriteKeyed("big", long(15)...)
 				require.Until(t, "the records leave the disk", func() bool { return c.Image().Topics.ByName("big").RemoteOf(0).LocalStart == 16 })
 				c.awaitObjects("other", 1)
 				if lag != "-1" {
@@ -115,7 +115,7 @@ func TestAFullStoreIsFreedWithoutAWrite(t *testing.T) {
 				}
 
 				store.SetHook(nil)
-				c.write("other", "later")
+				c.kafka.WriteKeyed("other", "later")
 				require.Until(t, "copying goes on", func() bool { return c.Image().Topics.ByName("other").RemoteOf(0).End == 2 })
 				if lag != "-1" {
 					c.awaitPoint()
@@ -131,7 +131,7 @@ func TestAFailedSweepIsRepeatedSoon(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store, disk := memstore.New(), vfs.NewMem()
 		c := through(t, virtual.Start(t, broker.Options{FS: disk, Store: store}, withDefaults(nil)...), store)
-		c.create("t", 1)
+		c.kafka.CreateTopic("t", 1, -1)
 		c.awaitPoint()
 		c.Stop()
 		store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {

@@ -2,7 +2,6 @@ package nodetest_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"log/slog"
 	"strings"
@@ -140,16 +139,4 @@ func producing(more ...kgo.Opt) []kgo.Opt {
 		kgo.MetadataMinAge(10 * time.Millisecond), kgo.UnknownTopicRetries(-1),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
 	}, more...)
-}
-
-// produce writes a record to each of a topic's first partitions.
-func produce(t *testing.T, client *kgo.Client, topic string, partitions int32, value string) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-	defer cancel()
-	var records []*kgo.Record
-	for p := range partitions {
-		records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: []byte(value)})
-	}
-	require.NoError(t, client.ProduceSync(ctx, records...).FirstErr())
 }

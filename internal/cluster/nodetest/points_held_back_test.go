@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -33,11 +34,11 @@ func heldBack(p *point.Point, topic string) *point.HeldBack {
 }
 
 // startWithTwoTopics starts a cluster with the topic "rest" on node 1, and "alone" on node 3. Each has a record in its remote log.
-func startWithTwoTopics(t *testing.T, c *virtual.Cluster, store *memstore.Store) *kgo.Client {
+func startWithTwoTopics(t *testing.T, c *virtual.Cluster, store *memstore.Store) *testclient.Client {
 	c.Start(1, 2, 3)
 	client := c.Client(producing()...)
-	createOn(t, client, "rest", []int32{1})
-	createOn(t, client, "alone", []int32{3})
+	client.EnsureTopicOn("rest", [][]int32{{1}})
+	client.EnsureTopicOn("alone", [][]int32{{3}})
 	fillFirstObjects(t, store, client, "rest", 1)
 	fillFirstObjects(t, store, client, "alone", 1)
 	return client
@@ -58,8 +59,8 @@ func TestATransactionInAnOfflinePartitionIsNotRestoredInPart(t *testing.T) {
 			plain := startWithTwoTopics(t, c, store)
 			client := c.Client(producing(kgo.TransactionalID("both"), kgo.TransactionTimeout(10*time.Minute))...)
 			require.NoError(t, client.BeginTransaction())
-			produce(t, client, "rest", 1, "both")
-			produce(t, client, "alone", 1, "both")
+			client.Write("rest", "both")
+			client.Write("alone", "both")
 			awaitCut(t, store, "rest", 2)
 			awaitCut(t, store, "alone", 2)
 
@@ -67,19 +68,19 @@ func TestATransactionInAnOfflinePartitionIsNotRestoredInPart(t *testing.T) {
 			if name == "aborted and succeeded" { // the next transaction's marker must not commit the aborted record
 				require.NoError(t, client.EndTransaction(t.Context(), kgo.TryAbort))
 				require.NoError(t, client.BeginTransaction())
-				produce(t, client, "alone", 1, "next")
+				client.Write("alone", "next")
 			}
 			c.Stop(3)
 			end := model.Offset(3)
 			if name != "open" {
 				require.NoError(t, client.EndTransaction(t.Context(), kgo.TryCommit))
 				require.Until(t, "the marker is written", func() bool {
-					ends, err := kadm.NewClient(plain).ListCommittedOffsets(t.Context(), "rest")
+					ends, err := plain.Admin.ListCommittedOffsets(t.Context(), "rest")
 					return err == nil && ends["rest"][0].Offset == 3
 				})
 				end++
 			}
-			produce(t, plain, "rest", 1, "later")
+			plain.Write("rest", "later")
 			store.SetHook(nil)
 			if h := heldBack(awaitCut(t, store, "rest", end), "alone"); h == nil || h.Since == 0 || !h.Transactions && name != "open" {
 				t.Fatalf("the partition is held back as %+v", h)
@@ -140,15 +141,15 @@ func TestARestoreHoldsBackTheTransactionsOfAPartitionThatIsHeldBack(t *testing.T
 				return memstore.None
 			})
 			plain := startWithTwoTopics(t, c, store)
-			admin := kadm.NewClient(plain)
+			admin := plain.Admin
 			both := c.Client(producing(kgo.TransactionalID(keyOn(t, admin.FindTxnCoordinators, "both", v.coordinatorHeld)))...)
 			other := c.Client(producing(kgo.TransactionalID(keyOn(t, admin.FindTxnCoordinators, "other", false)))...)
 			ahead, within := keyOn(t, admin.FindGroupCoordinators, "ahead", false), keyOn(t, admin.FindGroupCoordinators, "within", false)
 			end := model.Offset(1)
-			transact := func(client *kgo.Client, value string, topics ...string) {
+			transact := func(client *testclient.Client, value string, topics ...string) {
 				require.NoError(t, client.BeginTransaction())
 				for _, topic := range topics {
-					produce(t, client, topic, 1, value)
+					client.Write(topic, value)
 				}
 				require.NoError(t, client.EndTransaction(t.Context(), kgo.TryCommit))
 				end += 2
@@ -169,7 +170,7 @@ func TestARestoreHoldsBackTheTransactionsOfAPartitionThatIsHeldBack(t *testing.T
 			commit(ahead, 1000)
 			commit(within, 2)
 			for _, value := range long(map[bool]int{false: 1, true: 8}[v.copied]) {
-				produce(t, plain, "rest", 1, value)
+				plain.Write("rest", value)
 				end++
 			}
 			p := awaitPoint(t, store, "with all of rest", func(p *point.Point) bool {
@@ -207,7 +208,7 @@ func TestARestoreHoldsBackTheTransactionsOfAPartitionThatIsHeldBack(t *testing.T
 			wantRest()
 
 			// The copy that the restored cluster makes has the transaction as aborted too.
-			restored.write("rest", long(8)...)
+			restored.kafka.WriteKeyed("rest", long(8)...)
 			require.Until(t, "rest is copied", func() bool { return restored.Image().Topics.ByName("rest").RemoteOf(0).End > 9 })
 			restored.awaitPoint()
 			again := startNode(t, store.Clone())
@@ -231,7 +232,7 @@ func TestANodeThatCannotUploadHoldsBackOnlyItsPartitions(t *testing.T) {
 			return memstore.None
 		})
 		client := startWithTwoTopics(t, c, store)
-		produce(t, client, "alone", 1, "saved")
+		client.Write("alone", "saved")
 		covered := awaitCut(t, store, "alone", 2)
 		awaitFailure := func(text string) {
 			t.Helper()
@@ -245,11 +246,11 @@ func TestANodeThatCannotUploadHoldsBackOnlyItsPartitions(t *testing.T) {
 		}
 
 		denied.Store(true)
-		produce(t, client, "alone", 1, "unsaved")
-		produce(t, client, "rest", 1, "later")
+		client.Write("alone", "unsaved")
+		client.Write("rest", "later")
 		p := awaitCut(t, store, "rest", 2)
 		for heldBack(p, "alone") == nil { // that round may have begun before both records
-			produce(t, client, "rest", 1, "later")
+			client.Write("rest", "later")
 			p = awaitCut(t, store, "rest", partitionOf(p, "rest", 0).Cut+1)
 		}
 		h, part := heldBack(p, "alone"), partitionOf(p, "alone", 0)
@@ -286,7 +287,7 @@ func TestPointsGoOnWhicheverNodeLacksTheStore(t *testing.T) {
 		for node, topic := range []string{"alone", "rest", "rest"} {
 			end := partitionOf(newest(t, store.Clone()), topic, 0).Cut
 			without.Store(int32(node + 1))
-			produce(t, client, topic, 1, "more")
+			client.Write(topic, "more")
 			awaitCommitted(t, c.Nodes[0], awaitCut(t, store, topic, end+1))
 		}
 		if log.Count("hands over to a node that has the object store") == 0 {
@@ -303,18 +304,18 @@ func TestErasureGoesOnWhileAPartitionIsOffline(t *testing.T) {
 		c := virtual.NewCluster(t, logger, store, settings("remote.storage.lag.max.ms=1000", "remote.log.copy.interval.ms=1000",
 			"remote.restore.retention.ms=100", "remote.sweep.interval.ms=200", "delete.topic.grace.ms=0")...)
 		plain := startWithTwoTopics(t, c, store)
-		createOn(t, plain, "erased", []int32{3})
+		plain.EnsureTopicOn("erased", [][]int32{{3}})
 		client := c.Client(producing(kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))...)
 		require.NoError(t, client.BeginTransaction())
 		require.Until(t, "the records share an object", func() bool {
-			produce(t, client, "alone", 1, "stays")
-			produce(t, client, "erased", 1, "secret")
+			client.Write("alone", "stays")
+			client.Write("erased", "secret")
 			data, _ := store.GetAll(t.Context(), holder(t, store, "secret"), 1<<20)
 			return strings.Contains(string(data), "stays")
 		})
 		c.Stop(3)
 		before := partitionOf(awaitPoint(t, store, "that holds back", func(p *point.Point) bool { return heldBack(p, "alone") != nil }), "alone", 0)
-		_, err := kadm.NewClient(plain).DeleteTopic(t.Context(), "erased")
+		_, err := plain.Admin.DeleteTopic(t.Context(), "erased")
 		require.NoError(t, err)
 		awaitHeld(t, store, "secret", false)
 		now := store.Clone()
@@ -342,8 +343,8 @@ func TestAStoppingControllerHoldsNothingBack(t *testing.T) {
 		})
 		c.Start(3)
 		client := c.Client(producing()...)
-		createOn(t, client, "rest", []int32{1})
-		produce(t, client, "rest", 1, "last")
+		client.EnsureTopicOn("rest", [][]int32{{1}})
+		client.Write("rest", "last")
 		awaitCut(t, store, "rest", 1)
 
 		hangs.Store(true)

@@ -18,7 +18,7 @@ import (
 
 // uncover changes settings of topic t, and waits for a point that does not cover it.
 func (n *soleNode) uncover(changes ...kadm.AlterConfig) {
-	result, err := kadm.NewClient(n.Client()).AlterTopicConfigs(n.t.Context(), changes, "t")
+	result, err := n.Client().Admin.AlterTopicConfigs(n.t.Context(), changes, "t")
 	require.NoError(n.t, err)
 	require.NoError(n.t, result[0].Err)
 	awaitCommitted(n.t, n.Node, awaitEach(n.t, n.store, "t", func(p point.Partition) bool { return p.Coverage != point.Covered }))
@@ -49,10 +49,10 @@ func TestAKeptTailIsRestored(t *testing.T) {
 		awaitEach(t, n.store, "t", func(p point.Partition) bool { return p.Coverage == point.Untiered })
 		require.NoError(t, client.EndTransaction(t.Context(), kgo.TryAbort))
 		require.NoError(t, client.BeginTransaction())
-		write(t, client, "not copied")
+		client.WriteUnique("t", "not copied")
 		require.NoError(t, client.EndTransaction(t.Context(), kgo.TryCommit))
-		write(t, n.Client(producing()...), "not copied")
-		brokertest.CreateTopic(t, kadm.NewClient(n.Client()), "other", 1, 1)
+		n.Client(producing()...).WriteUnique("t", "not copied")
+		n.Client().CreateTopic("other", 1, 1)
 		awaitEach(t, n.store, "other", func(point.Partition) bool { return true })
 		n.Stop()
 		n.disk = vfs.NewMem()
@@ -67,7 +67,7 @@ func TestAKeptTailIsUploadedAnewUntilItsRecordsAreDeleted(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		n := newSoleNode(t, "delete", "remote.restore.retention.ms=100", "remote.sweep.interval.ms=50")
 		n.uncover(copyDisabled())
-		write(t, n.Client(producing()...), "not copied")
+		n.Client(producing()...).WriteUnique("t", "not copied")
 		old := holder(t, n.store, "third")
 		n.configure(kadm.AlterConfig{Name: "remote.log.copy.interval.ms", Value: new("200")})
 		awaitHeld(t, n.store, old, false)
@@ -77,7 +77,7 @@ func TestAKeptTailIsUploadedAnewUntilItsRecordsAreDeleted(t *testing.T) {
 		}
 		var before kadm.Offsets
 		before.AddOffset("t", 0, 2, -1)
-		_, err := kadm.NewClient(n.Client()).DeleteRecords(t.Context(), before)
+		_, err := n.Client().Admin.DeleteRecords(t.Context(), before)
 		require.NoError(t, err)
 		awaitHeld(t, n.store, "second", false)
 		awaitHeld(t, n.store, "third", true)

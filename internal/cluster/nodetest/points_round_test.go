@@ -9,11 +9,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -21,37 +16,18 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
 // never is a remote.log.copy.interval.ms that does not end during a test, so only a partition's first records are copied.
 const never = "remote.log.copy.interval.ms=4000000000000000000"
 
-// createOn creates a topic of one partition on the given nodes. Settings are name=value.
-func createOn(t *testing.T, client *kgo.Client, name string, replicas []int32, settings ...string) {
-	t.Helper()
-	topic := kmsg.CreateTopicsRequestTopic{
-		Topic: name, NumPartitions: -1, ReplicationFactor: -1, ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: replicas}},
-	}
-	for _, setting := range settings {
-		name, value, _ := strings.Cut(setting, "=")
-		topic.Configs = append(topic.Configs, kmsg.CreateTopicsRequestTopicConfig{Name: name, Value: &value})
-	}
-	require.Eventually(t, func() error {
-		answer, err := (&kmsg.CreateTopicsRequest{Topics: []kmsg.CreateTopicsRequestTopic{topic}, TimeoutMillis: 60_000}).RequestWith(t.Context(), client)
-		if err != nil || answer.Topics[0].ErrorCode != 0 && answer.Topics[0].ErrorCode != kerr.TopicAlreadyExists.Code {
-			return errors.Join(err, fmt.Errorf("the response is %v", answer))
-		}
-		return nil
-	})
-}
-
 // fillFirstObjects writes a record to each partition, and waits until the copier has them. Later ones stay in the tails.
-func fillFirstObjects(t *testing.T, store *memstore.Store, client *kgo.Client, topic string, partitions int32) {
+func fillFirstObjects(t *testing.T, store *memstore.Store, client *testclient.Client, topic string, partitions int32) {
 	t.Helper()
-	produce(t, client, topic, partitions, "first")
+	client.WriteToEach(topic, partitions, "first")
 	awaitEach(t, store, topic, func(p point.Partition) bool { return p.From == 1 })
 }
 
@@ -96,11 +72,11 @@ func TestQuietPartitionsShareObjectsAndAnIdleNodeWritesNothing(t *testing.T) {
 		})
 		b := virtual.Start(t, broker.Options{Store: store}, settings(never, "remote.sweep.interval.ms=30", "remote.restore.retention.ms=0")...)
 		client := b.Client(producing()...)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "quiet", partitions, 1)
+		client.EnsureTopic("quiet", partitions, 1)
 		fillFirstObjects(t, store, client, "quiet", partitions)
 		var p *point.Point
 		for cut := model.Offset(2); cut <= 5; cut++ {
-			produce(t, client, "quiet", partitions, fmt.Sprint(cut))
+			client.WriteToEach("quiet", partitions, fmt.Sprint(cut))
 			p = awaitEach(t, store, "quiet", func(p point.Partition) bool { return p.Cut == cut && len(p.Runs) == 1 })
 		}
 		if got := values(contents(t, store.Clone(), p)[model.TopicPartition{Topic: "quiet", Partition: 7}]); got != "first 2 3 4 5" {
@@ -126,13 +102,13 @@ func TestTailsAreUploadedOnceAndPointsNeedNoLeader(t *testing.T) {
 		logger, log := newLog(t)
 		cluster := virtual.StartCluster(t, logger, store, settings(never)...)
 		client := cluster.Client(producing()...)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "quiet", 3, 3)
-		createOn(t, client, "untiered", []int32{2}, "remote.storage.enable=false")
-		createOn(t, client, "delayed", []int32{2}, "remote.copy.lag.ms=3600000", "remote.copy.lag.bytes=-1")
-		produce(t, client, "untiered", 1, "gone")
-		produce(t, client, "delayed", 1, "gone")
+		client.EnsureTopic("quiet", 3, 3)
+		client.EnsureTopicOn("untiered", [][]int32{{2}}, "remote.storage.enable=false")
+		client.EnsureTopicOn("delayed", [][]int32{{2}}, "remote.copy.lag.ms=3600000", "remote.copy.lag.bytes=-1")
+		client.Write("untiered", "gone")
+		client.Write("delayed", "gone")
 		fillFirstObjects(t, store, client, "quiet", 3)
-		produce(t, client, "quiet", 3, "second")
+		client.WriteToEach("quiet", 3, "second")
 		before := awaitEach(t, store, "quiet", func(p point.Partition) bool { return p.Cut == 2 })
 		require.Eventually(t, func() error {
 			if cluster.Nodes[0].Image().Bucket.Newest.Time < before.Time {
@@ -143,13 +119,13 @@ func TestTailsAreUploadedOnceAndPointsNeedNoLeader(t *testing.T) {
 
 		for node := 1; node <= 3; node++ {
 			if node == 3 {
-				createOn(t, cluster.Client(), "alone", []int32{3})
+				cluster.Client().EnsureTopicOn("alone", [][]int32{{3}})
 			}
 			cluster.Stop(node)
 			if node == 3 {
 				require.Until(t, "a line says what is held back", func() bool { return strings.Contains(log.String(), "alone-0") })
 			}
-			produce(t, cluster.Client(producing()...), "quiet", 1, "more")
+			cluster.Client(producing()...).Write("quiet", "more")
 			after := awaitCut(t, store, "quiet", model.Offset(2+node))
 			for _, n := range []model.Partition{1, 2} {
 				if was, is := partitionOf(before, "quiet", n), partitionOf(after, "quiet", n); !slices.Equal(was.Runs, is.Runs) {
@@ -186,17 +162,17 @@ func TestTailIsUploadedAnewAfterAnUncleanElection(t *testing.T) {
 		logger, _ := newLog(t)
 		cluster := virtual.StartCluster(t, logger, store, settings(never, "remote.log.refill.timeout.ms=0")...)
 		client := cluster.Client(producing()...)
-		createOn(t, client, "t", []int32{1, 2}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
+		client.EnsureTopicOn("t", [][]int32{{1, 2}}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
 		fillFirstObjects(t, store, client, "t", 1)
 		cluster.Stop(2)
 		awaitInSync(t, store, "t", 1)
-		produce(t, client, "t", 1, "lost")
+		client.Write("t", "lost")
 		awaitCut(t, store, "t", 2)
 
 		store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return memstore.Fail })
 		cluster.Stop(1, 3)
 		cluster.Start(2, 3)
-		produce(t, cluster.Client(producing()...), "t", 1, "kept")
+		cluster.Client(producing()...).Write("t", "kept")
 		store.SetHook(nil)
 		p := awaitPoint(t, store, "after the election", func(p *point.Point) bool { return p.Image.Topics.ByName("t").Partitions[0].Leader == 2 })
 		if got := values(contents(t, store, p)[model.TopicPartition{Topic: "t"}]); got != "first kept" {
@@ -210,9 +186,9 @@ func TestPointsGoOnAfterTheNewestIsLost(t *testing.T) {
 		store, disk := memstore.New(), vfs.NewMem()
 		b := virtual.Start(t, broker.Options{FS: disk, Store: store}, settings(never)...)
 		client := b.Client(producing()...)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 1, 1)
+		client.EnsureTopic("t", 1, 1)
 		fillFirstObjects(t, store, client, "t", 1)
-		produce(t, client, "t", 1, "second")
+		client.Write("t", "second")
 		awaitCut(t, store, "t", 2)
 		b.Stop()
 		require.NoError(t, store.Delete(t.Context(), slices.DeleteFunc(store.Keys(), func(key string) bool {

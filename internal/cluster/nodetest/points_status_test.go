@@ -7,11 +7,8 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -44,13 +41,13 @@ func TestEveryNodeKnowsWhatWouldBeLost(t *testing.T) {
 				return nil
 			})
 		}
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "t", 2, 3)
-		brokertest.EnsureTopic(t, kadm.NewClient(client), "untiered", 1, 3, "remote.storage.enable=false")
-		produce(t, client, "t", 2, "first")
+		client.EnsureTopic("t", 2, 3)
+		client.EnsureTopic("untiered", 1, 3, "remote.storage.enable=false")
+		client.WriteToEach("t", 2, "first")
 		await(0, "")
 		store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return memstore.Fail })
 		for _, topic := range []string{"t", "t", "untiered"} {
-			produce(t, client, topic, 1, "more")
+			client.Write(topic, "more")
 		}
 		await(2, memstore.ErrInjected.Error())
 		store.SetHook(nil)

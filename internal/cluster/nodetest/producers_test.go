@@ -6,11 +6,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -19,7 +17,7 @@ func TestIdleProducersMakeRoomForNewOnes(t *testing.T) {
 	f := func(name string, wantLater int, settings ...string) {
 		virtual.Run(t, name, func(t *testing.T) {
 			c := virtual.StartCluster(t, slog.New(slog.DiscardHandler), nil, append(settings, "producer.state.max.bytes.per.user=4096")...)
-			brokertest.CreateTopic(t, kadm.NewClient(c.Client()), "t", 1, 3)
+			c.Client().CreateTopic("t", 1, 3)
 			untilRefused := func() (admitted int) {
 				for ; ; admitted++ {
 					producer := c.Client(kgo.DefaultProduceTopic("t"))

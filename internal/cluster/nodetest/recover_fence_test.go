@@ -9,13 +9,13 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // slowRoute is a latency at which a handshake succeeds, but takes longer than two other nodes need to form a quorum.
@@ -59,10 +59,12 @@ func (c *machines) addVoter(id int) {
 	c.disks[id], c.settings["bootstrap"] = vfs.NewMem(), false
 	c.start(id)
 	c.await("the new node serves", c.processes[id].Serving)
-	c.withClient(func(ctx context.Context, client *kgo.Client) {
+	c.withClient(func(client *testclient.Client) {
 		request := kmsg.NewPtrAddRaftVoterRequest()
 		request.VoterID, request.VoterDirectoryID = int32(id), c.processes[id].Broker.Image().Brokers.Sorted()[1].Directory
 		request.Listeners = []kmsg.AddRaftVoterRequestListener{{Name: "CONTROLLER", Host: "127.0.0.1", Port: uint16(26200 + id)}}
+		ctx, cancel := context.WithTimeout(c.t.Context(), client.Timeout)
+		defer cancel()
 		response, err := request.RequestWith(ctx, client)
 		require.NoError(c.t, err)
 		require.NoError(c.t, kerr.ErrorForCode(response.ErrorCode))

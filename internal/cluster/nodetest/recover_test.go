@@ -13,7 +13,6 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/cluster/bootstrap"
@@ -23,6 +22,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // machines is whole nodes in a synctest bubble, all voters, with the topic "t" on all of them.
@@ -73,10 +73,7 @@ func withCluster(ids []int, test func(*machines), options ...func(*machines)) fu
 		}
 		c.start(ids...)
 		c.await("all serve", func() bool { return !slices.ContainsFunc(ids, func(id int) bool { return !c.processes[id].Serving() }) })
-		c.withClient(func(ctx context.Context, client *kgo.Client) {
-			_, err := kadm.NewClient(client).CreateTopic(ctx, 1, int16(len(ids)), nil, "t")
-			require.NoError(t, err)
-		})
+		c.withClient(func(client *testclient.Client) { client.CreateTopic("t", 1, int16(len(ids))) })
 		c.write()
 		c.awaitInSync(ids...)
 		test(c)
@@ -137,21 +134,18 @@ func (c *machines) awaitInSync(ids ...int) {
 	}
 }
 
-func (c *machines) withClient(use func(context.Context, *kgo.Client), options ...kgo.Opt) {
-	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(c.shifted(1, inprocess.ClientAddress(1))), kgo.DisableClientMetrics(),
+// withClient calls use with a client that is closed afterwards.
+func (c *machines) withClient(use func(*testclient.Client), options ...kgo.Opt) {
+	client := testclient.New(c.t, append(options, kgo.SeedBrokers(c.shifted(1, inprocess.ClientAddress(1))), kgo.DisableClientMetrics(),
 		kgo.Dialer(c.dial))...)
-	require.NoError(c.t, err)
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	use(ctx, client)
+	client.Timeout = time.Minute
+	use(client)
 }
 
 func (c *machines) write() {
 	c.written = append(c.written, fmt.Sprint("record ", len(c.written)))
-	c.withClient(func(ctx context.Context, client *kgo.Client) {
-		require.NoError(c.t, client.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte(c.written[len(c.written)-1])}).FirstErr())
-	})
+	c.withClient(func(client *testclient.Client) { client.Write("t", c.written[len(c.written)-1]) })
 }
 
 // wantAllRecords writes one more record, and reads all.
@@ -159,11 +153,7 @@ func (c *machines) wantAllRecords() {
 	c.t.Helper()
 	c.write()
 	var got []string
-	c.withClient(func(ctx context.Context, client *kgo.Client) {
-		for len(got) < len(c.written) && ctx.Err() == nil {
-			client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
-		}
-	}, kgo.ConsumeTopics("t"))
+	c.withClient(func(client *testclient.Client) { got = client.ReadValues(len(c.written)) }, kgo.ConsumeTopics("t"))
 	if !slices.Equal(got, c.written) {
 		c.t.Fatalf("read %q, want %q", got, c.written)
 	}

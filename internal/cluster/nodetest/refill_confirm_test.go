@@ -8,7 +8,6 @@ import (
 	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -18,9 +17,9 @@ import (
 func newOutdatedNode(t *testing.T, policy string) *soleNode {
 	n := &soleNode{t: t, store: memstore.New(), disk: vfs.NewMem()}
 	n.start()
-	brokertest.CreateTopic(t, kadm.NewClient(n.Client()), "t", 1, 1, "cleanup.policy="+policy)
+	n.Client().CreateTopic("t", 1, 1, "cleanup.policy="+policy)
 	n.writeToObject("alpha")
-	write(t, n.Client(producing()...), "bravo")
+	n.Client(producing()...).WriteUnique("t", "bravo")
 	n.Stop()
 	old := virtual.CopyDir(t, vfs.NewMem(), n.disk, logDir)
 	n.start()
@@ -33,14 +32,14 @@ func newOutdatedNode(t *testing.T, policy string) *soleNode {
 
 // writeToObject writes a record, and has it copied to the remote log with all that wait.
 func (n *soleNode) writeToObject(value string) {
-	end := write(n.t, n.Client(producing()...), value) + 1
+	end := n.Client(producing()...).WriteUnique("t", value) + 1
 	n.configure(kadm.AlterConfig{Name: "remote.log.copy.interval.ms", Value: new("100")})
 	awaitCommitted(n.t, n.Node, awaitEach(n.t, n.store, "t", func(p point.Partition) bool { return p.From == end }))
 	n.configure(kadm.AlterConfig{Name: "remote.log.copy.interval.ms", Op: kadm.DeleteConfig})
 }
 
 func (n *soleNode) configure(change kadm.AlterConfig) {
-	result, err := kadm.NewClient(n.Client()).AlterBrokerConfigs(n.t.Context(), []kadm.AlterConfig{change})
+	result, err := n.Client().Admin.AlterBrokerConfigs(n.t.Context(), []kadm.AlterConfig{change})
 	require.NoError(n.t, err)
 	require.NoError(n.t, result[0].Err)
 }
@@ -60,7 +59,7 @@ func TestARefillPutsObjectsBackBeforeItSkipsTheRemoteLog(t *testing.T) {
 		n.deleteObjects("alpha")
 		n.deleteObjects("delta")
 		n.start("remote.log.refill.timeout.ms=0")
-		write(t, n.Client(producing()...), "new")
+		n.Client(producing()...).WriteUnique("t", "new")
 		if start := n.Image().Topics.ByName("t").RemoteOf(0).LocalStart; start != 4 || holder(t, n.store, "alpha") == "" {
 			t.Errorf("the local start is %d, and alpha is in the object %q", start, holder(t, n.store, "alpha"))
 		}
@@ -81,7 +80,7 @@ func TestUnconfirmedRecordsAreSetAsideWithoutAnExpiry(t *testing.T) {
 		n := newOutdatedNode(t, "delete")
 		n.store.SetHook(failAll)
 		n.start("remote.log.refill.timeout.ms=0")
-		write(t, n.Client(producing()...), "new")
+		n.Client(producing()...).WriteUnique("t", "new")
 		if kept := virtual.Glob(n.disk, logDir+"/t-0*diverged/*.log"); len(kept) != 1 {
 			t.Errorf("the kept segments are %q", kept)
 		}

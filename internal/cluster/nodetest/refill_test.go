@@ -26,6 +26,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 	"github.com/chronik/chronik/internal/tools/cli/logfile/repair"
 )
@@ -46,8 +47,8 @@ type soleNode struct {
 func newSoleNode(t *testing.T, policy string, more ...string) *soleNode {
 	n := &soleNode{t: t, store: memstore.New(), disk: vfs.NewMem()}
 	n.start(more...)
-	brokertest.CreateTopic(t, kadm.NewClient(n.Client()), "t", 1, 1, "cleanup.policy="+policy)
-	write(t, n.Client(producing()...), "first")
+	n.Client().CreateTopic("t", 1, 1, "cleanup.policy="+policy)
+	n.Client(producing()...).WriteUnique("t", "first")
 	awaitEach(t, n.store, "t", func(p point.Partition) bool { return p.From == 1 })
 	n.writeToTail(n.Client(producing()...), "second")
 	n.writeToTail(n.Client(producing()...), "third")
@@ -58,15 +59,8 @@ func (n *soleNode) start(more ...string) {
 	n.Node = virtual.Start(n.t, broker.Options{FS: n.disk, Store: n.store}, settings(append(more, never, "log.dirs="+logDir)...)...)
 }
 
-func write(t *testing.T, client *kgo.Client, value string) model.Offset {
-	t.Helper()
-	r, err := client.ProduceSync(brokertest.Context(t), &kgo.Record{Topic: "t", Key: []byte(value), Value: []byte(value)}).First()
-	require.NoError(t, err)
-	return model.Offset(r.Offset)
-}
-
-func (n *soleNode) writeToTail(client *kgo.Client, value string) {
-	awaitCommitted(n.t, n.Node, awaitCut(n.t, n.store, "t", write(n.t, client, value)+1))
+func (n *soleNode) writeToTail(client *testclient.Client, value string) {
+	awaitCommitted(n.t, n.Node, awaitCut(n.t, n.store, "t", client.WriteUnique("t", value)+1))
 }
 
 func awaitCommitted(t *testing.T, b *virtual.Node, p *point.Point) {
@@ -127,11 +121,9 @@ func wantRecords(t *testing.T, b *virtual.Node, store *memstore.Store, want stri
 func wantReadable(t *testing.T, b *virtual.Node, want string) model.Offset {
 	t.Helper()
 	client := b.Client(producing(kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
-	end := write(t, client, "new") + 1
+	end := client.WriteUnique("t", "new") + 1
 	var got string
-	for ctx := brokertest.Context(t); !strings.HasSuffix(got, "new") && ctx.Err() == nil; {
-		client.PollFetches(ctx).EachRecord(func(r *kgo.Record) { got += fmt.Sprintf(" %d:%s", r.Offset, r.Value) })
-	}
+	client.ReadUntil(func() bool { return strings.HasSuffix(got, "new") }, func(r *kgo.Record) { got += fmt.Sprintf(" %d:%s", r.Offset, r.Value) })
 	if !strings.HasPrefix(got, " "+want) || strings.Count(got[min(len(want)+1, len(got)):], ":") > 1 {
 		t.Fatalf("got%s, want %s", got, want)
 	}
@@ -149,7 +141,7 @@ func TestALostDiskIsRefilledOnceTheStoreIsBack(t *testing.T) {
 		n := newSoleNode(t, policy)
 		var offsets kadm.Offsets
 		offsets.AddOffset("t", 0, 2, -1)
-		require.NoError(t, kadm.NewClient(n.Client()).CommitAllOffsets(t.Context(), "g", offsets))
+		require.NoError(t, n.Client().Admin.CommitAllOffsets(t.Context(), "g", offsets))
 		n.writeToTail(n.Client(producing()...), "fourth")
 		n.loseDisk()
 		n.store.SetHook(failAll)
@@ -161,7 +153,7 @@ func TestALostDiskIsRefilledOnceTheStoreIsBack(t *testing.T) {
 		n.store.SetHook(nil)
 		wantRecords(t, n.Node, n.store, "0:first 1:second 2:third 3:fourth 1000000004:new")
 		require.Eventually(t, func() error {
-			if got, err := kadm.NewClient(n.Client()).FetchOffsets(t.Context(), "g"); got["t"][0].At != 2 {
+			if got, err := n.Client().Admin.FetchOffsets(t.Context(), "g"); got["t"][0].At != 2 {
 				return fmt.Errorf("the group has %v: %w", got, err)
 			}
 			return nil
@@ -180,7 +172,7 @@ func TestARefillGivesUpOnlyWhatIsLostAndOnlyWhenAllowed(t *testing.T) {
 			n.deleteObjects(lost)
 			n.start()
 			awaitAlarm(t, n.Node, "waits to get")
-			_, err := kadm.NewClient(n.Client()).AlterBrokerConfigs(t.Context(),
+			_, err := n.Client().Admin.AlterBrokerConfigs(t.Context(),
 				[]kadm.AlterConfig{{Name: "remote.log.refill.timeout.ms", Value: kadm.StringPtr("0")}})
 			require.NoError(t, err)
 			wantRecords(t, n.Node, n.store, want)
@@ -205,7 +197,7 @@ func TestRecordsWrittenAfterGivingUpOutliveAnOlderPoint(t *testing.T) {
 		n.loseDisk()
 		n.store.SetHook(failAll)
 		n.start("remote.log.refill.timeout.ms=0")
-		write(t, n.Client(producing()...), "kept")
+		n.Client(producing()...).WriteUnique("t", "kept")
 		n.Stop()
 		n.store.SetHook(nil)
 		logger, lines := newLog(t)
@@ -266,7 +258,7 @@ func TestARestoredClusterRefillsBeforeItsFirstPoint(t *testing.T) {
 		require.NoError(t, err)
 		n.loseDisk()
 		n.start()
-		if next := write(t, n.Client(producing()...), "new"); next != 3+storage.SkippedOffsets {
+		if next := n.Client(producing()...).WriteUnique("t", "new"); next != 3+storage.SkippedOffsets {
 			t.Errorf("the log goes on at %d", next)
 		}
 	})
@@ -294,16 +286,16 @@ func TestARefillTakesLostMarkersFromTheRemoteLog(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		n := &soleNode{t: t, store: memstore.New(), disk: vfs.NewMem()}
 		n.start("remote.storage.lag.max.ms=-1")
-		brokertest.CreateTopic(t, kadm.NewClient(n.Client()), "t", 1, 1)
-		var clients []*kgo.Client
+		n.Client().CreateTopic("t", 1, 1)
+		var clients []*testclient.Client
 		for i, value := range []string{"committed", "aborted", "open"} {
 			clients = append(clients, n.Client(producing(kgo.TransactionalID(value))...))
 			require.NoError(t, clients[i].BeginTransaction())
-			write(t, clients[i], value)
+			clients[i].WriteUnique("t", value)
 		}
 		require.NoError(t, clients[1].EndTransaction(t.Context(), kgo.TryAbort))
 		require.NoError(t, clients[1].BeginTransaction())
-		write(t, clients[1], "after the marker")
+		clients[1].WriteUnique("t", "after the marker")
 		require.NoError(t, clients[0].EndTransaction(t.Context(), kgo.TryCommit))
 		require.Eventually(t, func() error {
 			if end := n.Image().Topics.ByName("t").RemoteOf(0).End; end != 2 {
@@ -322,13 +314,13 @@ func TestARefillLeavesALargeRemoteLogInTheStore(t *testing.T) {
 		n := newSoleNode(t, "delete", "log.segment.bytes=1048576")
 		client := n.Client(producing()...)
 		for range 20 {
-			produce(t, client, "t", 1, strings.Repeat("x", 900<<10))
+			client.Write("t", strings.Repeat("x", 900<<10))
 		}
 		awaitEach(t, n.store, "t", func(p point.Partition) bool { return p.From >= 22 }) // the active segment may be copied ahead of a point
 		n.writeToTail(client, "last")
 		n.loseDisk()
 		n.start()
-		next := write(t, n.Client(producing()...), "new")
+		next := n.Client(producing()...).WriteUnique("t", "new")
 		if topic := n.Image().Topics.ByName("t"); next != 24+storage.SkippedOffsets || topic.StartOf(0) != 0 || topic.RemoteOf(0).LocalStart < 22 {
 			t.Errorf("the log goes on at %d, and has %+v", next, topic.RemoteOf(0))
 		}
@@ -344,7 +336,7 @@ func TestARepairedLogGetsItsLostRecordsBack(t *testing.T) {
 			n.store.SetHook(failAll)
 			n.Stop()
 			n.start()
-			write(t, n.Client(producing()...), fmt.Sprint("late", i))
+			n.Client(producing()...).WriteUnique("t", fmt.Sprint("late", i))
 			n.Stop()
 			n.store.SetHook(nil)
 			if lost == "directory" {
@@ -395,19 +387,19 @@ func TestTheStoreWinsAnUncleanElection(t *testing.T) {
 		logger, _ := newLog(t)
 		cluster := virtual.StartCluster(t, logger, store, settings(never)...)
 		client := cluster.Client(producing()...)
-		createOn(t, client, "t", []int32{1, 2}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
+		client.EnsureTopicOn("t", [][]int32{{1, 2}}, "unclean.leader.election.enable=true", "min.insync.replicas=1")
 		fillFirstObjects(t, store, client, "t", 1)
 		cluster.Stop(2)
-		awaitCommitted(t, cluster.Nodes[0], awaitCut(t, store, "t", write(t, client, "second")+1))
+		awaitCommitted(t, cluster.Nodes[0], awaitCut(t, store, "t", client.WriteUnique("t", "second")+1))
 		store.SetHook(failAll)
-		write(t, client, "lost")
-		write(t, client, "lost too")
+		client.WriteUnique("t", "lost")
+		client.WriteUnique("t", "lost too")
 
 		cluster.Stop(1, 3)
 		cluster.Start(2, 3)
 		awaitAlarm(t, cluster.Nodes[1], "waits to get")
 		store.SetHook(nil)
-		awaitCommitted(t, cluster.Nodes[1], awaitCut(t, store, "t", write(t, cluster.Client(producing()...), "third")+1))
+		awaitCommitted(t, cluster.Nodes[1], awaitCut(t, store, "t", cluster.Client(producing()...).WriteUnique("t", "third")+1))
 
 		cluster.Stop(2, 3)
 		cluster.Start(1, 3)

@@ -20,10 +20,10 @@ import (
 // softDelete deletes topic t, waits for two points without it, and returns its id.
 func softDelete(t *testing.T, b *virtual.Node, store *memstore.Store) string {
 	id := b.Image().Topics.ByName("t").ID.String()
-	_, err := kadm.NewClient(b.Client()).DeleteTopic(t.Context(), "t")
+	_, err := b.Client().Admin.DeleteTopic(t.Context(), "t")
 	require.NoError(t, err)
 	for _, other := range []string{"a", "b"} {
-		createOn(t, b.Client(), other, []int32{1})
+		b.Client().EnsureTopicOn(other, [][]int32{{1}})
 		awaitCommitted(t, b, awaitEach(t, store, other, func(point.Partition) bool { return true }))
 	}
 	return id
@@ -35,9 +35,9 @@ func TestAnUndeletedTopicGetsItsTailAfterAnUncleanElection(t *testing.T) {
 		logger, _ := newLog(t)
 		cluster := virtual.StartCluster(t, logger, store, settings(never)...)
 		client := cluster.Client(producing()...)
-		createOn(t, client, "t", []int32{3})
+		client.EnsureTopicOn("t", [][]int32{{3}})
 		fillFirstObjects(t, store, client, "t", 1)
-		awaitCommitted(t, cluster.Nodes[0], awaitCut(t, store, "t", write(t, client, "second")+1))
+		awaitCommitted(t, cluster.Nodes[0], awaitCut(t, store, "t", client.WriteUnique("t", "second")+1))
 		id := softDelete(t, cluster.Nodes[0], store)
 
 		disk, kept := cluster.Nodes[2].Disk, []string(nil)
@@ -49,7 +49,7 @@ func TestAnUndeletedTopicGetsItsTailAfterAnUncleanElection(t *testing.T) {
 		require.NoError(t, errors.Join(disk.RemoveAll(kept[0]), vfs.WriteFileAtomically(disk, virtual.Dir+"/normal-epoch-checkpoint", nil)))
 		cluster.Start(3)
 		require.NoError(t, chronik.Undelete(brokertest.Context(t), cluster.Client(), "t", id))
-		admin := kadm.NewClient(cluster.Client())
+		admin := cluster.Client().Admin
 		require.Eventually(t, func() error {
 			if topic := cluster.Nodes[0].Image().Topics.ByName("t"); topic != nil && topic.Partitions[0].Leader == 3 {
 				return nil

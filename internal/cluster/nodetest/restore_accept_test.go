@@ -16,14 +16,14 @@ func TestOldDisksOfAClusterWithoutPointsAreAccepted(t *testing.T) {
 		store := memstore.New()
 		settings := []string{"remote.storage.lag.max.ms=-1", "remote.sweep.interval.ms=100", "log.retention.check.interval.ms=100"}
 		c := buckets{url: store}.start(t, vfs.NewMem(), url, settings...)
-		c.create("t", 1, "local.retention.ms=1")
-		c.write("t", long(4)...)
+		c.kafka.CreateTopic("t", 1, -1, "local.retention.ms=1")
+		c.kafka.WriteKeyed("t", long(4)...)
 		require.Until(t, "the records have left the disk", func() bool { return c.Image().Topics.ByName("t").RemoteOf(0).LocalStart == 4 })
 		c.Stop()
 		snapshot := virtual.CopyDir(t, vfs.NewMem(), c.Disk, virtual.Dir)
 		root, data := c.Image().Topics.ByName("t").RemoteOf(0).Manifest, dataKeys(store)
 		c = buckets{url: store}.start(t, c.Disk, url, settings...)
-		c.write("t", long(4)...)
+		c.kafka.WriteKeyed("t", long(4)...)
 		require.Until(t, "the old manifest is swept", func() bool { return !slices.Contains(store.Keys(), root) })
 		c.Stop()
 

@@ -45,7 +45,7 @@ func wantEntries(t *testing.T, account loss.Account, wanted ...string) {
 func (c *cluster) copyRecord(topic string, at time.Time) {
 	c.t.Helper()
 	r := &kgo.Record{Topic: topic, Key: []byte("k"), Value: make([]byte, 5000), Timestamp: at}
-	require.NoError(c.t, c.kafka.ProduceSync(c.ctx(), r).FirstErr())
+	c.kafka.Send(r)
 	require.Until(c.t, "the record is copied", func() bool { return int64(c.Image().Topics.ByName(topic).RemoteOf(0).End) > r.Offset })
 }
 
@@ -53,8 +53,8 @@ func (c *cluster) copyRecord(topic string, at time.Time) {
 func loseWithoutLaterPoints(t *testing.T, more func(*cluster), settings ...string) *memstore.Store {
 	store := memstore.New()
 	old := startNode(t, store, settings...)
-	old.create("t", 1)
-	old.write("t", "a")
+	old.kafka.CreateTopic("t", 1, -1)
+	old.kafka.WriteKeyed("t", "a")
 	old.awaitPoint()
 	bucket := old.Image().Bucket
 	more(old)
@@ -84,7 +84,7 @@ func TestRecordsThatTheBucketHasBeyondItsNewestPoint(t *testing.T) {
 			c := startNode(t, loseWithoutLaterPoints(t, func(old *cluster) {
 				time.Sleep(test.after)
 				if test.topic != "t" {
-					old.create(test.topic, 1)
+					old.kafka.CreateTopic(test.topic, 1, -1)
 					entry = fmt.Sprintf("topic:%s=unknown (at least 1)", old.Image().Topics.ByName(test.topic).ID)
 				}
 				old.copyRecord(test.topic, time.Now().Add(-test.age))
@@ -121,12 +121,12 @@ func TestATakeOverKeepsWhatTheOldClusterWroteAfterTheRestore(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("t", 1)
-		old.write("t", "a")
+		old.kafka.CreateTopic("t", 1, -1)
+		old.kafka.WriteKeyed("t", "a")
 		old.awaitPoint()
 		c := startNode(t, store)
 		restored := formatTime(c.restore(bucketjob.Restore{}).Point.Time)
-		old.write("t", "later")
+		old.kafka.WriteKeyed("t", "later")
 		old.awaitPoint()
 		old.Stop()
 
@@ -146,22 +146,22 @@ func TestTheAccountOfAnEarlierPoint(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
 		for _, topic := range []string{"t", "same", "recreated"} {
-			old.create(topic, 1)
-			old.write(topic, "a")
+			old.kafka.CreateTopic(topic, 1, -1)
+			old.kafka.WriteKeyed(topic, "a")
 		}
-		old.create("untiered", 1, "remote.storage.enable=false")
-		old.write("untiered", "a", "b")
+		old.kafka.CreateTopic("untiered", 1, -1, "remote.storage.enable=false")
+		old.kafka.WriteKeyed("untiered", "a", "b")
 		earlier := old.awaitPoint()
-		old.write("t", "mistake")
+		old.kafka.WriteKeyed("t", "mistake")
 		_, err := old.admin.CreatePartitions(old.ctx(), 1, "t")
 		require.NoError(t, err)
 		old = through(t, old.Node, store) // its client knows the new partition
-		require.NoError(t, old.kafka.ProduceSync(old.ctx(), &kgo.Record{Topic: "t", Partition: 1}).FirstErr())
+		old.kafka.Send(&kgo.Record{Topic: "t", Partition: 1})
 		_, err = old.admin.DeleteTopic(old.ctx(), "recreated")
 		require.NoError(t, err)
-		old.create("recreated", 1)
-		old.create("new", 1)
-		old.write("new", "a", "b", "c")
+		old.kafka.CreateTopic("recreated", 1, -1)
+		old.kafka.CreateTopic("new", 1, -1)
+		old.kafka.WriteKeyed("new", "a", "b", "c")
 		old.awaitPoint()
 		old.Stop()
 
@@ -189,8 +189,8 @@ func TestATakeOverThatUndoesADeletionLosesNoRecord(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("t", 1)
-		old.write("t", "a")
+		old.kafka.CreateTopic("t", 1, -1)
+		old.kafka.WriteKeyed("t", "a")
 		earlier := old.awaitPoint()
 		_, err := old.admin.DeleteRecords(old.ctx(), kadm.Offsets{"t": {0: {Topic: "t", At: 1}}})
 		require.NoError(t, err)
@@ -206,10 +206,10 @@ func TestARestoreAfterAllRecordsHaveExpired(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("t", 1, "retention.ms=60000")
-		old.create("table", 1, "retention.ms=60000", "cleanup.policy=compact")
-		old.write("t", "a")
-		old.write("table", "a")
+		old.kafka.CreateTopic("t", 1, -1, "retention.ms=60000")
+		old.kafka.CreateTopic("table", 1, -1, "retention.ms=60000", "cleanup.policy=compact")
+		old.kafka.WriteKeyed("t", "a")
+		old.kafka.WriteKeyed("table", "a")
 		old.awaitPoint()
 		old.Stop()
 		early := startNode(t, store.Clone())

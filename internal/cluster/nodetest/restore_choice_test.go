@@ -52,7 +52,7 @@ func TestAPointWithImpossibleMetadataIsRefused(t *testing.T) {
 			wantError(t, err, "is not valid")
 		}
 
-		c.create("own", 1)
+		c.kafka.CreateTopic("own", 1, -1)
 		require.Until(t, "the cluster has a folder", func() bool { return c.Image().Bucket.ID != "" })
 		c.writePoint("child", 1, "t", 1, restoredFrom(c.Image().Bucket.ID, meta.RestorePoint{}, 0))
 		_, err := c.tryRestore(bucketjob.Restore{Folder: "child", DryRun: true})
@@ -106,13 +106,13 @@ func TestCopiedRecordsComeBackAfterTheDefaultOfTieringHasChanged(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("t", 1)
-		old.write("t", "a")
+		old.kafka.CreateTopic("t", 1, -1)
+		old.kafka.WriteKeyed("t", "a")
 		old.awaitObjects("t", 1)
 		altered, err := old.admin.AlterBrokerConfigs(old.ctx(), []kadm.AlterConfig{{Name: "log.remote.storage.enable", Value: new("false")}})
 		require.NoError(t, err)
 		require.NoError(t, altered[0].Err)
-		old.write("t", "b")
+		old.kafka.WriteKeyed("t", "b")
 		old.awaitPoint()
 		old.Stop()
 

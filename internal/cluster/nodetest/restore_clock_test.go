@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // machine is a node's disk and store between its runs.
@@ -45,10 +46,9 @@ func (m machine) run(t *testing.T, ahead time.Duration, do func(*cluster)) machi
 		require.NoError(t, err)
 		go p.Run(func(error) {})
 		<-p.Broker.Ready()
-		k, err := kgo.NewClient(kgo.SeedBrokers(inprocess.ClientAddress(1)), kgo.DisableClientMetrics(),
+		k := testclient.New(t, kgo.SeedBrokers(inprocess.ClientAddress(1)), kgo.DisableClientMetrics(),
 			kgo.ProducerBatchCompression(kgo.NoCompression()),
 			kgo.Dialer(func(ctx context.Context, _, address string) (net.Conn, error) { return clients.Dial(ctx, address) }))
-		require.NoError(t, err)
 		defer func() {
 			k.Close()
 			clients.Detach(false)
@@ -56,7 +56,7 @@ func (m machine) run(t *testing.T, ahead time.Duration, do func(*cluster)) machi
 			<-p.Ended()
 			time.Sleep(time.Minute) // for goroutines that end with a timeout
 		}()
-		do(&cluster{t: t, store: m.store, kafka: k, admin: kadm.NewClient(k), jobs: client.BucketJobs{Node: k.SeedBrokers()[0]}})
+		do(&cluster{t: t, store: m.store, kafka: k, admin: k.Admin, jobs: client.BucketJobs{Node: k.SeedBrokers()[0]}})
 		time.Sleep(30 * time.Second)
 	})
 	return m
@@ -78,8 +78,8 @@ func TestAClockThatWasAYearAheadPinsNothing(t *testing.T) {
 	const year = 365 * 24 * time.Hour
 	ahead := machine{vfs.NewMem(), memstore.New(), 1000}.run(t, year, func(c *cluster) {
 		for _, topic := range []string{"deleted", "trimmed", "expired", "kept"} {
-			c.create(topic, 1, "local.retention.ms=1")
-			c.write(topic, topic+" record", "second")
+			c.kafka.CreateTopic(topic, 1, -1, "local.retention.ms=1")
+			c.kafka.WriteKeyed(topic, topic+" record", "second")
 		}
 	})
 	erased := []string{"deleted record", "trimmed record", "expired record"}
@@ -91,8 +91,8 @@ func TestAClockThatWasAYearAheadPinsNothing(t *testing.T) {
 		require.NoError(c.t, err)
 		_, err = c.admin.AlterTopicConfigs(c.ctx(), []kadm.AlterConfig{{Name: "retention.ms", Value: new("3000")}}, "expired")
 		require.NoError(c.t, err)
-		c.write("expired", "dates the earlier ones")
-		c.write("kept", "later record")
+		c.kafka.WriteKeyed("expired", "dates the earlier ones")
+		c.kafka.WriteKeyed("kept", "later record")
 	}
 	takeOver := func(c *cluster) { c.restore(bucketjob.Restore{TakeOver: true}) }
 	for name, m := range map[string]machine{

@@ -21,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -93,16 +94,16 @@ func (l lostCluster) spoiled(key, how string) *memstore.Store {
 func loseThreeTopics(t *testing.T) lostCluster {
 	store := memstore.New()
 	old := startNode(t, store, neverFlush)
-	old.create("long", 1)
-	old.create("compacted", 1, "cleanup.policy=compact", "min.compaction.lag.ms=3600000")
-	old.create("quiet", 1)
+	old.kafka.CreateTopic("long", 1, -1)
+	old.kafka.CreateTopic("compacted", 1, -1, "cleanup.policy=compact", "min.compaction.lag.ms=3600000")
+	old.kafka.CreateTopic("quiet", 1, -1)
 	old.awaitPoint()
 	for _, topic := range []string{"long", "compacted"} {
-		old.write(topic, long(9)...)
+		old.kafka.WriteKeyed(topic, long(9)...)
 		old.awaitObjects(topic, 3)
 	}
 	for i := range 4 {
-		old.write("quiet", fmt.Sprint(i))
+		old.kafka.WriteKeyed("quiet", fmt.Sprint(i))
 		old.awaitObjects("quiet", 1)
 		old.awaitPoint()
 	}
@@ -256,7 +257,7 @@ func TestCoordinatorsGoOnWithoutTheirLostRecords(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store, neverFlush, "offsets.topic.num.partitions=1")
-		old.create("t", 1)
+		old.kafka.CreateTopic("t", 1, -1)
 		old.commitOffset("earlier", "t", 1)
 		old.awaitObjects("__consumer_offsets", 1)
 		old.awaitPoint()
@@ -283,10 +284,10 @@ func TestALostMarkerDoesNotCommitAbortedRecords(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store, neverFlush)
-		old.create("t", 1)
-		old.write("t", "first")
+		old.kafka.CreateTopic("t", 1, -1)
+		old.kafka.WriteKeyed("t", "first")
 		old.awaitObjects("t", 1)
-		end := func(producer *kgo.Client, how kgo.TransactionEndTry, logEnd int64) {
+		end := func(producer *testclient.Client, how kgo.TransactionEndTry, logEnd int64) {
 			require.NoError(t, producer.EndTransaction(old.ctx(), how))
 			require.Until(t, "the marker is written", func() bool {
 				ends, _ := old.admin.ListEndOffsets(old.ctx(), "t")

@@ -29,12 +29,12 @@ func loseTopicsOfThreeAges(t *testing.T) lostCluster {
 	const month = 30 * 24 * time.Hour
 	store := memstore.New()
 	old := startNode(t, store, keepsAYear)
-	old.create("old", 1)
-	old.create("young", 1)
-	old.create("expiring", 1, "retention.ms=1800000")
+	old.kafka.CreateTopic("old", 1, -1)
+	old.kafka.CreateTopic("young", 1, -1)
+	old.kafka.CreateTopic("expiring", 1, -1, "retention.ms=1800000")
 	for topic, age := range map[string]time.Duration{"old": month, "young": 0, "expiring": 0} {
 		record := &kgo.Record{Topic: topic, Value: []byte("a"), Timestamp: time.Now().Add(-age)}
-		require.NoError(t, old.kafka.ProduceSync(old.ctx(), record).FirstErr())
+		old.kafka.Send(record)
 		old.awaitObjects(topic, 1)
 	}
 	return old.lose(store)
@@ -112,14 +112,14 @@ func TestKeepExpiredCoversRetentionBytes(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("copied", 1, "retention.bytes=5000", "retention.ms=1800000")
-		old.create("tail", 1, "retention.bytes=1000")
-		old.create("roomy", 1, "retention.bytes=1000000")
-		old.write("copied", long(8)...)
+		old.kafka.CreateTopic("copied", 1, -1, "retention.bytes=5000", "retention.ms=1800000")
+		old.kafka.CreateTopic("tail", 1, -1, "retention.bytes=1000")
+		old.kafka.CreateTopic("roomy", 1, -1, "retention.bytes=1000000")
+		old.kafka.WriteKeyed("copied", long(8)...)
 		old.awaitObjects("copied", 2)
 		old.awaitPoint()
-		old.write("tail", long(1)...)
-		old.write("roomy", long(1)...)
+		old.kafka.WriteKeyed("tail", long(1)...)
+		old.kafka.WriteKeyed("roomy", long(1)...)
 		c := startNode(t, old.lose(store).store)
 		if r := c.restore(bucketjob.Restore{DryRun: true}); !hasNote(r, "--keep-expired", ": copied, tail.") {
 			t.Errorf("the notes are %q", r.Notes)

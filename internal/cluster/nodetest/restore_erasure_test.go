@@ -13,8 +13,8 @@ import (
 
 func TestTheErasureDeadlineHoldsAfterATakeOverWithoutPoints(t *testing.T) {
 	old := machine{vfs.NewMem(), memstore.New(), 1000}.run(t, 0, func(c *cluster) {
-		c.create("t", 1, "local.retention.ms=1")
-		c.write("t", "erase me")
+		c.kafka.CreateTopic("t", 1, -1, "local.retention.ms=1")
+		c.kafka.WriteKeyed("t", "erase me")
 	})
 	machine{vfs.NewMem(), old.store, -1}.run(t, time.Hour, func(c *cluster) {
 		deadline := func() time.Duration {

@@ -21,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -45,7 +46,7 @@ type cluster struct {
 	*virtual.Node
 	t     *testing.T
 	store objstore.Store
-	kafka *kgo.Client
+	kafka *testclient.Client
 	admin *kadm.Client
 	jobs  client.BucketJobs
 }
@@ -59,7 +60,7 @@ func startNode(t *testing.T, store objstore.Store, settings ...string) *cluster 
 func through(t *testing.T, b *virtual.Node, store objstore.Store) *cluster {
 	c := &cluster{Node: b, t: t, store: store, kafka: b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(10*time.Millisecond), kgo.ProducerBatchCompression(kgo.NoCompression()))}
-	c.admin, c.jobs = kadm.NewClient(c.kafka), client.BucketJobs{Node: c.kafka.SeedBrokers()[0]}
+	c.admin, c.jobs = c.kafka.Admin, client.BucketJobs{Node: c.kafka.SeedBrokers()[0]}
 	return c
 }
 
@@ -69,25 +70,6 @@ func wantError(t *testing.T, err error, text string) {
 	t.Helper()
 	if err == nil || !strings.Contains(err.Error(), text) {
 		t.Fatalf("got %v, want an error with %q", err, text)
-	}
-}
-
-func (c *cluster) create(topic string, partitions int32, settings ...string) {
-	c.t.Helper()
-	configs := make(map[string]*string)
-	for _, s := range settings {
-		name, value, _ := strings.Cut(s, "=")
-		configs[name] = &value
-	}
-	_, err := c.admin.CreateTopic(c.ctx(), partitions, -1, configs, topic)
-	require.NoError(c.t, err)
-}
-
-// write produces a batch for each value to partition 0.
-func (c *cluster) write(topic string, values ...string) {
-	c.t.Helper()
-	for _, v := range values {
-		require.NoError(c.t, c.kafka.ProduceSync(c.ctx(), &kgo.Record{Topic: topic, Key: []byte(v[:1]), Value: []byte(v)}).FirstErr())
 	}
 }
 
@@ -103,20 +85,16 @@ func long(n int) (values []string) {
 func (c *cluster) read(topic string) (records []string) {
 	c.t.Helper()
 	last := &kgo.Record{Topic: topic, Key: []byte("last")}
-	require.NoError(c.t, c.kafka.ProduceSync(c.ctx(), last).FirstErr())
+	c.kafka.Send(last)
 	reader := c.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AtStart()}}),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.FetchMaxWait(20*time.Millisecond))
 	defer reader.Close()
-	for ctx := c.ctx(); ; {
-		fetches := reader.PollFetches(ctx)
-		require.NoError(c.t, fetches.Err())
-		for _, r := range fetches.Records() {
-			if r.Offset == last.Offset {
-				return append(records, fmt.Sprint("next=", r.Offset))
-			}
+	for _, r := range reader.ReadThrough(func(r *kgo.Record) bool { return r.Offset == last.Offset }) {
+		if r.Offset < last.Offset {
 			records = append(records, fmt.Sprint(r.Offset, "=", strings.TrimSpace(string(r.Value))))
 		}
 	}
+	return append(records, fmt.Sprint("next=", last.Offset))
 }
 
 func (c *cluster) want(topic, want string) {

@@ -38,13 +38,13 @@ func TestAMirroredTopicIsTieredAndComesBackWritable(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		source, old := startSourceAndCopy(t, store)
-		source.create("t", 1)
-		source.write("t", long(4)...)
+		source.kafka.CreateTopic("t", 1, -1)
+		source.kafka.WriteKeyed("t", long(4)...)
 		old.mirror(source, model.MirrorSpec{Settings: map[string]string{"remote.storage.enable": "true"}})
 		old.awaitObjects("t", 1)
-		source.write("t", "a")
+		source.kafka.WriteKeyed("t", "a")
 		last := kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(4)}})
-		require.NoError(t, old.Client(last).PollFetches(old.ctx()).Err())
+		old.Client(last).Read(1)
 		old.awaitPoint()
 		old.Stop()
 
@@ -65,7 +65,7 @@ func TestARegistryThatFollowedComesBackWritable(t *testing.T) {
 		store := memstore.New()
 		source, old := startSourceAndCopy(t, store)
 		source.registerType("int")
-		old.create("t", 1)
+		old.kafka.CreateTopic("t", 1, -1)
 		old.mirror(source, model.MirrorSpec{})
 		require.Until(t, "the schema is copied", func() bool {
 			_, err := rest.Get[rest.Schema](old.ctx(), schemaclient.Over(old.kafka), "/schemas/ids/1")

@@ -25,12 +25,12 @@ func TestGroupsAndPoliciesAreRestored(t *testing.T) {
 		}
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("orders", 2)
+		old.kafka.CreateTopic("orders", 2, -1)
 		put(old, extension.TopicPolicyResource, "o", "partitions.total.max", "1") // the topic is older
 		put(old, extension.PrincipalGroupResource, "a", "User:alice", "true")
 		put(old, extension.PrincipalGroupResource, "b", "User:alice", "true")
 		put(old, kmsg.ConfigResourceTypeGroupConfig, "jobs", "share.auto.offset.reset", "earliest")
-		old.write("orders", "a")
+		old.kafka.WriteKeyed("orders", "a")
 		old.awaitPoint()
 		old.Stop()
 
@@ -67,7 +67,7 @@ func TestAnEarlierPointNamesTheRightsThatComeBack(t *testing.T) {
 			require.NoError(t, errors.Join(err, altered.Error()))
 			require.NoError(t, client.ConfigResources{Node: old.kafka, Type: extension.PrincipalGroupResource}.Replace(old.ctx(), "pay", members))
 		}
-		old.create("t", 1)
+		old.kafka.CreateTopic("t", 1, -1)
 		set("first", nil, "same", "dan", "eve")
 		_, err := old.admin.CreateACLs(old.ctx(), kadm.NewACLs().Allow("Group:pay").AllowHosts().Topics("t").
 			ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpRead))

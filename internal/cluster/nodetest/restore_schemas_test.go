@@ -31,7 +31,7 @@ func TestARestoreReplacesNoSchemaAndGivesNoIDAgain(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		first := startNode(t, store)
-		first.create("t", 1)
+		first.kafka.CreateTopic("t", 1, -1)
 		first.registerType("int")
 		kept := first.registerType("long")
 		at := first.awaitPoint()

@@ -18,10 +18,11 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
-func startQueueAt(t *testing.T, client *kgo.Client, group, topic string, start int64) {
+func startQueueAt(t *testing.T, client *testclient.Client, group, topic string, start int64) {
 	require.Eventually(t, func() error {
 		resp, err := (&kmsg.AlterShareGroupOffsetsRequest{GroupID: group, Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
 			Topic: topic, Partitions: []kmsg.AlterShareGroupOffsetsRequestTopicPartition{{StartOffset: start}},
@@ -50,13 +51,13 @@ func TestAQueueSkipsNoJobAfterARestore(t *testing.T) {
 		startQueueAt(t, client, "within", "alone", 0)
 		awaitPoint(t, store, "with the queue", func(p *point.Point) bool { return p.Image.Topics.ByName("__share_group_state") != nil && isSettled(p) })
 		denied.Store(true)
-		produce(t, client, "alone", 1, "lost")
+		client.Write("alone", "lost")
 		var ahead []string
 		for i := range 6 { // some have their state on node 3, which no longer uploads
 			ahead = append(ahead, fmt.Sprint("ahead", i))
 			startQueueAt(t, client, ahead[i], "alone", 1000)
 		}
-		produce(t, client, "rest", 1, "later")
+		client.Write("rest", "later")
 		cut := partitionOf(awaitCut(t, store, "rest", 2), "alone", 0).Cut
 		c.Stop(1, 2, 3)
 
@@ -71,7 +72,7 @@ func TestAQueueSkipsNoJobAfterARestore(t *testing.T) {
 			if !slices.Contains(ahead, e.Name) {
 				t.Errorf("the account has %+v", e)
 			}
-			restored.write("alone", "job")
+			restored.kafka.WriteKeyed("alone", "job")
 			worker := restored.Client(kgo.ShareGroup(e.Name), kgo.ConsumeTopics("alone"))
 			if got := worker.PollFetches(restored.ctx()).Records(); len(got) == 0 || model.Offset(got[0].Offset) != cut {
 				t.Errorf("%s gets %v, want offset %d", e.Name, got, cut)
@@ -89,9 +90,9 @@ func TestAGroupBeyondAnUntieredPartitionIsLowered(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("plain", 1, "remote.storage.enable=false")
-		old.create("tiered", 1)
-		old.write("plain", "a", "b")
+		old.kafka.CreateTopic("plain", 1, -1, "remote.storage.enable=false")
+		old.kafka.CreateTopic("tiered", 1, -1)
+		old.kafka.WriteKeyed("plain", "a", "b")
 		for group, at := range map[string]int64{"ahead": 9, "within": 1} {
 			offsets := kadm.Offsets{"plain": {0: {Topic: "plain", At: at}}, "tiered": {0: {Topic: "tiered", At: at}}}
 			require.Eventually(t, func() error { return old.admin.CommitAllOffsets(old.ctx(), group, offsets) })

@@ -75,7 +75,7 @@ func TestTheBucketOfAnEarlierClusterIsGone(t *testing.T) {
 		}
 		second := start()
 		second.restore(bucketjob.Restore{})
-		second.write("t", "later")
+		second.kafka.WriteKeyed("t", "later")
 		second.awaitPoint()
 		origin.gone.Store(true)
 		_, err := second.jobs.Accept(second.ctx(), bucketjob.Accept{})

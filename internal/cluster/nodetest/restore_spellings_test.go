@@ -16,9 +16,9 @@ func TestADiskThatIgnoresCaseGetsOneOfTwoSpellings(t *testing.T) {
 		if old.Image().Brokers.Sorted()[0].IgnoresCase {
 			t.Skip("the disks follow Windows' rules")
 		}
-		old.create("orders", 1)
-		old.create("Orders", 1)
-		old.write("orders", "a")
+		old.kafka.CreateTopic("orders", 1, -1)
+		old.kafka.CreateTopic("Orders", 1, -1)
+		old.kafka.WriteKeyed("orders", "a")
 		old.awaitPoint()
 		old.Stop()
 

@@ -34,7 +34,7 @@ func TestTheAccountNamesWhatASuccessorHasRevoked(t *testing.T) {
 		virtual.Run(t, name, func(t *testing.T) {
 			store := memstore.New()
 			old := startNode(t, store)
-			old.create("t", 1)
+			old.kafka.CreateTopic("t", 1, -1)
 			users, err := old.admin.AlterUserSCRAMs(old.ctx(), nil, []kadm.UpsertSCRAM{{User: "bob", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "x"}})
 			require.NoError(t, errors.Join(err, users.Error()))
 			request := bucketjob.Restore{At: old.awaitPoint(), Folder: old.Image().Bucket.ID}
@@ -72,8 +72,8 @@ func TestTheAccountNamesLaterSettingsOfTopics(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store, "log.retention.ms=86400000")
-		old.create("raised", 1, "retention.ms=86400000", "max.message.bytes=9000")
-		old.create("same", 1)
+		old.kafka.CreateTopic("raised", 1, -1, "retention.ms=86400000", "max.message.bytes=9000")
+		old.kafka.CreateTopic("same", 1, -1)
 		earlier := old.awaitPoint()
 		old.setTopic("raised", "retention.ms", "99999999")
 		old.setTopic("raised", "min.compaction.lag.ms", "5")
@@ -92,11 +92,11 @@ func TestATakeOverDoesNotAskForWhatAnEarlierOneAccepted(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		first := startNode(t, store)
-		first.create("t", 1)
+		first.kafka.CreateTopic("t", 1, -1)
 		first.awaitPoint()
 		second := startNode(t, store)
 		second.restore(bucketjob.Restore{})
-		first.write("t", "later")
+		first.kafka.WriteKeyed("t", "later")
 		first.lose(store)
 		second.takeOver(bucketjob.Restore{Accept: loss.Consent{"point"}})
 		second.lose(store)

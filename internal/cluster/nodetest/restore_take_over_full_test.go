@@ -25,8 +25,8 @@ func loseJunk(t *testing.T) (_ lostCluster, full *atomic.Bool) {
 	store, full := memstore.New(), new(atomic.Bool)
 	old := startNode(t, store, "remote.log.copy.interval.ms=200")
 	for _, topic := range []string{"junk", "kept"} {
-		old.create(topic, 1)
-		old.write(topic, long(8)...)
+		old.kafka.CreateTopic(topic, 1, -1)
+		old.kafka.WriteKeyed(topic, long(8)...)
 		require.Until(t, topic+" is copied", func() bool { return old.Image().Topics.ByName(topic).RemoteOf(0).End == 8 })
 	}
 	lost := old.lose(store)

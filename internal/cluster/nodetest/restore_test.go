@@ -22,14 +22,15 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
-func (c *cluster) transact(id, topic, value string) *kgo.Client {
+func (c *cluster) transact(id, topic, value string) *testclient.Client {
 	c.t.Helper()
 	producer := c.Client(kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute), kgo.ProducerLinger(0))
 	require.NoError(c.t, producer.BeginTransaction())
-	require.NoError(c.t, producer.ProduceSync(c.ctx(), &kgo.Record{Topic: topic, Value: []byte(value)}).FirstErr())
+	producer.Write(topic, value)
 	return producer
 }
 
@@ -58,27 +59,27 @@ func TestEveryKindOfTopicComesBack(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("long", 1, "retention.ms=7654321", "leader.replication.throttled.replicas=*")
-		old.write("long", long(9)...)
-		old.create("trimmed", 1)
-		require.NoError(t, old.kafka.ProduceSync(old.ctx(), &kgo.Record{Topic: "trimmed", Value: []byte("a")},
-			&kgo.Record{Topic: "trimmed", Value: []byte("b")}, &kgo.Record{Topic: "trimmed", Value: []byte("c")}).FirstErr())
+		old.kafka.CreateTopic("long", 1, -1, "retention.ms=7654321", "leader.replication.throttled.replicas=*")
+		old.kafka.WriteKeyed("long", long(9)...)
+		old.kafka.CreateTopic("trimmed", 1, -1)
+		old.kafka.Send(&kgo.Record{Topic: "trimmed", Value: []byte("a")},
+			&kgo.Record{Topic: "trimmed", Value: []byte("b")}, &kgo.Record{Topic: "trimmed", Value: []byte("c")})
 		var before kadm.Offsets
 		before.AddOffset("trimmed", 0, 2, -1)
 		_, err := old.admin.DeleteRecords(old.ctx(), before)
 		require.NoError(t, err)
-		old.create("compacted", 1, "cleanup.policy=compact", "min.compaction.lag.ms=3600000")
-		old.write("compacted", long(7)...)
-		old.create("untiered", 1, "remote.storage.enable=false")
-		old.write("untiered", "a", "b")
-		old.create("paused", 1)
-		old.write("paused", "a")
+		old.kafka.CreateTopic("compacted", 1, -1, "cleanup.policy=compact", "min.compaction.lag.ms=3600000")
+		old.kafka.WriteKeyed("compacted", long(7)...)
+		old.kafka.CreateTopic("untiered", 1, -1, "remote.storage.enable=false")
+		old.kafka.WriteKeyed("untiered", "a", "b")
+		old.kafka.CreateTopic("paused", 1, -1)
+		old.kafka.WriteKeyed("paused", "a")
 		old.awaitObjects("paused", 1)
 		_, err = old.admin.AlterTopicConfigs(old.ctx(), []kadm.AlterConfig{{Name: "remote.log.copy.disable", Value: new("true")}}, "paused")
 		require.NoError(t, err)
-		old.write("paused", "b", "c")
-		old.create("unused", 2)
-		old.create("deleted", 1)
+		old.kafka.WriteKeyed("paused", "b", "c")
+		old.kafka.CreateTopic("unused", 2, -1)
+		old.kafka.CreateTopic("deleted", 1, -1)
 		_, err = old.admin.DeleteTopic(old.ctx(), "deleted")
 		require.NoError(t, err)
 		old.awaitObjects("long", 2)
@@ -129,8 +130,8 @@ func TestACompactedTopicComesBackAsItWasCleaned(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store, "log.cleaner.backoff.ms=20", "remote.log.copy.interval.ms=1000")
-		old.create("prices", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=1")
-		old.write("prices", "a1", "b1", "a2", "c1", "b2")
+		old.kafka.CreateTopic("prices", 1, -1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", "max.compaction.lag.ms=1")
+		old.kafka.WriteKeyed("prices", "a1", "b1", "a2", "c1", "b2")
 		require.Until(t, "the topic is cleaned", func() bool {
 			return !slices.ContainsFunc(old.read("prices"), func(r string) bool { return r == "0=a1" || r == "1=b1" })
 		})
@@ -139,7 +140,7 @@ func TestACompactedTopicComesBackAsItWasCleaned(t *testing.T) {
 
 		c := startNode(t, store, "log.cleaner.backoff.ms=20")
 		c.restore(bucketjob.Restore{})
-		c.write("prices", "a3")
+		c.kafka.WriteKeyed("prices", "a3")
 		require.Until(t, "the restored topic is cleaned", func() bool {
 			values := slices.DeleteFunc(c.read("prices"), func(r string) bool { return !strings.ContainsAny(r, "abc") })
 			return len(values) == 3 && values[0] == "3=c1" && values[1] == "4=b2" && strings.HasSuffix(values[2], "=a3")
@@ -158,7 +159,7 @@ func TestCoordinatorsGoOnAndOldProducersDoNot(t *testing.T) {
 func restoreCoordinators(t *testing.T, oldSetting, newSetting string) {
 	store := memstore.New()
 	old := startNode(t, store, oldSetting)
-	old.create("t", 1)
+	old.kafka.CreateTopic("t", 1, -1)
 	require.NoError(t, old.transact("done", "t", "committed").EndTransaction(old.ctx(), kgo.TryCommit))
 	require.Until(t, "the marker is written", func() bool {
 		ends, _ := old.admin.ListEndOffsets(old.ctx(), "t")
@@ -166,7 +167,7 @@ func restoreCoordinators(t *testing.T, oldSetting, newSetting string) {
 	})
 	zombie, epoch, err := old.transact("open", "t", "open").ProducerID(old.ctx())
 	require.NoError(t, err)
-	old.write("t", "after")
+	old.kafka.WriteKeyed("t", "after")
 	old.commitOffset("g", "t", 1)
 	require.Eventually(t, func() error {
 		resp, err := (&kmsg.AlterShareGroupOffsetsRequest{GroupID: "queue", Topics: []kmsg.AlterShareGroupOffsetsRequestTopic{{
@@ -183,7 +184,7 @@ func restoreCoordinators(t *testing.T, oldSetting, newSetting string) {
 
 	// Clients have connected early: they have a topic, a group, and a block of producer ids.
 	c := startNode(t, store, newSetting)
-	c.create("t", 3)
+	c.kafka.CreateTopic("t", 3, -1)
 	c.commitOffset("g", "t", 0)
 	_, _, err = c.Client(kgo.TransactionalID("early")).ProducerID(c.ctx())
 	require.NoError(t, err)
@@ -235,8 +236,8 @@ func TestAnEarlyProducersBatchIsNoDuplicate(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		old := startNode(t, store)
-		old.create("t", 1, "cleanup.policy=compact")
-		old.write("t", "a", "b")
+		old.kafka.CreateTopic("t", 1, -1, "cleanup.policy=compact")
+		old.kafka.WriteKeyed("t", "a", "b")
 		old.awaitPoint()
 		old.Stop()
 
@@ -244,7 +245,7 @@ func TestAnEarlyProducersBatchIsNoDuplicate(t *testing.T) {
 		_, _, err := c.kafka.ProducerID(c.ctx())
 		require.NoError(t, err)
 		c.restore(bucketjob.Restore{})
-		c.write("t", "c")
+		c.kafka.WriteKeyed("t", "c")
 		c.want("t", "0=a 1=b 2=c next=3")
 	})
 }
@@ -310,11 +311,7 @@ func TestAccessComesBackAndKeepsTheOperatorIn(t *testing.T) {
 			t.Errorf("the old audit log is %s", is.Topics.ByID(id).Name)
 		}
 		events := c.Client(kgo.ConsumeTopics("__audit"), kgo.MetadataMinAge(10*time.Millisecond))
-		for ctx, audited := c.ctx(), false; !audited; require.NoError(t, ctx.Err()) {
-			audited = slices.ContainsFunc(events.PollFetches(ctx).Records(), func(r *kgo.Record) bool {
-				return strings.Contains(string(r.Value), "Restore requested")
-			})
-		}
+		events.ReadThrough(func(r *kgo.Record) bool { return strings.Contains(string(r.Value), "Restore requested") })
 	})
 }
 
@@ -322,11 +319,11 @@ func TestARestoreBesideARunningClusterChangesNothingOfIt(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		running := startNode(t, store)
-		running.create("t", 1)
-		running.write("t", long(6)...)
+		running.kafka.CreateTopic("t", 1, -1)
+		running.kafka.WriteKeyed("t", long(6)...)
 		running.awaitObjects("t", 2)
 		earlier := running.awaitPoint()
-		running.write("t", "mistake")
+		running.kafka.WriteKeyed("t", "mistake")
 		running.awaitPoint()
 		folder := running.Image().Bucket.ID
 
@@ -357,7 +354,7 @@ func TestARestoreBesideARunningClusterChangesNothingOfIt(t *testing.T) {
 			{Name: "remote.storage.lag.max.ms", Value: new("100")}, {Name: "delete.topic.grace.ms", Value: new("0")},
 		})
 		require.NoError(t, err)
-		c.create("own", 1)
+		c.kafka.CreateTopic("own", 1, -1)
 		_, err = c.admin.DeleteTopic(c.ctx(), "t")
 		require.NoError(t, err)
 		for range 3 {
@@ -380,11 +377,11 @@ func TestARestoredClusterIsRestoredAgain(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		first := startNode(t, store, keepsNoPoints)
-		first.create("t", 1)
-		first.write("t", long(4)...)
+		first.kafka.CreateTopic("t", 1, -1)
+		first.kafka.WriteKeyed("t", long(4)...)
 		first.commitOffset("g", "t", 2)
-		first.create("gone", 1)
-		first.write("gone", "x")
+		first.kafka.CreateTopic("gone", 1, -1)
+		first.kafka.WriteKeyed("gone", "x")
 		first.awaitObjects("gone", 1)
 		first.awaitPoint()
 		gone := first.Image().Topics.ByName("gone").RemoteOf(0).Manifest
@@ -392,7 +389,7 @@ func TestARestoredClusterIsRestoredAgain(t *testing.T) {
 
 		second := startNode(t, store, keepsNoPoints, "delete.topic.grace.ms=0")
 		require.Eventually(t, func() error { _, err := second.tryRestore(bucketjob.Restore{TakeOver: true}); return err })
-		second.write("t", long(4)...)
+		second.kafka.WriteKeyed("t", long(4)...)
 		_, err := second.admin.DeleteTopic(second.ctx(), "gone")
 		require.NoError(t, err)
 		second.awaitPoint()
@@ -434,9 +431,8 @@ func TestAnInterruptedRestoreIsCancelledOrRunAgain(t *testing.T) {
 		old := virtual.StartCluster(t, logger(t), store, withDefaults(nil)...)
 		source := through(t, old.Nodes[0], store)
 		require.Until(t, "all nodes are up", func() bool { return source.Image().Brokers.Len() == 3 })
-		_, err := source.admin.CreateTopic(source.ctx(), 1, 3, map[string]*string{"cleanup.policy": new("compact")}, "t")
-		require.NoError(t, err)
-		source.write("t", long(4)...)
+		source.kafka.CreateTopic("t", 1, 3, "cleanup.policy=compact")
+		source.kafka.WriteKeyed("t", long(4)...)
 		source.awaitObjects("t", 1)
 		source.awaitPoint()
 		old.Stop(1, 2, 3)
@@ -468,7 +464,7 @@ func TestAnInterruptedRestoreIsCancelledOrRunAgain(t *testing.T) {
 		for _, node := range nodes.Nodes {
 			require.Until(t, "the logs are discarded", func() bool { _, err := node.Disk.Stat(virtual.Dir + "/t-0"); return err != nil })
 		}
-		c.create("early", 1)
+		c.kafka.CreateTopic("early", 1, -1)
 
 		wantError(t, interrupt(func() { nodes.Stop(3) }), "run this command again")
 		g.shut.Store(false)
@@ -505,9 +501,9 @@ func TestAPartlyRestoredClusterIsCompleted(t *testing.T) {
 		}
 		_, err := groups.RequestWith(old.ctx(), old.kafka)
 		require.NoError(t, err)
-		old.create("A", 1, "cleanup.policy=compact")
-		old.create("__audit", 1, fmt.Sprintf("retention.ms=%04000d", 7654321))
-		old.write("A", "a")
+		old.kafka.CreateTopic("A", 1, -1, "cleanup.policy=compact")
+		old.kafka.CreateTopic("__audit", 1, -1, fmt.Sprintf("retention.ms=%04000d", 7654321))
+		old.kafka.WriteKeyed("A", "a")
 		old.commitOffset("g", "A", 1)
 		old.awaitObjects("A", 1)
 		old.awaitPoint()
@@ -534,9 +530,9 @@ func TestAPartlyRestoredClusterIsCompleted(t *testing.T) {
 		}
 		wantError(t, c.jobs.CancelRestore(c.ctx()), "to finish it")
 
-		old.write("A", "b")
+		old.kafka.WriteKeyed("A", "b")
 		old.awaitPoint()
-		c.write("A", "c")
+		c.kafka.WriteKeyed("A", "c")
 		if r := c.restore(bucketjob.Restore{}); r.Point.Key != begun.Key || r.Settings < 17 {
 			t.Errorf("began with %s, and went on with %+v", begun.Key, r.Point)
 		}
@@ -557,14 +553,14 @@ func TestManyPartitions(t *testing.T) {
 		}
 		old := start(store)
 		for i := range topics {
-			old.create(fmt.Sprint("t", i), partitions)
+			old.kafka.CreateTopic(fmt.Sprint("t", i), partitions, -1)
 		}
 		for range 2 { // one record in the remote log, and one in the tail
 			var records []*kgo.Record
 			for i := range topics * partitions {
 				records = append(records, &kgo.Record{Topic: fmt.Sprint("t", i/partitions), Partition: int32(i % partitions), Value: []byte("x")})
 			}
-			require.NoError(t, old.kafka.ProduceSync(old.ctx(), records...).FirstErr())
+			old.kafka.Send(records...)
 			for i := range topics {
 				old.awaitObjects(fmt.Sprint("t", i), 1)
 			}

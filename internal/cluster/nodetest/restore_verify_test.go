@@ -29,13 +29,13 @@ func TestVerifyFindsEachKindOfDamage(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		c := startNode(t, store)
-		c.create("t", 1)
-		c.write("t", long(9)...)
+		c.kafka.CreateTopic("t", 1, -1)
+		c.kafka.WriteKeyed("t", long(9)...)
 		c.awaitObjects("t", 3)
-		c.create("tail", 1)
-		c.write("tail", "a")
+		c.kafka.CreateTopic("tail", 1, -1)
+		c.kafka.WriteKeyed("tail", "a")
 		c.awaitObjects("tail", 1)
-		c.write("tail", "b")
+		c.kafka.WriteKeyed("tail", "b")
 		c.awaitPoint()
 		store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
 			if call.Op == objstore.OpPut {
@@ -107,8 +107,8 @@ func TestVerifyIsNotConfusedByASweep(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()
 		c := startNode(t, store, "remote.restore.retention.ms=1", "remote.sweep.interval.ms=100", "delete.topic.grace.ms=0")
-		c.create("t", 1)
-		c.write("t", "a")
+		c.kafka.CreateTopic("t", 1, -1)
+		c.kafka.WriteKeyed("t", "a")
 		c.awaitObjects("t", 1)
 		c.awaitPoint() // a cluster without topics would not write its first
 		object := c.objectsOf("t")[0]

@@ -2,7 +2,6 @@ package nodetest_test
 
 import (
 	"bytes"
-	"context"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -20,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -27,7 +27,7 @@ import (
 type segmented struct {
 	*virtual.Cluster
 	t      *testing.T
-	client *kgo.Client
+	client *testclient.Client
 	end    int
 }
 
@@ -35,7 +35,7 @@ func newSegmented(t *testing.T, store objstore.Store, replicas []int32, topicSet
 	logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	c := &segmented{Cluster: virtual.StartCluster(t, logger, store, "log.scrub.interval.ms=2000", "remote.storage.lag.max.ms=1000"), t: t}
 	c.client = c.Client(producing()...)
-	createOn(t, c.client, "t", replicas, append(topicSettings, "segment.ms=1000")...)
+	c.client.EnsureTopicOn("t", [][]int32{replicas}, append(topicSettings, "segment.ms=1000")...)
 	for range 4 {
 		time.Sleep(1100 * time.Millisecond)
 		c.write(3)
@@ -48,10 +48,8 @@ func recordText(offset int) []byte { return fmt.Appendf(nil, "record %02d", offs
 
 func (c *segmented) write(n int) {
 	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
-	defer cancel()
 	for range n {
-		require.NoError(c.t, c.client.ProduceSync(ctx, &kgo.Record{Topic: "t", Key: fmt.Append(nil, c.end), Value: recordText(c.end)}).FirstErr())
+		c.client.Send(&kgo.Record{Topic: "t", Key: fmt.Append(nil, c.end), Value: recordText(c.end)})
 		c.end++
 	}
 }
@@ -124,21 +122,16 @@ func (c *segmented) wantServed(from int, except ...int) {
 	c.t.Helper()
 	consumer := c.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(int64(from))}}))
 	defer consumer.Close()
-	ctx, cancel := context.WithTimeout(c.t.Context(), time.Minute)
-	defer cancel()
-	for next := from; next < c.end; {
-		fetches := consumer.PollFetches(ctx)
-		require.NoError(c.t, ctx.Err())
-		for r := range fetches.RecordsAll() {
-			for slices.Contains(except, next) {
-				next++
-			}
-			if int(r.Offset) != next || !bytes.Equal(r.Value, recordText(next)) {
-				c.t.Fatalf("got %q at offset %d, want offset %d", r.Value, r.Offset, next)
-			}
+	next := from
+	consumer.ReadUntil(func() bool { return next >= c.end }, func(r *kgo.Record) {
+		for slices.Contains(except, next) {
 			next++
 		}
-	}
+		if int(r.Offset) != next || !bytes.Equal(r.Value, recordText(next)) {
+			c.t.Fatalf("got %q at offset %d, want offset %d", r.Value, r.Offset, next)
+		}
+		next++
+	})
 }
 
 func (c *segmented) trim(start int64) {
@@ -146,7 +139,7 @@ func (c *segmented) trim(start int64) {
 	var before kadm.Offsets
 	before.AddOffset("t", 0, start, -1)
 	require.Eventually(c.t, func() error {
-		results, err := kadm.NewClient(c.client).DeleteRecords(c.t.Context(), before)
+		results, err := c.client.Admin.DeleteRecords(c.t.Context(), before)
 		return errors.Join(err, results.Error())
 	})
 }
@@ -266,7 +259,7 @@ func TestACompactedSegmentIsRepaired(t *testing.T) {
 		c := newSegmented(t, nil, []int32{1, 2, 3}, "cleanup.policy=compact", "min.cleanable.dirty.ratio=0.01")
 		for range 2 {
 			time.Sleep(1100 * time.Millisecond)
-			require.NoError(t, c.client.ProduceSync(t.Context(), &kgo.Record{Topic: "t", Key: []byte("1"), Value: recordText(c.end)}).FirstErr())
+			c.client.Send(&kgo.Record{Topic: "t", Key: []byte("1"), Value: recordText(c.end)})
 			c.end++
 		}
 		has := func(offset int) bool {
@@ -318,7 +311,7 @@ func TestALeaderThatCannotReadASegmentHandsOver(t *testing.T) {
 		c := newSegmented(t, nil, []int32{1, 2, 3})
 		failing := c.failReads(1, 3)
 		require.Until(t, "node 1 leads", func() bool {
-			_, _ = kadm.NewClient(c.client).ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil) // it is repeated
+			_, _ = c.client.Admin.ElectLeaders(t.Context(), kadm.ElectPreferredReplica, nil) // it is repeated
 			return c.Nodes[0].Image().Topics.ByName("t").Partitions[0].Leader == 1
 		})
 		c.Stop(3)

@@ -112,7 +112,7 @@ func TestHostACLsSeeTheBrowserOnEveryNode(t *testing.T) {
 		return response.Topics[0].ErrorCode == 0 || response.Topics[0].ErrorCode == kerr.TopicAlreadyExists.Code
 	})
 	for host, op := range map[string]kadm.ACLOperation{"*": kadm.OpDescribe, office: kadm.OpWrite} {
-		_, err := kadm.NewClient(root).CreateACLs(ctx, kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral).
+		_, err := root.Admin.CreateACLs(ctx, kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral).
 			Allow("User:ann").AllowHosts(host).Operations(op))
 		require.NoError(t, err)
 	}

@@ -24,7 +24,7 @@ import (
 func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 	node := brokertest.Start(t, t.TempDir(), "authorizer.class.name="+settings.StandardAuthorizer, "super.users=User:ANONYMOUS")
 	b, ctx := open(t, anonymous(consoleconfig.Anonymous{Changes: true}), node.Addr), brokertest.Context(t)
-	admin := kadm.NewClient(node.Client())
+	admin := node.Client().Admin
 	covered := []string{
 		"records/produce", // writes are not recorded
 		// These need a failure first. Their requests, ElectLeaders and WriteTxnMarkers, are recorded whoever sends them.
@@ -54,7 +54,7 @@ func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 	f("settings/alter", "Setting altered", `{"kind":"topic","name":"t","setting":"retention.ms","value":"86400000"}`)
 	f("partition/move", "Partitions reassigned", `{"topic":"t","partition":0,"from":[%d],"to":[%[1]d]}`, topics["t"].Partitions[0].Leader)
 
-	require.NoError(t, node.Client().ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
+	node.Client().Send(&kgo.Record{Topic: "t"})
 	var start kadm.Offsets
 	start.AddOffset("t", 0, 0, -1)
 	require.NoError(t, admin.CommitAllOffsets(ctx, "g", start))
@@ -65,7 +65,7 @@ func TestEveryRouteThatChangesSomethingIsRecorded(t *testing.T) {
 
 	producer := node.Client(kgo.TransactionalID("job"), kgo.TransactionTimeout(10*time.Minute))
 	require.NoError(t, producer.BeginTransaction())
-	require.NoError(t, producer.ProduceSync(ctx, &kgo.Record{Topic: "t"}).FirstErr())
+	producer.Send(&kgo.Record{Topic: "t"})
 	open, err := admin.DescribeTransactions(ctx, "job")
 	require.NoError(t, err)
 	f("transaction/abort", "Transaction aborted", `{"id":"job","began":%d}`, open["job"].StartTimestamp)

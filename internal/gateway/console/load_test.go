@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
@@ -20,9 +19,8 @@ func TestAFetchsWaitIsNotItsLatency(t *testing.T) {
 		const wait = 2 * time.Second
 		node := virtual.Start(t, broker.Options{})
 		client := node.Client(kgo.ConsumeTopics("t"), kgo.FetchMinBytes(1<<20), kgo.FetchMaxWait(wait))
-		_, err := kadm.NewClient(client).CreateTopic(t.Context(), 1, 1, nil, "t")
-		require.NoError(t, err)
-		require.NoError(t, client.ProduceSync(t.Context(), &kgo.Record{Topic: "t"}).FirstErr())
+		client.CreateTopic("t", 1, 1)
+		client.Send(&kgo.Record{Topic: "t"})
 		require.NoError(t, client.PollFetches(t.Context()).Err()) // the record is less than min.bytes
 		time.Sleep(3 * wait)                                      // these fetches are empty
 

@@ -24,7 +24,7 @@ func securedBroker(t *testing.T) (address string, setPassword func(user, passwor
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512",
 		`sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_root="secret";`,
 		"authorizer.class.name="+settings.StandardAuthorizer, "super.users=User:root", "connection.failed.authentication.delay.ms=0")
-	root := kadm.NewClient(b.Client(kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())))
+	root := b.Client(kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())).Admin
 	return b.Addr, func(user, password string, m kadm.ScramMechanism) {
 		t.Helper()
 		done, err := root.AlterUserSCRAMs(t.Context(), nil, []kadm.UpsertSCRAM{

@@ -60,7 +60,7 @@ type shownMoves struct {
 
 func TestADrainIsKeptByTheCluster(t *testing.T) {
 	c := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, "log.dir.reserve.bytes=0")
-	writable, ctx := anonymous(consoleconfig.Anonymous{Changes: true}), brokertest.Context(t)
+	writable := anonymous(consoleconfig.Anonymous{Changes: true})
 	b := open(t, writable, c.Nodes[0].Addr)
 	b.expect(postJSON(b, "topic/create", `{"name":"t","partitions":1,"replicas":1}`), http.StatusOK, "")
 	// Each record is a batch, and the lowest throttle passes one in ten seconds.
@@ -69,7 +69,7 @@ func TestADrainIsKeptByTheCluster(t *testing.T) {
 	for range 60 {
 		records = append(records, &kgo.Record{Topic: "t", Value: make([]byte, 20<<10)})
 	}
-	require.NoError(t, producer.ProduceSync(ctx, records...).FirstErr())
+	producer.Send(records...)
 	require.Until(t, "node 1 knows the topic", func() bool { return c.Nodes[0].Image().Topics.ByName("t") != nil })
 	id := c.Nodes[0].Image().Topics.ByName("t").Partitions[0].Replicas[0]
 	path := fmt.Sprint("moves/plan?node=", id)
@@ -120,7 +120,7 @@ func TestARefusedDrainChangesNothing(t *testing.T) {
 	node := brokertest.Start(t, t.TempDir(), "node.id=1", "authorizer.class.name="+settings.StandardAuthorizer,
 		"allow.everyone.if.no.acl.found=true")
 	b := open(t, anonymous(consoleconfig.Anonymous{Changes: true}), node.Addr)
-	admin, ctx := kadm.NewClient(node.Client()), brokertest.Context(t)
+	admin, ctx := node.Client().Admin, brokertest.Context(t)
 	b.expect(postJSON(b, "topic/create", `{"name":"t"}`), http.StatusOK, "")
 	b.expect(b.ask("GET moves/plan?node=1", ""), http.StatusConflict, "chronik node replace 1 NEW")
 	b.expect(postJSON(b, "moves/start", `{"node":1,"throttle":5}`), http.StatusConflict, "can take the replicas of t-0")

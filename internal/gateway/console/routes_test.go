@@ -4,8 +4,6 @@ import (
 	"net/http"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/gateway/console"
 	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -21,7 +19,7 @@ func TestGETRoutesCreateNoTopic(t *testing.T) {
 			continue
 		}
 		b.ask("GET "+route.Path+"?topic=x&group=x&id=x&kind=topic&name=x&partition=0&offset=0&to=start", "")
-		if topics, err := kadm.NewClient(node.Client()).ListTopicsWithInternal(brokertest.Context(t)); err != nil || len(topics) > 0 {
+		if topics, err := node.Client().Admin.ListTopicsWithInternal(brokertest.Context(t)); err != nil || len(topics) > 0 {
 			t.Fatalf("after %s: topics %v, %v", route.Path, topics.Names(), err)
 		}
 	}

@@ -11,9 +11,6 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
-
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/gateway/console/consoleconfig"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -33,15 +30,12 @@ func draft(subject, text string) string {
 }
 
 // withTopic opens the console of a node that has the topic t with these values.
-func withTopic(t *testing.T, config consoleconfig.Config, settings map[string]*string, values ...string) *browser {
+func withTopic(t *testing.T, config consoleconfig.Config, settings []string, values ...string) *browser {
 	t.Helper()
-	node, ctx := brokertest.Start(t, t.TempDir()), brokertest.Context(t)
+	node := brokertest.Start(t, t.TempDir())
 	writer := node.Client()
-	_, err := kadm.NewClient(writer).CreateTopic(ctx, 1, 1, settings, "t")
-	require.NoError(t, err)
-	for _, value := range values {
-		require.NoError(t, writer.ProduceSync(ctx, &kgo.Record{Topic: "t", Value: []byte(value)}).FirstErr())
-	}
+	writer.CreateTopic("t", 1, 1, settings...)
+	writer.Write("t", values...)
 	return open(t, config, node.Addr)
 }
 
@@ -91,7 +85,7 @@ func TestEachRecordIsDecodedByItsOwnSchema(t *testing.T) {
 }
 
 func TestARecordIsEncodedByASubjectOrRefusedWithTheReason(t *testing.T) {
-	b := withTopic(t, anonymous(consoleconfig.Anonymous{Changes: true}), map[string]*string{"value.schema.validation": new("payload")})
+	b := withTopic(t, anonymous(consoleconfig.Anonymous{Changes: true}), []string{"value.schema.validation=payload"})
 	b.has("POST subject/register", draft("t-value", price("net", "tax")), `{"id":1}`)
 	produce := func(value, schema string) *httptest.ResponseRecorder {
 		return b.ask("POST records/produce",

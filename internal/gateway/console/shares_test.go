@@ -70,7 +70,7 @@ func TestOneUserLeavesRoomForOthers(t *testing.T) {
 func TestAProducerQuotaHoldsAcrossSessions(t *testing.T) {
 	address, _ := securedBroker(t)
 	ctx := brokertest.Context(t)
-	admin := kadm.NewClient(brokertest.Client(t, address, kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())))
+	admin := brokertest.Client(t, address, kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())).Admin
 	_, err := admin.CreateTopic(ctx, 1, 1, nil, "t")
 	require.NoError(t, err)
 	_, err = admin.AlterClientQuotas(ctx, []kadm.AlterClientQuotaEntry{{

@@ -42,11 +42,11 @@ func mirrored(t *testing.T, topicSettings ...string) *sites {
 		"log.cleaner.backoff.ms=10", "log.retention.check.interval.ms=10",
 	}
 	s := &sites{t, brokertest.Context(t), brokertest.Start(t, t.TempDir(), settings...), brokertest.Start(t, t.TempDir(), settings...)}
-	s.east.CreateTopic(s, "t", 1, topicSettings...)
-	s.east.CreateTopic(s, "u", 1)
+	s.east.Client().CreateTopic("t", 1, 1, topicSettings...)
+	s.east.Client().CreateTopic("u", 1, 1)
 	s.register(s.east, "real")
 	s.commit(s.east, "g", 1)
-	s.write(s.east.Client(), "t", "a", "b")
+	s.east.Client().WriteKeyed("t", "a", "b")
 	s.west.Mirror("dr", s.east, model.MirrorSpec{})
 	s.awaitCheckpoint("t", 2)
 	return s
@@ -61,19 +61,11 @@ func (s *sites) awaitCheckpoint(topic string, want model.Offset) {
 	})
 }
 
-// write produces records whose keys are their values in lower case.
-func (s *sites) write(c *kgo.Client, topic string, values ...string) {
-	s.Helper()
-	for _, v := range values {
-		require.NoError(s, c.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Key: []byte(strings.ToLower(v)), Value: []byte(v)}).FirstErr())
-	}
-}
-
 func (s *sites) commit(b *brokertest.Broker, group string, offset int64) {
 	s.Helper()
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("t", 0, offset, -1)
-	require.NoError(s, kadm.NewClient(b.Client()).CommitAllOffsets(s.ctx, group, offsets))
+	require.NoError(s, b.Client().Admin.CommitAllOffsets(s.ctx, group, offsets))
 }
 
 func (s *sites) set(b *brokertest.Broker, of kmsg.ConfigResourceType, name, setting, value string) {
@@ -94,9 +86,7 @@ func (s *sites) expect(topic, want string) {
 	consumer := s.west.Client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 	defer consumer.Close()
 	got := ""
-	for len(got) < len(want) && s.ctx.Err() == nil {
-		consumer.PollFetches(s.ctx).EachRecord(func(r *kgo.Record) { got += string(r.Value) })
-	}
+	consumer.ReadUntil(func() bool { return len(got) >= len(want) }, func(r *kgo.Record) { got += string(r.Value) })
 	if got != want {
 		s.Fatalf("%s has %q, want %q", topic, got, want)
 	}
@@ -104,7 +94,7 @@ func (s *sites) expect(topic, want string) {
 
 // offset returns a group's offset at west, or -1.
 func (s *sites) offset(group string) int64 {
-	offsets, _ := kadm.NewClient(s.west.Client()).FetchOffsets(s.ctx, group)
+	offsets, _ := s.west.Client().Admin.FetchOffsets(s.ctx, group)
 	if o, ok := offsets.Lookup("t", 0); ok {
 		return o.At
 	}
@@ -155,16 +145,16 @@ func TestTheGuide(t *testing.T) {
 	if out := s.follow("Start a drill"); !strings.Contains(out, "are in a drill") || !strings.Contains(out, "subscription telemetry") {
 		t.Error("the status does not warn, or what west lacks is not named")
 	}
-	s.write(s.east.Client(), "t", "c")
+	s.east.Client().WriteKeyed("t", "c")
 	s.commit(s.east, "g", 3)
-	s.write(s.west.Client(), "t", "x", "y")
+	s.west.Client().WriteKeyed("t", "x", "y")
 	open := s.west.Client(kgo.TransactionalID("app"))
 	require.NoError(t, open.BeginTransaction())
-	s.write(open, "t", "z")
+	open.WriteKeyed("t", "z")
 	s.commit(s.west, "g", 4)
 	s.commit(s.west, "trial", 4)
 	s.register(s.west, "trial")
-	s.west.CreateTopic(s, "scratch", 1)
+	s.west.Client().CreateTopic("scratch", 1, 1)
 	s.set(s.west, kmsg.ConfigResourceTypeGroupConfig, "g", "share.auto.offset.reset", "earliest")
 
 	if out := s.follow("End a drill"); !strings.Contains(out, "scratch") || !strings.Contains(out, "trial") || !strings.Contains(out, "reset of g") {
@@ -180,18 +170,18 @@ func TestTheGuide(t *testing.T) {
 		t.Errorf("the drill's group is at %d", at)
 	}
 
-	s.write(s.east.Client(), "t", "d")
+	s.east.Client().WriteKeyed("t", "d")
 	s.awaitCheckpoint("t", 4)
 	s.follow("Start a drill")
-	s.write(s.west.Client(), "t", "x")
-	_, err := kadm.NewClient(s.west.Client()).DeleteGroup(s.ctx, "g")
+	s.west.Client().WriteKeyed("t", "x")
+	_, err := s.west.Client().Admin.DeleteGroup(s.ctx, "g")
 	require.NoError(t, err)
 	s.east.Stop()
 	if _, err := s.run(mirrorjob.Request{Failover: &mirrorjob.Failover{}}); !errors.Is(err, kerr.PolicyViolation) {
 		t.Errorf("a failover during the drill: %v", err)
 	}
 	s.follow("A disaster during a drill")
-	s.write(s.west.Client(), "t", "e")
+	s.west.Client().WriteKeyed("t", "e")
 	s.expect("t", "abcde")
 	if at := s.offset("g"); at != 3 {
 		t.Errorf("the group is at %d", at)
@@ -203,9 +193,9 @@ func TestOtherTopicsGoOnFollowing(t *testing.T) {
 	for range 2 {
 		s.drill(mirrorjob.Drill{Topics: []string{"t"}})
 	}
-	s.write(s.west.Client(), "t", "x")
-	s.write(s.east.Client(), "t", "c")
-	s.write(s.east.Client(), "u", "n")
+	s.west.Client().WriteKeyed("t", "x")
+	s.east.Client().WriteKeyed("t", "c")
+	s.east.Client().WriteKeyed("u", "n")
 	s.awaitCheckpoint("u", 1)
 	if _, err := s.run(mirrorjob.Request{Drill: &mirrorjob.Drill{}}); err == nil {
 		t.Error("a second drill has started")
@@ -216,7 +206,7 @@ func TestOtherTopicsGoOnFollowing(t *testing.T) {
 	}
 	_, err := s.run(mirrorjob.Request{Failover: &mirrorjob.Failover{Accept: loss.Consent{"topic:t"}}})
 	require.NoError(t, err)
-	s.write(s.west.Client(), "t", "e")
+	s.west.Client().WriteKeyed("t", "e")
 	s.expect("t", "abe")
 	s.expect("u", "n")
 }
@@ -227,13 +217,15 @@ func TestApplicationsCannotHarmTheCopy(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			settings = append(settings, "segment.ms=1")
 			s := mirrored(t, settings...)
-			admin := s.west.CreateTopic(s, "witness", 1, settings...)
+			s.west.Client().CreateTopic("witness", 1, 1, settings...)
+			admin := s.west.Client().Admin
 			s.drill(mirrorjob.Drill{})
 			producer := s.west.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
-			s.write(producer, "witness", "a", "b")
+			producer.WriteKeyed("witness", "a", "b")
 			require.Until(t, "the witness has lost its first record", func() bool {
 				for _, topic := range []string{"t", "witness"} {
-					s.write(producer, topic, "A", strings.Repeat("z", 500))
+					producer.Send(&kgo.Record{Topic: topic, Key: []byte("a"), Value: []byte("A")})
+					producer.WriteUnique(topic, strings.Repeat("z", 500))
 				}
 				consumer := s.west.Client(kgo.ConsumeTopics("witness"))
 				defer consumer.Close()
@@ -253,7 +245,7 @@ func TestApplicationsCannotHarmTheCopy(t *testing.T) {
 				}
 			}
 			s.drill(mirrorjob.Drill{End: true})
-			s.write(s.east.Client(), "t", "c")
+			s.east.Client().WriteKeyed("t", "c")
 			s.expect("t", "abc")
 		})
 	}
@@ -270,7 +262,7 @@ func TestAGroupThatRunsHereNeedsConsentAndStaysMoved(t *testing.T) {
 		t.Fatalf("without consent: %v", err)
 	}
 	s.drill(mirrorjob.Drill{Accept: loss.Consent{"group:reader"}})
-	s.write(s.west.Client(), "t", "x")
+	s.west.Client().WriteKeyed("t", "x")
 	s.commit(s.west, "g", 3)
 	if busy := s.drill(mirrorjob.Drill{End: true, DryRun: true}).BusyGroups; fmt.Sprint(busy) != "[reader]" {
 		t.Errorf("busy: %v", busy)

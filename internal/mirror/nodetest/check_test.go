@@ -2,7 +2,6 @@ package nodetest_test
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"slices"
 	"strings"
@@ -63,33 +62,22 @@ func expect(t *testing.T, r *mirrorjob.CheckResult, severity mirrorjob.Severity,
 	}
 }
 
-func fill(t *testing.T, c *kgo.Client, topic string, records int) {
-	t.Helper()
-	for range records {
-		require.NoError(t, c.ProduceSync(brokertest.Context(t), &kgo.Record{Topic: topic, Value: make([]byte, 10_000)}).FirstErr())
-	}
-}
-
-func create(t *testing.T, c *kgo.Client, settings map[string]*string, topics ...string) {
-	t.Helper()
-	created, err := kadm.NewClient(c).CreateTopics(brokertest.Context(t), 1, 1, settings, topics...)
-	require.NoError(t, errors.Join(err, created.Error()))
-}
-
 func TestSizesSettingsAndWriters(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		source := virtual.Start(t, broker.Options{}, "num.partitions=7", "unclean.leader.election.enable=true",
 			"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1")
 		target, writer := virtual.Start(t, broker.Options{}), source.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
-		create(t, writer, nil, "orders", "nightly", "both", "test-1")
-		create(t, writer, map[string]*string{"min.insync.replicas": new("2"), "unclean.leader.election.enable": new("false")}, "safe")
-		create(t, writer, map[string]*string{"unclean.leader.election.enable": new("true")}, "pending")
-		create(t, target.Client(), nil, "both")
-		fill(t, writer, "orders", 20)
-		fill(t, writer, "nightly", 1)
+		for _, topic := range []string{"orders", "nightly", "both", "test-1"} {
+			writer.CreateTopic(topic, 1, 1)
+		}
+		writer.CreateTopic("safe", 1, 1, "min.insync.replicas=2", "unclean.leader.election.enable=false")
+		writer.CreateTopic("pending", 1, 1, "unclean.leader.election.enable=true")
+		target.Client().CreateTopic("both", 1, 1)
+		writer.SendCopies(20, kgo.Record{Topic: "orders", Value: make([]byte, 10_000)})
+		writer.SendCopies(1, kgo.Record{Topic: "nightly", Value: make([]byte, 10_000)})
 		open := source.Client(kgo.TransactionalID("billing"))
 		require.NoError(t, open.BeginTransaction())
-		fill(t, open, "pending", 1)
+		open.SendCopies(1, kgo.Record{Topic: "pending", Value: make([]byte, 10_000)})
 		before := source.Image().Topics.Len()
 
 		r := trial{
@@ -97,7 +85,7 @@ func TestSizesSettingsAndWriters(t *testing.T) {
 			spec: model.MirrorSpec{Topics: []string{".*", "order"}, ExcludedTopics: []string{"test-.*"}, Rate: 1},
 			step: func(name string) {
 				if name == "looking for producers" {
-					fill(t, writer, "orders", 3)
+					writer.SendCopies(3, kgo.Record{Topic: "orders", Value: make([]byte, 10_000)})
 				}
 			},
 		}.run(t)
@@ -127,9 +115,9 @@ func TestOnlyRecordsThatLeaveTheDisksDoNotCount(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		source, target := virtual.Start(t, broker.Options{}), virtual.Start(t, broker.Options{})
 		writer := source.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
-		create(t, writer, nil, "orders")
+		writer.CreateTopic("orders", 1, 1)
 		for range 12 {
-			require.NoError(t, writer.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: make([]byte, 900_000)}).FirstErr())
+			writer.Send(&kgo.Record{Topic: "orders", Value: make([]byte, 900_000)})
 		}
 		run := func(flags string) *mirrorjob.CheckResult {
 			r := trial{target: target, source: source.Options(), free: 6 << 20, static: map[string]string{"remote.storage.url": virtual.StoreURL}}
@@ -157,8 +145,10 @@ func TestOnlyRecordsThatLeaveTheDisksDoNotCount(t *testing.T) {
 func TestSpellingsThatADiskCannotKeep(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		source, target := virtual.Start(t, broker.Options{}), virtual.Start(t, broker.Options{FS: vfs.NewWindowsMem()})
-		create(t, source.Client(), nil, "Both", "Pair", "pair", "other")
-		create(t, target.Client(), nil, "both")
+		for _, topic := range []string{"Both", "Pair", "pair", "other"} {
+			source.Client().CreateTopic(topic, 1, 1)
+		}
+		target.Client().CreateTopic("both", 1, 1)
 		r := trial{target: target, source: source.Options()}.run(t)
 		expect(t, r, mirrorjob.Problem, "only in case", "Both", "pair")
 	})
@@ -172,9 +162,11 @@ func TestMissingRights(t *testing.T) {
 			"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:admin")
 		root, ctx := plain.Auth{User: "admin", Pass: "a"}.AsMechanism(), brokertest.Context(t)
 		writer := source.Client(kgo.SASL(root), kgo.ProducerBatchCompression(kgo.NoCompression()))
-		create(t, writer, nil, "readable", "visible", "hidden")
-		fill(t, writer, "readable", 10)
-		admin := kadm.NewClient(writer)
+		for _, topic := range []string{"readable", "visible", "hidden"} {
+			writer.CreateTopic(topic, 1, 1)
+		}
+		writer.SendCopies(10, kgo.Record{Topic: "readable", Value: make([]byte, 10_000)})
+		admin := writer.Admin
 		for _, acl := range []*kadm.ACLBuilder{
 			kadm.NewACLs().Allow("User:mirror").Topics("readable").Operations(kadm.OpRead, kadm.OpDescribeConfigs),
 			kadm.NewACLs().Allow("User:mirror").Topics("visible").Operations(kadm.OpDescribe),
@@ -215,8 +207,8 @@ func TestMissingRights(t *testing.T) {
 func TestEveryAdminAPIIsOptional(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		source, versions := virtual.Start(t, broker.Options{}), new(kversion.Versions)
-		create(t, source.Client(), nil, "orders")
-		fill(t, source.Client(), "orders", 2)
+		source.Client().CreateTopic("orders", 1, 1)
+		source.Client().SendCopies(2, kgo.Record{Topic: "orders", Value: make([]byte, 10_000)})
 		for key, version := range map[kmsg.Key]int16{kmsg.ApiVersions: 2, kmsg.Metadata: 7, kmsg.ListOffsets: 4, kmsg.Fetch: 10} {
 			versions.SetMaxKeyVersion(key.Int16(), version)
 		}

@@ -35,8 +35,8 @@ func TestAFailoverNamesWhatTheSourceHasChangedDuringAPause(t *testing.T) {
 		}
 		want("", false)
 		s.remove("recreated")
-		s.source.create("recreated", 1)
-		s.source.create("new", 1)
+		s.source.kafka.CreateTopic("recreated", 1, 1)
+		s.source.kafka.CreateTopic("new", 1, 1)
 		_, err := s.source.UpdatePartitions(s.source.ctx, 2, "grown")
 		require.NoError(t, err)
 		want("partition:grown-1 topic:new topic:recreated", false)
@@ -55,8 +55,8 @@ func TestAFailoverNamesARightThatWasRevokedDuringAPause(t *testing.T) {
 			_, err := s.source.CreateACLs(s.source.ctx, acls)
 			require.NoError(t, err)
 		}
-		s.source.write("t", 0, "a")
-		s.source.create("late", 1)
+		s.source.kafka.Write("t", "a")
+		s.source.kafka.CreateTopic("late", 1, 1)
 		s.target.mirror(s.sourceNode.Addr, noSchemas, func(spec *model.MirrorSpec) { spec.NoACLs = false })
 		s.target.awaitCheckpoint(s.targetNode, "t", 1)
 		require.Until(t, "the ACL is copied", func() bool {
@@ -86,8 +86,8 @@ func TestAFailoverNamesARightThatWasRevokedDuringAPause(t *testing.T) {
 func TestTheRescueOfADeletedTopicNamesWhatWasNeverCopied(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		l := startLinked(t, "slow", "whole", "other")
-		l.source.write("slow", 0, slices.Repeat([]string{"b"}, 30)...)
-		l.source.write("other", 0, "b")
+		l.source.kafka.Write("slow", slices.Repeat([]string{"b"}, 30)...)
+		l.source.kafka.Write("other", "b")
 		l.target.awaitCheckpoint(l.targetNode, "other", 2)
 		l.remove("slow", "whole")
 		require.Until(t, "the deletions are known", func() bool {
@@ -108,8 +108,8 @@ func TestARescueThatRetentionWouldUndoNeedsConsent(t *testing.T) {
 		s := newSites(t, "log.retention.check.interval.ms=3600000")
 		_, err := s.source.CreateTopic(s.source.ctx, 1, 1, map[string]*string{"retention.ms": new("1")}, "expired")
 		require.NoError(t, err)
-		s.source.create("other", 1)
-		s.source.write("expired", 0, "a")
+		s.source.kafka.CreateTopic("other", 1, 1)
+		s.source.kafka.Write("expired", "a")
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr)
 		s.target.awaitCheckpoint(s.targetNode, "expired", 1)

@@ -98,18 +98,18 @@ func TestGapsInAnUncompactedTopicDoNotStopCheckpoints(t *testing.T) {
 		s := newSites(t)
 		plain := kgo.ProducerBatchCompression(kgo.NoCompression())
 		s.source, s.transactor = sideOf(t, s.sourceNode.Options(), plain), sideOf(t, s.sourceNode.Options(), kgo.TransactionalID("open"))
-		s.source.create("t", 1)
+		s.source.kafka.CreateTopic("t", 1, 1)
 		s.openTransaction(t)
-		s.source.write("t", 0, hidden, "a", hidden, "b")
+		s.source.kafka.Write("t", hidden, "a", hidden, "b")
 		s.dialSource = s.dialWithGaps
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr)
 		s.target.awaitCheckpoint(s.targetNode, "t", 5)
 
 		// A gap at the end of an idle log is never filled.
-		s.source.write("t", 0, "c", hidden)
+		s.source.kafka.Write("t", "c", hidden)
 		s.source.commit("g", "t", 7)
-		s.source.create("later", 1)
+		s.source.kafka.CreateTopic("later", 1, 1)
 		s.target.awaitCheckpoint(s.targetNode, "later", 0)
 		s.sourceNode.Stop()
 		if r := s.target.mustFailover(mirrorjob.Failover{}); r.Partitions[1].End != 6 {

@@ -67,11 +67,11 @@ func TestTheGuide(t *testing.T) {
 		}
 	}
 
-	east.create("t", 1)
-	east.write("t", 0, "a")
+	east.kafka.CreateTopic("t", 1, 1)
+	east.kafka.Write("t", "a")
 	east.commit("g", "t", 1)
-	east.create("invoices", 1)
-	east.write("invoices", 0, "i")
+	east.kafka.CreateTopic("invoices", 1, 1)
+	east.kafka.Write("invoices", "i")
 	g.run("Create the mirror")
 	west.awaitCheckpoint(westNode, "t", 1)
 	g.run("Watch it")
@@ -86,16 +86,16 @@ func TestTheGuide(t *testing.T) {
 	require.NoError(t, err)
 	eastNode.Stop()
 	g.run("Fail over")
-	west.write("t", 0, "b")
+	west.kafka.Write("t", "b")
 	west.commit("g", "t", 2)
 
 	eastNode = brokertest.Start(t, eastDir, eastSettings...)
 	east = sideOf(t, at(eastNode.Addr))
-	east.write("t", 0, "lost")
+	east.kafka.Write("t", "lost")
 	g.run("Reverse the mirror")
 	has(east, 2, "a", "b")
 	g.run("Fail back")
-	east.write("t", 0, "c")
+	east.kafka.Write("t", "c")
 	east.commit("g", "t", 3)
 	has(west, 3, "a", "b", "c")
 	drills := g.text[strings.Index(g.text, "\n## Start a drill\n"):strings.Index(g.text, "\n## Fail over\n")] // package drill runs these

@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 const mirrorName = "dr"
@@ -33,7 +34,7 @@ type side struct {
 	*client.Cluster
 	t     *testing.T
 	ctx   context.Context
-	kafka *kgo.Client
+	kafka *testclient.Client
 }
 
 // at returns the options for a node of brokertest.
@@ -58,19 +59,6 @@ func unless(ok bool, problem string) error {
 		return nil
 	}
 	return errors.New(problem)
-}
-
-func (s *side) create(topic string, partitions int32) {
-	s.t.Helper()
-	_, err := s.CreateTopic(s.ctx, partitions, 1, nil, topic)
-	require.NoError(s.t, err)
-}
-
-func (s *side) write(topic string, partition int32, values ...string) {
-	s.t.Helper()
-	for _, v := range values {
-		require.NoError(s.t, s.kafka.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Partition: partition, Value: []byte(v)}).FirstErr())
-	}
 }
 
 func (s *side) commit(group, topic string, offset int64) {

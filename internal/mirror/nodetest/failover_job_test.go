@@ -58,7 +58,7 @@ func startSites(t *testing.T, log slog.Handler) *sites {
 	_, err := s.source.CreateACLs(s.source.ctx, kadm.NewACLs().Topics("t", "late").Groups("g", "late").
 		ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ANONYMOUS").Operations(kadm.OpRead, kadm.OpDescribeConfigs))
 	require.NoError(t, err)
-	s.source.create("t", 1)
+	s.source.kafka.CreateTopic("t", 1, 1)
 	s.startTarget(t, log)
 	return s
 }
@@ -75,7 +75,7 @@ func (s *sites) startTarget(t *testing.T, log slog.Handler) {
 
 func (s *sites) openTransaction(t *testing.T) {
 	require.NoError(t, s.transactor.kafka.BeginTransaction())
-	s.transactor.write("t", 0, "open")
+	s.transactor.kafka.Write("t", "open")
 }
 
 // diverge takes a checkpoint with two records and one offset, lets the mirror copy more of everything, and stops the source.
@@ -84,16 +84,16 @@ func (s *sites) diverge(t *testing.T) {
 	target.mirror(s.sourceNode.Addr, noSchemas)
 	source.commit("g", "t", 0)
 	for i, value := range []string{"a", "b"} { // the second search begins after the commit
-		source.write("t", 0, value)
+		source.kafka.Write("t", value)
 		target.awaitCheckpoint(s.targetNode, "t", model.Offset(i+1))
 	}
 	s.openTransaction(t)
-	source.write("t", 0, "c")
-	source.create("late", 1)
+	source.kafka.Write("t", "c")
+	source.kafka.CreateTopic("late", 1, 1)
 	_, err := source.UpdatePartitions(source.ctx, 2, "t")
 	require.NoError(t, err)
-	s.connect().write("t", 1, "d") // a new client knows the new partition
-	source.write("late", 0, "e")
+	s.connect().kafka.WriteTo("t", 1, "d") // a new client knows the new partition
+	source.kafka.Write("late", "e")
 	source.commit("g", "t", 2)
 	source.commit("late", "t", 1)
 	target.awaitEnd("t", 0, 4)
@@ -166,9 +166,9 @@ func TestAFailoverNamesAndSavesACommittedTransactionThatItAborts(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newSites(t)
 		s.transactor = sideOf(t, s.sourceNode.Options(), kgo.TransactionalID("open"), kgo.TransactionTimeout(10*time.Minute))
-		s.source.create("t", 1)
+		s.source.kafka.CreateTopic("t", 1, 1)
 		s.openTransaction(t)
-		s.source.write("t", 0, "stays")
+		s.source.kafka.Write("t", "stays")
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr, noSchemas)
 		s.target.awaitCheckpoint(s.targetNode, "t", 2)
@@ -202,7 +202,7 @@ func (s *sites) checkRewound(t *testing.T, r *mirrorjob.FailoverResult) {
 	if g, late := s.target.committed("g", "t", 0), s.target.committed("late", "t", 0); g.At != 0 || g.Metadata != "\xffg" || late.At != -1 {
 		t.Errorf("the groups are at %+v and %+v", g, late)
 	}
-	s.target.write("t", 0, "here")
+	s.target.kafka.Write("t", "here")
 	if got := s.target.read("t"); !slices.Equal(valuesOf(got[0]), []string{"a", "b", "here"}) || len(got) != 1 || len(s.target.read("late")) > 0 {
 		t.Errorf("t has %v", got)
 	}
@@ -218,7 +218,7 @@ func TestWithoutACheckpointAFailoverHasToKeepAll(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startSites(t, slog.DiscardHandler)
 		s.openTransaction(t)
-		s.source.write("t", 0, "a")
+		s.source.kafka.Write("t", "a")
 		s.target.mirror(s.sourceNode.Addr, noSchemas)
 		s.target.awaitEnd("t", 0, 2)
 		s.sourceNode.Stop()

@@ -35,8 +35,8 @@ func startLinked(t *testing.T, topics ...string) *link {
 	l := &link{sites: newSites(t)}
 	l.limit.Store(1)
 	for _, name := range topics {
-		l.source.create(name, 1)
-		l.source.write(name, 0, "a")
+		l.source.kafka.CreateTopic(name, 1, 1)
+		l.source.kafka.Write(name, "a")
 	}
 	var slow [16]byte // looked up once, since a response can outlive its topic
 	if topic := l.sourceNode.Image().Topics.ByName("slow"); topic != nil {
@@ -62,7 +62,7 @@ func (s *sites) transact(id string, topics ...string) {
 	producer := sideOf(t, s.sourceNode.Options(), kgo.TransactionalID(id))
 	require.NoError(t, producer.kafka.BeginTransaction())
 	for _, name := range topics {
-		producer.write(name, 0, slices.Repeat([]string{id}, 20)...)
+		producer.kafka.Write(name, slices.Repeat([]string{id}, 20)...)
 	}
 	require.NoError(t, producer.kafka.EndTransaction(producer.ctx, kgo.TryCommit))
 }
@@ -81,13 +81,13 @@ func TestAPartitionThatIsBehindHoldsBackOnlyItsTransactions(t *testing.T) {
 		l.transact("both", "slow", "joined")
 		l.transact("other", "apart")
 		l.source.commit("g", "plain", 1)
-		l.source.write("plain", 0, "b")
+		l.source.kafka.Write("plain", "b")
 		l.target.awaitCheckpoint(l.targetNode, "plain", 2)
 		l.target.awaitCheckpoint(l.targetNode, "apart", 22)
 
 		// The copy gets as far as an earlier cut, and stays behind the newest.
 		l.transact("both", "slow", "joined")
-		l.source.write("plain", 0, "c")
+		l.source.kafka.Write("plain", "c")
 		l.target.awaitCheckpoint(l.targetNode, "plain", 3)
 		l.limit.Store(22)
 		l.target.awaitCheckpoint(l.targetNode, "joined", 22)
@@ -103,8 +103,8 @@ func TestAPlainPartitionThatIsBehindKeepsAllAndRejoins(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		l := startLinked(t, "slow", "plain")
 		l.limit.Store(5)
-		l.source.write("slow", 0, slices.Repeat([]string{"b"}, 30)...)
-		l.source.write("plain", 0, "b")
+		l.source.kafka.Write("slow", slices.Repeat([]string{"b"}, 30)...)
+		l.source.kafka.Write("plain", "b")
 		l.target.awaitCheckpoint(l.targetNode, "plain", 2)
 		plan := l.target.mustFailover(mirrorjob.Failover{DryRun: true})
 		if !slices.Equal(namesOf(plan.Exceptions), []string{"partition:slow-0"}) || plan.Partitions[1].End != 5 {
@@ -131,15 +131,15 @@ func TestAPartitionThatIsOfflineAtTheSourceCostsTheOthersNothing(t *testing.T) {
 		s := &sites{sourceNode: first, source: sideOf(t, first.Options()), dialSource: first.Dial}
 		_, err := s.source.CreateTopic(s.source.ctx, 1, 3, nil, "orders")
 		require.NoError(t, err)
-		s.source.create("scratch", 3)
+		s.source.kafka.CreateTopic("scratch", 3, 1)
 		for p := range int32(3) {
-			s.source.write("scratch", p, "a")
+			s.source.kafka.WriteTo("scratch", p, "a")
 		}
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(first.Addr, noSchemas, func(spec *model.MirrorSpec) { spec.IntervalMs = 1000 })
 		s.target.awaitCheckpoint(s.targetNode, "scratch", 1)
 		cluster.Stop(3)
-		s.source.write("orders", 0, "a", "b")
+		s.source.kafka.Write("orders", "a", "b")
 		s.target.awaitCheckpoint(s.targetNode, "orders", 2)
 		cluster.Stop(1, 2)
 		s.target.mustFailover(mirrorjob.Failover{})
@@ -153,11 +153,11 @@ func TestAPartitionThatIsOfflineAtTheSourceCostsTheOthersNothing(t *testing.T) {
 func TestRecordsThatWereCopiedLongAgoAreTruncatedOnlyWithConsent(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startSites(t, slog.DiscardHandler)
-		s.source.write("t", 0, "a")
+		s.source.kafka.Write("t", "a")
 		s.target.mirror(s.sourceNode.Addr, noSchemas)
 		s.target.awaitCheckpoint(s.targetNode, "t", 1)
 		s.openTransaction(t)
-		s.source.write("t", 0, "b")
+		s.source.kafka.Write("t", "b")
 		require.Until(t, "the checkpoint is overdue", func() bool {
 			return note.CheckpointOverdue.Of(s.targetNode.Image().Mirrors.ByName(mirrorName))
 		})
@@ -172,9 +172,9 @@ func TestWhatFollowsAnOpenTransactionIsSearchedOnce(t *testing.T) {
 		l := startLinked(t, "t")
 		l.transactor = sideOf(t, l.sourceNode.Options(), kgo.TransactionalID("open"), kgo.ProducerBatchCompression(kgo.NoCompression()))
 		require.NoError(t, l.transactor.kafka.BeginTransaction())
-		l.transactor.write("t", 0, strings.Repeat("x", size))
+		l.transactor.kafka.Write("t", strings.Repeat("x", size))
 		for end := range model.Offset(5) {
-			l.source.write("t", 0, "b")
+			l.source.kafka.Write("t", "b")
 			l.target.awaitCheckpoint(l.targetNode, "t", end+3)
 		}
 		if read := l.bytes.Load(); read > 3*size {
@@ -191,8 +191,8 @@ func TestWhatFollowsAnOpenTransactionIsSearchedOnce(t *testing.T) {
 func TestAnIdleSourceIsSearchedSeldom(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newSites(t)
-		s.source.create("t", 200)
-		s.source.write("t", 0, "a")
+		s.source.kafka.CreateTopic("t", 200, 1)
+		s.source.kafka.Write("t", "a")
 		s.source.commit("g", "t", 0)
 		var requested atomic.Int64
 		s.dialSource = func(ctx context.Context, address string) (net.Conn, error) {
@@ -233,7 +233,7 @@ func TestATrialReadNeedsConsentInAFailover(t *testing.T) {
 	for name, f := range map[string]mirrorjob.Failover{"checkpoint": {}, "keep all": {KeepAll: true}} {
 		virtual.Run(t, name, func(t *testing.T) {
 			s := startPair(t, slog.DiscardHandler, "t")
-			s.source.write("t", 0, "b")
+			s.source.kafka.Write("t", "b")
 			s.target.awaitCheckpoint(s.targetNode, "t", 2)
 			s.awaitOffset("g", "t", 1)
 			s.target.commit("g", "t", 2)
@@ -250,8 +250,8 @@ func TestATrialReadNeedsConsentInAFailover(t *testing.T) {
 func TestAPromotionAsksIfTheCopyHasDeletedWhatTheSourceKeeps(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newSites(t)
-		s.source.create("t", 1)
-		s.source.write("t", 0, "a", "b")
+		s.source.kafka.CreateTopic("t", 1, 1)
+		s.source.kafka.Write("t", "a", "b")
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr, func(spec *model.MirrorSpec) {
 			spec.Settings = map[string]string{"retention.ms": "1000", "segment.ms": "1000"}
@@ -287,7 +287,7 @@ func TestATopicThatTheSourceHasDeletedBlocksNoSwitch(t *testing.T) {
 				t.Errorf("the result has %+v", topic)
 			}
 		}
-		s.target.write("deleted", 0, "here")
+		s.target.kafka.Write("deleted", "here")
 		if got := valuesOf(s.target.read("deleted")[0]); !slices.Equal(got, []string{"a", "here"}) || len(r.Account) > 0 {
 			t.Errorf("the topic has %q, and the result is %+v", got, r)
 		}

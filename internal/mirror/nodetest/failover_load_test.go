@@ -17,12 +17,13 @@ import (
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 const partitions = 3
 
 // feed writes the number of each transaction to all partitions of "in", and aborts some.
-func feed(ctx context.Context, producer *kgo.Client) error {
+func feed(ctx context.Context, producer *testclient.Client) error {
 	for n := 0; ; n++ {
 		value, commit := fmt.Sprint(n), n%5 != 0
 		if !commit {
@@ -72,7 +73,7 @@ func failOverUnderLoad(t *testing.T, readsOffsets bool) {
 	source, target := sideOf(t, at(node.Addr), kgo.TransactionalID("feeder")), sideOf(t, at(cluster.Nodes[0].Addr))
 	stages := []struct{ from, to string }{{"in", "middle"}, {"middle", "out"}}
 	for _, topic := range []string{"in", "middle", "out"} {
-		source.create(topic, partitions)
+		source.kafka.CreateTopic(topic, partitions, 1)
 	}
 	if !readsOffsets {
 		_, err := source.CreateACLs(source.ctx, kadm.NewACLs().Topics("__consumer_offsets").ResourcePatternType(kadm.ACLPatternLiteral).
@@ -139,5 +140,5 @@ func failOverUnderLoad(t *testing.T, readsOffsets bool) {
 			}
 		}
 	}
-	target.write("in", 0, "here")
+	target.kafka.Write("in", "here")
 }

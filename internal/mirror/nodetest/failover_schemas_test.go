@@ -37,7 +37,7 @@ func answerOnce(conn net.Conn, serve http.HandlerFunc) {
 // reads that only every ten intervals. If broken is set, only the request that tests the address is answered.
 func startWithRegistry(t *testing.T, broken bool) (_ *sites, register func(subject string)) {
 	s := newSites(t)
-	s.source.create("t", 1)
+	s.source.kafka.CreateTopic("t", 1, 1)
 	registry := schemaclient.Over(s.source.kafka)
 	serve := func(w http.ResponseWriter, r *http.Request) {
 		response, err := registry(r.Context(), rest.Request{Method: r.Method, Target: r.RequestURI})
@@ -71,7 +71,7 @@ func TestACheckpointHasItsSchemas(t *testing.T) {
 		s, register := startWithRegistry(t, false)
 		for i, subject := range []string{"a", "b", "c"} {
 			register(subject)
-			s.source.write("t", 0, subject)
+			s.source.kafka.Write("t", subject)
 			s.target.awaitCheckpoint(s.targetNode, "t", model.Offset(i+1))
 			if got, err := rest.Get[[]string](s.target.ctx, schemaclient.Over(s.target.kafka), "/subjects"); !slices.Contains(got, subject) {
 				t.Fatalf("a checkpoint has a record of subject %s, and the registry has %q, %v", subject, got, err)
@@ -85,7 +85,7 @@ func TestACheckpointHasItsSchemas(t *testing.T) {
 func TestABrokenRegistryNeedsConsentAndCostsNoCheckpoint(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s, _ := startWithRegistry(t, true)
-		s.source.write("t", 0, "a")
+		s.source.kafka.Write("t", "a")
 		s.target.awaitCheckpoint(s.targetNode, "t", 1)
 		status, err := mirrors.Client{Cluster: s.target.Cluster}.Status(s.target.ctx, mirrorName)
 		require.NoError(t, err)
@@ -109,7 +109,7 @@ func TestKeepingARecordWithAnUnknownSchemaNeedsConsent(t *testing.T) {
 		if plan := s.target.mustFailover(mirrorjob.Failover{KeepAll: true, DryRun: true}); len(plan.Exceptions) > 0 {
 			t.Errorf("a record without a schema id has %+v", plan.Exceptions)
 		}
-		s.source.write("t", 0, "\x00\x00\x00\x00\x01a")
+		s.source.kafka.Write("t", "\x00\x00\x00\x00\x01a")
 		s.target.awaitEnd("t", 0, 2)
 		s.needsConsent(mirrorjob.Failover{KeepAll: true}, "schema:all")
 	})

@@ -26,8 +26,8 @@ import (
 func startPair(t *testing.T, log slog.Handler, topics ...string) *sites {
 	s := newSites(t)
 	for _, name := range topics {
-		s.source.create(name, 1)
-		s.source.write(name, 0, "a")
+		s.source.kafka.CreateTopic(name, 1, 1)
+		s.source.kafka.Write(name, "a")
 		s.source.commit("g", name, 1)
 	}
 	s.startTarget(t, log)
@@ -119,12 +119,12 @@ func TestTopicsFailOverOneByOne(t *testing.T) {
 			first := mirrorjob.Failover{Topics: []string{"first"}}
 			s.interrupt(t, stalled, first)
 			for _, name := range []string{"first", "second", "third"} {
-				s.source.write(name, 0, "b")
+				s.source.kafka.Write(name, "b")
 				s.source.commit("g", name, 2)
 			}
-			s.source.write("second", 0, "c")
+			s.source.kafka.Write("second", "c")
 			s.target.awaitCheckpoint(s.targetNode, "second", 3)
-			s.source.write("second", 0, "d") // the search that finds it begins after the commits
+			s.source.kafka.Write("second", "d") // the search that finds it begins after the commits
 			s.target.awaitCheckpoint(s.targetNode, "second", 4)
 
 			second := mirrorjob.Failover{Topics: []string{"second"}}
@@ -140,8 +140,8 @@ func TestTopicsFailOverOneByOne(t *testing.T) {
 			if again := s.target.mustFailover(second); !again.Finished || again.Partitions[0].End != 4 {
 				t.Errorf("a repetition returns %+v", again)
 			}
-			s.target.write("first", 0, "here")
-			s.source.write("third", 0, "c")
+			s.target.kafka.Write("first", "here")
+			s.source.kafka.Write("third", "c")
 			s.source.commit("g", "third", 3)
 			s.target.awaitCheckpoint(s.targetNode, "third", 3)
 			s.awaitOffset("g", "third", 3)
@@ -161,14 +161,14 @@ func TestTopicsThatTheSourceHasDeletedKeepTheirRecords(t *testing.T) {
 			s.target.awaitUncovered(s.targetNode, name)
 		}
 		s.target.mustFailover(mirrorjob.Failover{Topics: []string{"rescued"}})
-		s.source.write("other", 0, "b")
+		s.source.kafka.Write("other", "b")
 		s.target.awaitCheckpoint(s.targetNode, "other", 2)
 		s.sourceNode.Stop()
 		_, err = mirrors.Client{Cluster: s.target.Cluster}.Run(s.target.ctx, mirrorjob.Request{Mirror: mirrorName, Resume: &mirrorjob.Resume{}})
 		require.NoError(t, err)
 		s.target.mustFailover(mirrorjob.Failover{})
 		for _, name := range []string{"deleted", "rescued"} {
-			s.target.write(name, 0, "here")
+			s.target.kafka.Write(name, "here")
 			if got := valuesOf(s.target.read(name)[0]); !slices.Equal(got, []string{"a", "here"}) {
 				t.Errorf("%s has %q", name, got)
 			}
@@ -180,7 +180,7 @@ func TestTopicsThatTheSourceHasDeletedKeepTheirRecords(t *testing.T) {
 func TestAHiddenTopicIsKeptAndNeedsConsent(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startSites(t, slog.DiscardHandler)
-		s.source.write("t", 0, "a")
+		s.source.kafka.Write("t", "a")
 		s.target.mirror(s.sourceNode.Addr, noSchemas)
 		s.target.awaitCheckpoint(s.targetNode, "t", 1)
 		_, err := s.source.CreateACLs(s.source.ctx, kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral).
@@ -198,10 +198,10 @@ func TestAHiddenTopicIsKeptAndNeedsConsent(t *testing.T) {
 func TestOnlyATopicWithNewerRecordsIsEmptied(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := startSites(t, slog.DiscardHandler)
-		s.source.create("old", 1)
-		s.source.write("old", 0, "a")
+		s.source.kafka.CreateTopic("old", 1, 1)
+		s.source.kafka.Write("old", "a")
 		s.target.mirror(s.sourceNode.Addr, noSchemas)
-		s.source.write("t", 0, "a")
+		s.source.kafka.Write("t", "a")
 		s.target.awaitCheckpoint(s.targetNode, "t", 1)
 		s.openTransaction(t)
 		_, err := s.source.CreateACLs(s.source.ctx, kadm.NewACLs().Topics("old").ResourcePatternType(kadm.ACLPatternLiteral).
@@ -214,7 +214,7 @@ func TestOnlyATopicWithNewerRecordsIsEmptied(t *testing.T) {
 		s.target.awaitEnd("old", 0, 1)
 		var written int64
 		require.Eventually(t, func() error {
-			require.NoError(t, s.source.kafka.ProduceSync(s.source.ctx, &kgo.Record{Topic: "late", Key: []byte("k"), Value: []byte("v")}).FirstErr())
+			s.source.kafka.Send(&kgo.Record{Topic: "late", Key: []byte("k"), Value: []byte("v")})
 			written++
 			s.target.awaitEnd("late", 0, written)
 			return unless(int64(len(s.target.read("late")[0])) < written, "the copy is not compacted")
@@ -232,13 +232,13 @@ func TestTransactionsAndUncopiedTopicsNeedConsent(t *testing.T) {
 		s := startPair(t, slog.DiscardHandler, "t", "other")
 		transactor := sideOf(t, s.sourceNode.Options(), kgo.TransactionalID("x"))
 		require.NoError(t, transactor.kafka.BeginTransaction())
-		transactor.write("t", 0, "b")
+		transactor.kafka.Write("t", "b")
 		require.NoError(t, transactor.kafka.EndTransaction(transactor.ctx, kgo.TryCommit))
 		s.target.awaitCheckpoint(s.targetNode, "t", 3)
 		s.needsConsent(mirrorjob.Failover{Topics: []string{"t"}}, "transaction:t")
 
-		s.target.create("taken", 1)
-		s.source.create("taken", 1)
+		s.target.kafka.CreateTopic("taken", 1, 1)
+		s.source.kafka.CreateTopic("taken", 1, 1)
 		require.Until(t, "the topic is noticed", func() bool { return len(note.Uncopied.Of(s.targetNode.Image().Mirrors.ByName(mirrorName))) > 0 })
 		s.sourceNode.Stop()
 		s.needsConsent(mirrorjob.Failover{KeepAll: true}, "topic:taken")
@@ -285,7 +285,7 @@ func TestOffsetsThatTheSourceHasLostStay(t *testing.T) {
 		_, err := s.source.DeleteGroup(s.source.ctx, "g")
 		require.NoError(t, err)
 		for end := range model.Offset(2) { // the second search begins after the deletion
-			s.source.write("t", 0, "b")
+			s.source.kafka.Write("t", "b")
 			s.target.awaitCheckpoint(s.targetNode, "t", end+2)
 		}
 		s.target.mustFailover(mirrorjob.Failover{})
@@ -306,7 +306,7 @@ func TestAFailoverRestoresTheCheckpointsStart(t *testing.T) {
 		_, err := s.source.DeleteRecords(s.source.ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 1}}})
 		require.NoError(t, err)
 		for end := range model.Offset(2) { // the second search begins after the deletion
-			s.source.write("t", 0, "b")
+			s.source.kafka.Write("t", "b")
 			s.target.awaitCheckpoint(s.targetNode, "t", end+2)
 		}
 		s.sourceNode.Stop()
@@ -321,8 +321,8 @@ func TestAFailoverRestoresTheCheckpointsStart(t *testing.T) {
 func TestTheFirstCheckpointDoesNotWaitForALongInterval(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newSites(t)
-		s.source.create("t", 1)
-		s.source.write("t", 0, "a")
+		s.source.kafka.CreateTopic("t", 1, 1)
+		s.source.kafka.Write("t", "a")
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr, func(spec *model.MirrorSpec) { spec.IntervalMs = 600_000 })
 		s.target.awaitCheckpoint(s.targetNode, "t", 1)

@@ -21,8 +21,8 @@ func TestVerifyAndCopyingShareTheRate(t *testing.T) {
 		const rate = 10_000
 		s, value := newSites(t), make([]byte, 20*rate)
 		rand.NewChaCha8([32]byte{}).Read(value)
-		s.source.create("t", 1)
-		s.source.write("t", 0, string(value))
+		s.source.kafka.CreateTopic("t", 1, 1)
+		s.source.kafka.Write("t", string(value))
 		s.startTarget(t, slog.DiscardHandler)
 		began := time.Now()
 		s.target.mirror(s.sourceNode.Addr, noSchemas, func(spec *model.MirrorSpec) { spec.Rate, spec.IntervalMs = rate, 1000 })
@@ -42,15 +42,15 @@ func TestAReversalReadsTheOldSideAtTheRate(t *testing.T) {
 		const rate = 10_000
 		s, value := newSites(t), make([]byte, 60*rate)
 		rand.NewChaCha8([32]byte{}).Read(value)
-		s.source.create("t", 1)
-		s.source.write("t", 0, "a")
+		s.source.kafka.CreateTopic("t", 1, 1)
+		s.source.kafka.Write("t", "a")
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr, noSchemas, func(spec *model.MirrorSpec) { spec.Rate = rate })
 		s.target.awaitEnd("t", 0, 1)
 		_, err := mirrors.Client{Cluster: s.target.Cluster}.Promote(s.target.ctx, mirrorName, mirrorjob.Promote{IdleMs: 20})
 		require.NoError(t, err)
-		s.source.write("t", 0, string(value))
-		s.source.write("t", 0, string(value))
+		s.source.kafka.Write("t", string(value))
+		s.source.kafka.Write("t", string(value))
 
 		r, err := reverse.Prepare(t.Context(), reverse.Options{
 			Mirror: mirrorName, Save: t.TempDir(), Accept: loss.Consent{"all"}, Promoted: s.targetNode.Options(), Old: s.sourceNode.Options(),

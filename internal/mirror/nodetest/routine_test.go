@@ -58,8 +58,8 @@ func TestADeletedTopicIsKeptAndARecreatedOneIsCopiedAnew(t *testing.T) {
 		s := startPair(t, slog.DiscardHandler, "deleted", "recreated")
 		old := s.targetNode.Image().Topics.ByName("recreated").ID
 		s.remove("deleted", "recreated")
-		s.source.create("recreated", 1)
-		sideOf(t, s.sourceNode.Options()).write("recreated", 0, "x", "y")
+		s.source.kafka.CreateTopic("recreated", 1, 1)
+		sideOf(t, s.sourceNode.Options()).kafka.Write("recreated", "x", "y")
 		s.awaitStatus(map[string]model.HaltCause{"deleted": model.HaltDeleted, "recreated": model.NotHalted}, 0, 1)
 		s.target.awaitCheckpoint(s.targetNode, "recreated", 2)
 		s.wantValues("deleted", "a")
@@ -74,7 +74,7 @@ func TestADeletedTopicIsKeptAndARecreatedOneIsCopiedAnew(t *testing.T) {
 		}
 		s.target.mustFailover(mirrorjob.Failover{Topics: []string{"recreated"}, Accept: loss.Consent{"all"}})
 		require.NoError(t, mirrors.Client{Cluster: s.target.Cluster}.Delete(s.target.ctx, mirrorName, mirrorjob.Delete{}))
-		s.target.write("deleted", 0, "here")
+		s.target.kafka.Write("deleted", "here")
 		s.wantValues("deleted", "a", "here")
 	})
 }
@@ -88,7 +88,7 @@ func TestACopyThatCannotBeUndeletedIsNotReplaced(t *testing.T) {
 		}
 		grace("0")
 		s.remove("t")
-		s.source.create("t", 1)
+		s.source.kafka.CreateTopic("t", 1, 1)
 		s.awaitStatus(map[string]model.HaltCause{"t": model.HaltRecreated}, 1, 0)
 		s.wantValues("t", "a")
 		grace("3600000")
@@ -114,7 +114,7 @@ func TestATopicThatWasPromotedAndDeletedIsMissedOnlyIfTheSourceRecreatesIt(t *te
 		}
 		s.awaitStatus(map[string]model.HaltCause{"other": model.NotHalted}, 0, 0)
 		s.remove("gone")
-		s.source.create("gone", 1)
+		s.source.kafka.CreateTopic("gone", 1, 1)
 		s.awaitStatus(map[string]model.HaltCause{"other": model.NotHalted}, 1, 0)
 	})
 }
@@ -129,8 +129,8 @@ func TestASourceThatComesBackEmptyHasDeletedNothing(t *testing.T) {
 			var node atomic.Pointer[virtual.Node]
 			node.Store(s.sourceNode)
 			s.dialSource = func(ctx context.Context, address string) (net.Conn, error) { return node.Load().Dial(ctx, address) }
-			s.source.create("t", 1)
-			s.source.write("t", 0, "a")
+			s.source.kafka.CreateTopic("t", 1, 1)
+			s.source.kafka.Write("t", "a")
 			s.startTarget(t, slog.DiscardHandler)
 			s.target.mirror(s.sourceNode.Addr, noSchemas)
 			s.target.awaitCheckpoint(s.targetNode, "t", 1)
@@ -143,7 +143,7 @@ func TestASourceThatComesBackEmptyHasDeletedNothing(t *testing.T) {
 			if c.wiped {
 				s.sourceNode.Stop()
 				empty := virtual.Start(t, broker.Options{FS: blank}, small()...)
-				sideOf(t, empty.Options()).create("t", 1)
+				sideOf(t, empty.Options()).kafka.CreateTopic("t", 1, 1)
 				node.Store(empty)
 				want = model.HaltEmptied
 			} else {
@@ -164,16 +164,16 @@ func TestAJobCopiesNothingFromAnEmptiedSourceBeforeTheLoop(t *testing.T) {
 		var node atomic.Pointer[virtual.Node]
 		node.Store(s.sourceNode)
 		s.dialSource = func(ctx context.Context, address string) (net.Conn, error) { return node.Load().Dial(ctx, address) }
-		s.source.create("t", 1)
-		s.source.write("t", 0, "a")
+		s.source.kafka.CreateTopic("t", 1, 1)
+		s.source.kafka.Write("t", "a")
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr, noSchemas, func(spec *model.MirrorSpec) { spec.IntervalMs = 10_000 })
 		s.target.awaitEnd("t", 0, 1)
 		s.sourceNode.Stop()
 		empty := virtual.Start(t, broker.Options{FS: blank}, small()...)
 		refilled := sideOf(t, empty.Options())
-		refilled.create("t", 1)
-		refilled.create("new", 1)
+		refilled.kafka.CreateTopic("t", 1, 1)
+		refilled.kafka.CreateTopic("new", 1, 1)
 		node.Store(empty)
 		_, _ = mirrors.Client{Cluster: s.target.Cluster}.Verify(s.target.ctx, mirrorName, mirrorjob.Verify{}) // only its effects matter
 		<-time.After(10 * time.Second)
@@ -202,8 +202,8 @@ func TestAnIdleMirrorIsQuietAndStillFollows(t *testing.T) {
 			conn, err := s.sourceNode.Dial(ctx, address)
 			return countedConn{conn, &read}, err
 		}
-		s.source.create("t", partitions)
-		s.source.write("t", 0, "a")
+		s.source.kafka.CreateTopic("t", partitions, 1)
+		s.source.kafka.Write("t", "a")
 		var offsets kadm.Offsets
 		for p := range int32(partitions) {
 			offsets.AddOffset("t", p, 0, -1)
@@ -219,7 +219,7 @@ func TestAnIdleMirrorIsQuietAndStillFollows(t *testing.T) {
 			t.Errorf("the source sends %d bytes a second", rate)
 		}
 		s.source.commit("g", "t", 1)
-		s.source.create("new", 1)
+		s.source.kafka.CreateTopic("new", 1, 1)
 		<-time.After(1500 * time.Millisecond) // one interval, and the round
 		require.NoError(t, errors.Join(unless(s.targetNode.Image().Topics.ByName("new") != nil, "the topic is late"),
 			unless(s.target.committed("g", "t", 0).At == 1, "the commit is late")))

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client/admin/holdings"
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
@@ -27,23 +26,18 @@ func (s *side) alter(topic, name, value string) {
 	require.NoError(s.t, altered[0].Err)
 }
 
-func (s *side) writeKeyed(topic string) {
-	s.t.Helper()
-	require.NoError(s.t, s.kafka.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Key: []byte("k"), Value: []byte("v")}).FirstErr())
-}
-
 // A copy compacts up to the checkpoint. The mirror's regular comparison of settings comes only every ten intervals.
 func TestACheckpointPassesNoRecordThatOnlyTheCopyWouldCompact(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newSites(t)
-		s.source.create("t", 1)
+		s.source.kafka.CreateTopic("t", 1, 1)
 		s.source.alter("t", "cleanup.policy", "compact")
-		s.source.writeKeyed("t")
+		s.source.kafka.WriteKeyed("t", "v")
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr, noSchemas, func(spec *model.MirrorSpec) { spec.IntervalMs = 1000 })
 		s.target.awaitCheckpoint(s.targetNode, "t", 1)
 		s.source.alter("t", "cleanup.policy", "delete")
-		s.source.writeKeyed("t")
+		s.source.kafka.WriteKeyed("t", "v")
 		s.target.awaitCheckpoint(s.targetNode, "t", 2)
 		if got := s.targetNode.Image().Configs.Of(meta.Resource{Type: meta.TopicResource, Name: "t"}); got["cleanup.policy"] != "delete" {
 			t.Errorf("the copy's settings are %v", got)
@@ -57,7 +51,7 @@ func TestAFailoverComparesRetentionWithASourceThatAnswers(t *testing.T) {
 		for _, name := range []string{"raised", "same"} {
 			_, err := s.source.CreateTopic(s.source.ctx, 1, 1, map[string]*string{"retention.ms": new("1")}, name)
 			require.NoError(t, err)
-			s.source.write(name, 0, "a")
+			s.source.kafka.Write(name, "a")
 		}
 		s.startTarget(t, slog.DiscardHandler)
 		s.target.mirror(s.sourceNode.Addr, noSchemas)
@@ -73,8 +67,8 @@ func TestAPromotionSaysThatOnlyTheCopyIsCompacted(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		s := newSites(t)
 		for _, name := range []string{"log", "table"} {
-			s.source.create(name, 1)
-			s.source.writeKeyed(name)
+			s.source.kafka.CreateTopic(name, 1, 1)
+			s.source.kafka.WriteKeyed(name, "v")
 		}
 		s.source.alter("table", "cleanup.policy", "compact")
 		s.startTarget(t, slog.DiscardHandler)
@@ -102,7 +96,7 @@ func TestACopyKeepsWhatAnyBrokerOfTheSourceKeeps(t *testing.T) {
 			require.NoError(t, errors.Join(err, altered[0].Err))
 		}
 		for _, name := range []string{"inherits", "own"} {
-			s.source.create(name, 3)
+			s.source.kafka.CreateTopic(name, 3, 1)
 		}
 		s.source.alter("own", "retention.ms", "5000")
 		s.startTarget(t, slog.DiscardHandler)

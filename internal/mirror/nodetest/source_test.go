@@ -78,7 +78,7 @@ func TestLoginsBySASL(t *testing.T) {
 			`user_alice="`+secret+`" user_bob="\"a\\`+secret+`";`,
 		"sasl.oauthbearer.jwks.endpoint.url="+provider.JWKSURL, "sasl.oauthbearer.expected.issuer="+provider.Issuer,
 		"sasl.oauthbearer.expected.audience="+provider.Audience)
-	admin := kadm.NewClient(b.Client(kgo.SASL(plain.Auth{User: "alice", Pass: secret}.AsMechanism())))
+	admin := b.Client(kgo.SASL(plain.Auth{User: "alice", Pass: secret}.AsMechanism())).Admin
 	for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
 		user := kadm.UpsertSCRAM{User: "alice", Mechanism: m, Iterations: 4096, Password: secret}
 		altered, err := admin.AlterUserSCRAMs(brokertest.Context(t), nil, []kadm.UpsertSCRAM{user})

@@ -28,21 +28,13 @@ func uncompressed() []kgo.Opt {
 		kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(10 * time.Millisecond)}
 }
 
-func write(t *testing.T, to *kgo.Client, partition int32, values ...string) {
-	t.Helper()
-	for _, v := range values {
-		require.NoError(t, to.ProduceSync(brokertest.Context(t), &kgo.Record{Topic: "t", Partition: partition, Value: []byte(v)}).FirstErr())
-	}
-}
-
 // startSource has the topic t, with three batches in each partition.
 func startSource(t *testing.T, partitions int32) *brokertest.Broker {
 	source := brokertest.Start(t, t.TempDir())
 	client := source.Client(uncompressed()...)
-	_, err := kadm.NewClient(client).CreateTopic(brokertest.Context(t), partitions, 1, nil, "t")
-	require.NoError(t, err)
+	client.CreateTopic("t", partitions, 1)
 	for p := range partitions {
-		write(t, client, p, "first", "second", "third")
+		client.WriteTo("t", p, "first", "second", "third")
 	}
 	return source
 }
@@ -67,7 +59,7 @@ func TestAllLeadersVerifyUpToThePromotion(t *testing.T) {
 	target, ctx := brokertest.StartCluster(t, slog.New(slog.NewTextHandler(t.Output(), nil)), []int{1, 2, 3}), brokertest.Context(t)
 	var before kadm.Offsets
 	before.AddOffset("t", 1, 2, -1)
-	_, err := kadm.NewClient(source.Client()).DeleteRecords(ctx, before)
+	_, err := source.Client().Admin.DeleteRecords(ctx, before)
 	require.NoError(t, err)
 	jobs := target.Nodes[1].Mirror("m", source, model.MirrorSpec{ReplicationFactor: 3})
 	await(t, jobs, "0-3", "2-3", "0-3")
@@ -77,8 +69,8 @@ func TestAllLeadersVerifyUpToThePromotion(t *testing.T) {
 
 	_, err = jobs.Run(ctx, mirrorjob.Request{Mirror: "m", Promote: &mirrorjob.Promote{IdleMs: 1}})
 	require.NoError(t, err)
-	write(t, target.Client(uncompressed()...), 0, "here")
-	write(t, source.Client(uncompressed()...), 0, "there")
+	target.Client(uncompressed()...).Write("t", "here")
+	source.Client(uncompressed()...).Write("t", "there")
 	await(t, jobs, "0-3", "2-3", "0-3")
 }
 
@@ -109,8 +101,7 @@ func TestWhatIsNotCopiedIsNotEqual(t *testing.T) {
 	jobs := target.Mirror("m", source, model.MirrorSpec{})
 	await(t, jobs, "0-3")
 	for _, cluster := range []*brokertest.Broker{target, source} {
-		_, err := kadm.NewClient(cluster.Client()).CreateTopic(ctx, 1, 1, nil, "u")
-		require.NoError(t, err)
+		cluster.Client().CreateTopic("u", 1, 1)
 	}
 	const leftOut = "0-0the mirror selects the topic, but leaves it out, because this cluster has another topic with this name"
 	await(t, jobs, "0-3", leftOut)
@@ -120,14 +111,14 @@ func TestWhatIsNotCopiedIsNotEqual(t *testing.T) {
 	var before kadm.Offsets
 	before.AddOffset("t", 0, 2, -1)
 	require.Eventually(t, func() error { // the fetcher may still get the first of these records
-		write(t, source.Client(uncompressed()...), 0, "more")
+		source.Client(uncompressed()...).Write("t", "more")
 		r, err := jobs.Verify(ctx, "m", mirrorjob.Verify{Topics: []string{"t"}})
 		if err == nil && !strings.HasSuffix(r.Partitions[0].Error, "are not copied: the mirror is paused") {
 			err = fmt.Errorf("got %+v", r.Partitions)
 		}
 		return err
 	})
-	_, err = kadm.NewClient(source.Client()).DeleteRecords(ctx, before)
+	_, err = source.Client().Admin.DeleteRecords(ctx, before)
 	require.NoError(t, err)
 	await(t, jobs, "0-0the source has deleted the records below offset 2, and the copy still has them", leftOut)
 }
@@ -147,12 +138,12 @@ func TestACopyThatStartsEarlierUntilARareCheckpointIsNotEqual(t *testing.T) {
 	_, err := jobs.Run(ctx, mirrorjob.Request{Mirror: "m", Update: &mirrorjob.Update{IntervalMs: new(int64(600_000))}})
 	require.NoError(t, err)
 	require.Eventually(t, func() error { // one more checkpoint may be taken
-		write(t, source.Client(uncompressed()...), 0, "more")
-		ends, err := kadm.NewClient(source.Client()).ListEndOffsets(ctx, "t")
+		source.Client(uncompressed()...).Write("t", "more")
+		ends, err := source.Client().Admin.ListEndOffsets(ctx, "t")
 		require.NoError(t, err)
 		var before kadm.Offsets
 		before.AddOffset("t", 0, ends["t"][0].Offset-1, -1)
-		_, err = kadm.NewClient(source.Client()).DeleteRecords(ctx, before)
+		_, err = source.Client().Admin.DeleteRecords(ctx, before)
 		require.NoError(t, err)
 		r, err := jobs.Verify(ctx, "m", mirrorjob.Verify{})
 		if err == nil && !strings.HasSuffix(r.Partitions[0].Difference, "after the mirror's next checkpoint") {
@@ -168,10 +159,10 @@ func TestTransactionsAreReadAsAConsumerReadsThem(t *testing.T) {
 	producer := source.Client(append(uncompressed(), kgo.TransactionalID("x"))...)
 	for _, outcome := range []kgo.TransactionEndTry{kgo.TryAbort, kgo.TryCommit} {
 		require.NoError(t, producer.BeginTransaction())
-		write(t, producer, 0, "ended")
+		producer.Write("t", "ended")
 		require.NoError(t, producer.EndTransaction(ctx, outcome))
 	}
 	require.NoError(t, producer.BeginTransaction())
-	write(t, producer, 0, "open")
+	producer.Write("t", "open")
 	await(t, target.Mirror("m", source, model.MirrorSpec{}), "0-8")
 }

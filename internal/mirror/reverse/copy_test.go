@@ -101,7 +101,7 @@ func (s *sites) commitAs(b *brokertest.Broker, group string, offset int64) {
 	s.Helper()
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("orders", 0, offset, -1)
-	require.NoError(s, kadm.NewClient(b.Client()).CommitAllOffsets(s.ctx, group, offsets))
+	require.NoError(s, b.Client().Admin.CommitAllOffsets(s.ctx, group, offsets))
 }
 
 // expectAtKafka checks groups' offsets, given as group=offset. A group without one has 0.
@@ -110,7 +110,7 @@ func (s *sites) expectAtKafka(want string) {
 	var got []string
 	for pair := range strings.FieldsSeq(want) {
 		group, _, _ := strings.Cut(pair, "=")
-		offsets, _ := kadm.NewClient(s.east.Client()).FetchOffsets(s.ctx, group)
+		offsets, _ := s.east.Client().Admin.FetchOffsets(s.ctx, group)
 		got = append(got, fmt.Sprint(group, "=", offsets["orders"][0].At))
 	}
 	if strings.Join(got, " ") != want {
@@ -121,18 +121,18 @@ func (s *sites) expectAtKafka(want string) {
 func (s *sites) trimWest(below int64) {
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("orders", 0, below, -1)
-	deleted, err := kadm.NewClient(s.west.Client()).DeleteRecords(s.ctx, offsets)
+	deleted, err := s.west.Client().Admin.DeleteRecords(s.ctx, offsets)
 	require.NoError(s, errors.Join(err, deleted.Error()))
 }
 
 func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
 	s := promoted(t, true)
-	s.west.CreateTopic(s, "new", 1)
+	s.west.Client().CreateTopic("new", 1, 1)
 	producer := s.west.Client(kgo.TransactionalID("t"))
 	require.NoError(t, producer.BeginTransaction())
-	s.write(producer, "orders", "d")
-	s.write(producer, "new", "n")
-	s.write(s.west.Client(), "orders", "e")
+	producer.Write("orders", "d")
+	producer.Write("new", "n")
+	s.west.Client().Write("orders", "e")
 	s.commit(s.west, 4)
 
 	ended := make(chan error, 1)
@@ -146,7 +146,7 @@ func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
 	}
 	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
 	require.NoError(t, <-ended)
-	s.write(s.east.Client(), "orders", "f")
+	s.east.Client().Write("orders", "f")
 	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 6f")
 	s.expect(s.east, "new", "0n")
 	s.expectOffset(s.east, 4)
@@ -160,7 +160,7 @@ func TestACopyWaitsForAnOpenTransaction(t *testing.T) {
 	}
 	_, err := s.reopen(reverse.Options{Accept: loss.Consent{"records:orders"}})
 	require.NoError(t, err)
-	s.write(s.west.Client(), "orders", "g")
+	s.west.Client().Write("orders", "g")
 	s.commit(s.west, 7)
 	s.refusedCopy("duplicate:orders skip:orders")
 	s.mustCopyBack(reverse.Options{Accept: loss.Consent{"duplicate", "skip"}})
@@ -177,15 +177,14 @@ func TestKafkaGetsNoSettingOfOursAndLacksOnlyNewSchemas(t *testing.T) {
 	}
 	register(s.east, "old", `"long"`)
 	s.promote(s.west, false)
-	_, err := kadm.NewClient(s.west.Client()).CreateTopic(s.ctx, 1, 1, map[string]*string{"schema.validation.action": new("log")}, "new")
-	require.NoError(t, err)
+	s.west.Client().CreateTopic("new", 1, 1, "schema.validation.action=log")
 	register(s.west, "new-value", `"int"`)
 	s.mustCopyBack(reverse.Options{Topics: []string{"orders"}})
 	if plan, _, err := s.copyBack(reverse.Options{}); err == nil || len(plan.LeftOut) != 1 || !strings.Contains(err.Error(), "new-value") {
 		t.Fatalf("%v, %v", plan.LeftOut, err)
 	}
 	s.mustCopyBack(reverse.Options{Accept: loss.Consent{"schema"}})
-	copied, err := kadm.NewClient(s.east.Client()).DescribeTopicConfigs(s.ctx, "new")
+	copied, err := s.east.Client().Admin.DescribeTopicConfigs(s.ctx, "new")
 	require.NoError(t, err)
 	if copied[0].Err != nil || strings.Contains(fmt.Sprint(copied), "schema.validation") || !s.westStatus().Spec.Paused {
 		t.Errorf("%v, %+v", copied, s.westStatus().Spec)
@@ -194,19 +193,19 @@ func TestKafkaGetsNoSettingOfOursAndLacksOnlyNewSchemas(t *testing.T) {
 
 func TestOneTopicGoesBackAndMovesAgain(t *testing.T) {
 	s := mirrored(t)
-	s.east.CreateTopic(s, "stays", 1)
-	s.east.CreateTopic(s, "follows", 1)
+	s.east.Client().CreateTopic("stays", 1, 1)
+	s.east.Client().CreateTopic("follows", 1, 1)
 	s.runJob(s.west, mirrorjob.Request{Promote: &mirrorjob.Promote{Groups: []string{"g"}, IdleMs: 20}})
 	s.commit(s.west, 2) // the group moves before its topic
 	s.promoteFenced("orders", "stays")
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	one := reverse.Options{Topics: []string{"orders"}}
 	s.mustCopyBack(one)
 	s.expectFences("stays")
 	if got := s.westTopic("orders"); got.Owner != mirrorjob.OwnerSource || got.Phase != "closed" || s.wayBackWarning() != "" {
 		t.Fatalf("%+v, %s", got, s.wayBackWarning())
 	}
-	s.write(s.east.Client(), "follows", "x")
+	s.east.Client().Write("follows", "x")
 	s.expect(s.west, "follows", "0x")
 	_, err := brokertest.Mirrors(t, s.west.Addr).Promote(s.ctx, "m", mirrorjob.Promote{IdleMs: 20})
 	if err == nil || !strings.Contains(err.Error(), "gone back") {
@@ -225,13 +224,13 @@ func TestOneTopicGoesBackAndMovesAgain(t *testing.T) {
 		t.Fatalf("plan: %+v", r.Plan)
 	}
 
-	s.write(s.east.Client(), "orders", "e")
+	s.east.Client().Write("orders", "e")
 	s.commit(s.east, 5)
-	_, err = kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "orders")
+	_, err = s.west.Client().Admin.DeleteTopic(s.ctx, "orders")
 	require.NoError(t, err)
 	s.expectOffset(s.west, 5)
 	s.promoteFenced("orders")
-	s.write(s.west.Client(), "orders", "f")
+	s.west.Client().Write("orders", "f")
 	s.mustCopyBack(one)
 	s.expect(s.east, "orders", "0a 1b 2c 3d 4e 5f")
 	s.expectFences("follows stays")
@@ -252,7 +251,7 @@ func TestAReturnedTopicTellsProducersWhereItIs(t *testing.T) {
 	}
 	_, err = s.reopen(reverse.Options{})
 	require.NoError(t, err)
-	s.write(producer, "orders", "d")
+	producer.Write("orders", "d")
 }
 
 func TestACopyTouchesOnlyGroupsThatHaveMoved(t *testing.T) {
@@ -261,7 +260,7 @@ func TestACopyTouchesOnlyGroupsThatHaveMoved(t *testing.T) {
 		s.commitAs(s.east, group, 1)
 	}
 	s.promote(s.west, true)
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	s.commitAs(s.east, "stayed", 3)
 	s.commitAs(s.west, "rewound", 0)
 	s.commitAs(s.west, "new", 4)
@@ -275,8 +274,8 @@ func TestACopyTouchesOnlyGroupsThatHaveMoved(t *testing.T) {
 	s.commitAs(s.west, "elsewhere", 2)
 	for _, b := range []*brokertest.Broker{s.east, s.west} { // its members consume another topic
 		name := "at-" + strings.NewReplacer(":", "-").Replace(b.Addr)
-		b.CreateTopic(s, name, 1)
-		s.write(b.Client(), name, "x")
+		b.Client().CreateTopic(name, 1, 1)
+		b.Client().Write(name, "x")
 		b.Client(kgo.ConsumerGroup("elsewhere"), kgo.ConsumeTopics(name), kgo.DisableAutoCommit()).PollFetches(s.ctx)
 	}
 
@@ -294,10 +293,9 @@ func TestACopyTouchesOnlyGroupsThatHaveMoved(t *testing.T) {
 
 func TestBatchesPassTheSizeLimitThatTheFenceHasHidden(t *testing.T) {
 	s := mirrored(t)
-	_, err := kadm.NewClient(s.east.Client()).CreateTopic(s.ctx, 1, 1, map[string]*string{"max.message.bytes": new("1000")}, "small")
-	require.NoError(t, err)
+	s.east.Client().CreateTopic("small", 1, 1, "max.message.bytes=1000")
 	s.promoteFenced("small")
-	s.write(s.west.Client(kgo.ProducerBatchCompression(kgo.NoCompression())), "small", slices.Repeat([]string{strings.Repeat("x", 400)}, 4)...)
+	s.west.Client(kgo.ProducerBatchCompression(kgo.NoCompression())).Write("small", slices.Repeat([]string{strings.Repeat("x", 400)}, 4)...)
 	if got := fmt.Sprint(s.mustCopyBack(reverse.Options{Topics: []string{"small"}}).Topics); got != "[{small 4 true}]" {
 		t.Errorf("result: %s", got)
 	}
@@ -305,7 +303,7 @@ func TestBatchesPassTheSizeLimitThatTheFenceHasHidden(t *testing.T) {
 
 func TestDeletedRecordsNeedADecision(t *testing.T) {
 	s := promoted(t, true)
-	s.write(s.west.Client(), "orders", "d", "e")
+	s.west.Client().Write("orders", "d", "e")
 	s.trimWest(2)
 	s.refusedCopy("erasure:orders")
 	s.trimWest(4)
@@ -318,10 +316,10 @@ func TestAShorterRetentionAtKafkaIsAnException(t *testing.T) {
 	s := promoted(t, true)
 	weekOld := &kgo.Record{Topic: "orders", Value: []byte("d"), Timestamp: time.Now().Add(-8 * 24 * time.Hour)}
 	forEver := []kadm.AlterConfig{{Name: "retention.ms", Value: new("-1")}}
-	_, err := kadm.NewClient(s.west.Client()).AlterTopicConfigs(s.ctx, forEver, "orders")
+	_, err := s.west.Client().Admin.AlterTopicConfigs(s.ctx, forEver, "orders")
 	require.NoError(t, errors.Join(err, s.west.Client().ProduceSync(s.ctx, weekOld).FirstErr()))
 	s.refusedCopy("retention:orders")
-	_, err = kadm.NewClient(s.east.Client()).AlterTopicConfigs(s.ctx, forEver, "orders")
+	_, err = s.east.Client().Admin.AlterTopicConfigs(s.ctx, forEver, "orders")
 	require.NoError(t, err)
 	s.mustCopyBack(reverse.Options{})
 }
@@ -353,16 +351,16 @@ func TestKafkasRetentionCountsForOlderRecordsToo(t *testing.T) {
 		s.alter(b, "retention.bytes", "1000000")
 	}
 	f("")
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	f("retention later true unknown")
 }
 
 func TestRecordsInAPartitionThatOnlyKafkaHasAreAnException(t *testing.T) {
 	s := promoted(t, false)
-	_, err := kadm.NewClient(s.east.Client()).UpdatePartitions(s.ctx, 2, "orders")
+	_, err := s.east.Client().Admin.UpdatePartitions(s.ctx, 2, "orders")
 	require.NoError(t, err)
 	producer := s.east.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	require.NoError(t, producer.ProduceSync(s.ctx, &kgo.Record{Topic: "orders", Partition: 1}).FirstErr())
+	producer.Send(&kgo.Record{Topic: "orders", Partition: 1})
 	s.refusedCopy("duplicate:orders")
 	s.mustCopyBack(reverse.Options{Accept: loss.Consent{"duplicate"}})
 }
@@ -371,7 +369,7 @@ func TestATransactionThatOnlyKafkaHasCommittedIsAnException(t *testing.T) {
 	s := mirrored(t)
 	producer := s.east.Client(kgo.TransactionalID("t"))
 	require.NoError(t, producer.BeginTransaction())
-	s.write(producer, "orders", "open")
+	producer.Write("orders", "open")
 	require.Until(s, "the open transaction is copied", func() bool { return s.westTopic("orders").Partitions[0].HighWatermark == 4 })
 	failover := &mirrorjob.Failover{KeepAll: true, Accept: loss.Consent{loss.AcceptAll}}
 	_, err := brokertest.Mirrors(t, s.west.Addr).Run(s.ctx, mirrorjob.Request{Mirror: "m", Failover: failover})
@@ -426,9 +424,9 @@ func (s *sites) copyUntil(at func(change int64) bool) (killed bool, _ error) {
 
 func TestAKilledCopyIsShownAndCanBeUndoneOrFinished(t *testing.T) {
 	s := promoted(t, true)
-	s.west.CreateTopic(s, "new", 1)
-	s.write(s.west.Client(), "new", "n")
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().CreateTopic("new", 1, 1)
+	s.west.Client().Write("new", "n")
+	s.west.Client().Write("orders", "d")
 	s.commit(s.west, 4)
 	for kill := int64(1); ; kill++ {
 		killed, err := s.copyUntil(func(change int64) bool { return change == kill })
@@ -453,8 +451,8 @@ func TestAKilledCopyIsShownAndCanBeUndoneOrFinished(t *testing.T) {
 			t.Fatalf("after kill %d: %+v", kill, s.westStatus())
 		}
 	}
-	s.write(s.east.Client(), "orders", "e")
-	s.write(s.east.Client(), "new", "o")
+	s.east.Client().Write("orders", "e")
+	s.east.Client().Write("new", "o")
 	s.expect(s.east, "orders", "0a 1b 2c 3d 4e")
 	s.expect(s.east, "new", "0n 1o")
 	s.expectAtKafka("g=4")
@@ -462,7 +460,7 @@ func TestAKilledCopyIsShownAndCanBeUndoneOrFinished(t *testing.T) {
 
 func TestAStrayWriteDuringTheCopyIsAnException(t *testing.T) {
 	s := promoted(t, false)
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	stray := s.east.Client()
 	_, err := s.copyUntil(func(change int64) bool {
 		if change == 1 {
@@ -480,9 +478,9 @@ func TestAStrayWriteDuringTheCopyIsAnException(t *testing.T) {
 func TestReopeningWhileKafkaIsDown(t *testing.T) {
 	listener := "listeners=PLAINTEXT://127.0.0.1:" + brokertest.FreePort(t)
 	s := promoted(t, true, listener)
-	s.west.CreateTopic(s, "new", 1)
-	s.write(s.west.Client(), "new", "n")
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().CreateTopic("new", 1, 1)
+	s.west.Client().Write("new", "n")
+	s.west.Client().Write("orders", "d")
 	s.commit(s.west, 4)
 	s.mustCopyBack(reverse.Options{})
 	s.east.Stop()
@@ -494,7 +492,7 @@ func TestReopeningWhileKafkaIsDown(t *testing.T) {
 	if len(reopened.Failed) != 2 || reopened.Failed[0].Kind != "fence" || !strings.Contains(s.wayBackWarning(), "--reopen") {
 		t.Fatalf("%+v, %s", reopened, s.wayBackWarning())
 	}
-	s.write(s.west.Client(), "orders", "e")
+	s.west.Client().Write("orders", "e")
 
 	s.east = brokertest.Start(t, s.east.Dir, listener)
 	require.Until(t, "all is undone", func() bool {
@@ -521,7 +519,7 @@ func TestReopeningWhileKafkaIsDown(t *testing.T) {
 
 func TestReopeningNeedsNoKafkaAndWarnsOfWhatIsLeft(t *testing.T) {
 	s := promoted(t, true)
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	s.commit(s.west, 4)
 	s.mustCopyBack(reverse.Options{})
 	gone := client.Options{Servers: []string{s.west.Addr}} // not the mirror's source
@@ -530,7 +528,7 @@ func TestReopeningNeedsNoKafkaAndWarnsOfWhatIsLeft(t *testing.T) {
 	if len(reopened.Failed) != 1 || !strings.Contains(s.wayBackWarning(), "--reopen") {
 		t.Fatalf("%+v, %s", reopened, s.wayBackWarning())
 	}
-	s.write(s.west.Client(), "orders", "e")
+	s.west.Client().Write("orders", "e")
 	s.expectFences("orders")
 
 	reopened, err = s.reopen(reverse.Options{})

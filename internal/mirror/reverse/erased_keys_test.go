@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
@@ -15,14 +14,14 @@ import (
 	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // promotedTable returns sites whose topic "users" has the keys a, b and c. Only west compacts it, and does so at once.
 func promotedTable(t *testing.T) *sites {
 	t.Parallel()
 	s := &sites{T: t, ctx: brokertest.Context(t), east: brokertest.Start(t, t.TempDir()), west: brokertest.Start(t, t.TempDir(), "log.cleaner.backoff.ms=10")}
-	_, err := kadm.NewClient(s.east.Client()).CreateTopic(s.ctx, 1, 1, map[string]*string{"cleanup.policy": new("compact")}, "users")
-	require.NoError(t, err)
+	s.east.Client().CreateTopic("users", 1, 1, "cleanup.policy=compact")
 	s.setKeys(s.east.Client(), "a=1", "b=1", "c=1")
 	s.west.Mirror("m", s.east, model.MirrorSpec{Settings: map[string]string{
 		"delete.retention.ms": "1", "segment.ms": "1", "min.cleanable.dirty.ratio": "0",
@@ -32,14 +31,14 @@ func promotedTable(t *testing.T) *sites {
 }
 
 // setKeys writes records, given as key=value, or as key for a tombstone.
-func (s *sites) setKeys(c *kgo.Client, pairs ...string) {
+func (s *sites) setKeys(c *testclient.Client, pairs ...string) {
 	for _, pair := range pairs {
 		key, value, hasValue := strings.Cut(pair, "=")
 		r := &kgo.Record{Topic: "users", Key: []byte(key)}
 		if hasValue {
 			r.Value = []byte(value)
 		}
-		require.NoError(s, c.ProduceSync(s.ctx, r).FirstErr())
+		c.Send(r)
 	}
 }
 

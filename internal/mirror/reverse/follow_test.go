@@ -16,7 +16,6 @@ import (
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -26,7 +25,7 @@ import (
 // addTopic creates a topic at east, and waits until west mirrors it.
 func (s *sites) addTopic(name string, settings ...string) {
 	s.Helper()
-	s.east.CreateTopic(s, name, 1, settings...)
+	s.east.Client().CreateTopic(name, 1, 1, settings...)
 	require.Until(s, name+" is mirrored", func() bool { return s.west.Image().Topics.ByName(name) != nil })
 }
 
@@ -75,7 +74,7 @@ func (s *sites) trimTo(b *brokertest.Broker, offset int64) {
 	s.Helper()
 	trim := kadm.Offsets{}
 	trim.AddOffset("orders", 0, offset, -1)
-	_, err := kadm.NewClient(b.Client()).DeleteRecords(s.ctx, trim)
+	_, err := b.Client().Admin.DeleteRecords(s.ctx, trim)
 	require.NoError(s, err)
 }
 
@@ -83,7 +82,7 @@ func TestOneTopicGoesHomeAndComesBackWhileTheRestFollows(t *testing.T) {
 	s := mirrored(t)
 	s.addTopic("rest")
 	s.promoteTopics(s.west, "orders")
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	s.commit(s.west, 4)
 	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || !strings.Contains(err.Error(), "--topics") {
 		t.Fatalf("with a topic that follows: %v", err)
@@ -93,7 +92,7 @@ func TestOneTopicGoesHomeAndComesBackWhileTheRestFollows(t *testing.T) {
 		_, _, err := s.reverse(s.west, one)
 		require.NoError(t, err)
 	}
-	s.write(s.east.Client(), "rest", "r")
+	s.east.Client().Write("rest", "r")
 	s.expect(s.west, "rest", "0r")
 	s.expect(s.east, "orders", "0a 1b 2c 3d")
 	s.expectOffset(s.east, 4)
@@ -108,7 +107,7 @@ func TestOneTopicGoesHomeAndComesBackWhileTheRestFollows(t *testing.T) {
 	if owner := s.westTopic("orders").Owner; owner != mirrorjob.OwnerSource {
 		t.Errorf("after the promotion at east, the owner is %s", owner)
 	}
-	s.write(s.east.Client(), "orders", "e")
+	s.east.Client().Write("orders", "e")
 	s.commit(s.east, 5)
 	if _, _, err := s.reverse(s.west, one); err == nil || !strings.Contains(err.Error(), "run chronik mirror reverse there") {
 		t.Fatalf("at the side that is no longer the owner: %v", err)
@@ -127,9 +126,9 @@ func TestOneTopicGoesHomeAndComesBackWhileTheRestFollows(t *testing.T) {
 func TestTheLastTopicHandsThePatternsOver(t *testing.T) {
 	s := mirrored(t)
 	s.addTopic("rest")
-	s.west.CreateTopic(s, "own", 1)
+	s.west.Client().CreateTopic("own", 1, 1)
 	s.promote(s.west, true)
-	s.west.CreateTopic(s, "new", 1)
+	s.west.Client().CreateTopic("new", 1, 1)
 	plan, _, err := s.reverse(s.west, reverse.Options{ExcludedTopics: []string{"rest"}})
 	require.NoError(t, err)
 	if got := fmt.Sprint(plan.Follow.Kept, plan.Follow.New, s.mirrorStatus(s.west).FencedTopics()); got != "[orders] [new] [rest]" {
@@ -137,8 +136,8 @@ func TestTheLastTopicHandsThePatternsOver(t *testing.T) {
 	}
 	_, _, err = s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
-	s.west.CreateTopic(s, "later", 1)
-	s.write(s.west.Client(), "later", "l")
+	s.west.Client().CreateTopic("later", 1, 1)
+	s.west.Client().Write("later", "l")
 	s.expect(s.east, "later", "0l")
 	s.expectCalm(s.east)
 	if s.east.Image().Topics.ByName("own") != nil || s.west.Image().Mirrors.Len() != 0 {
@@ -148,7 +147,7 @@ func TestTheLastTopicHandsThePatternsOver(t *testing.T) {
 
 func TestAnUnfinishedReversalIsShownAndCanBeGivenUp(t *testing.T) {
 	s := promoted(t, false)
-	s.write(s.east.Client(), "orders", "stray")
+	s.east.Client().Write("orders", "stray")
 	if _, _, err := s.reverse(s.west, reverse.Options{Save: os.DevNull}); err == nil {
 		t.Fatal("a record was cut without the copy that --save asks for")
 	}
@@ -167,7 +166,7 @@ func TestAnUnfinishedReversalIsShownAndCanBeGivenUp(t *testing.T) {
 	west := client.Options{Servers: []string{s.west.Addr}, Timeout: time.Minute}
 	_, err = reverse.Reopen(s.ctx, reverse.Options{Mirror: "m", Promoted: west})
 	require.NoError(t, err)
-	s.write(s.east.Client(), "orders", "again")
+	s.east.Client().Write("orders", "again")
 	if warnings := s.mirrorStatus(s.west).Warnings; s.east.Image().Mirrors.Len() > 0 || strings.Contains(fmt.Sprint(warnings), "run it again") {
 		t.Errorf("east's mirror is left, or west warns: %v", warnings)
 	}
@@ -205,8 +204,8 @@ func TestATopicDoesNotGoHomeWithoutItsSchemas(t *testing.T) {
 
 func TestALeftOutTopicNeedsConsentBeforeAnyChange(t *testing.T) {
 	s := promoted(t, false)
-	s.east.CreateTopic(s, "twin", 1)
-	s.west.CreateTopic(s, "twin", 1)
+	s.east.Client().CreateTopic("twin", 1, 1)
+	s.west.Client().CreateTopic("twin", 1, 1)
 	if _, _, err := s.reverse(s.west, reverse.Options{}); err == nil || s.east.Image().Mirrors.Len() > 0 {
 		t.Fatalf("without consent: %v", err)
 	}
@@ -218,7 +217,7 @@ func TestATopicThatWasDeletedHereDoesNotComeBackUnnoticed(t *testing.T) {
 	s := mirrored(t)
 	s.addTopic("gone")
 	s.promote(s.west, false)
-	_, err := kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "gone")
+	_, err := s.west.Client().Admin.DeleteTopic(s.ctx, "gone")
 	require.NoError(t, err)
 	s.refusedCopy("erasure:gone")
 	plan, _, err := s.reverse(s.west, reverse.Options{})
@@ -233,8 +232,8 @@ func TestAnOffsetWhoseOutputIsCutIsDeleted(t *testing.T) {
 	s := mirrored(t)
 	s.addTopic("out")
 	s.promote(s.west, false)
-	s.write(s.east.Client(), "out", "A", "B")
-	admin := kadm.NewClient(s.east.Client())
+	s.east.Client().Write("out", "A", "B")
+	admin := s.east.Client().Admin
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("orders", 0, 2, -1)
 	require.NoError(t, admin.CommitAllOffsets(s.ctx, "app", offsets))
@@ -273,7 +272,7 @@ func TestAnOffsetThatNoReversalCanResetNeedsConsent(t *testing.T) {
 	s := mirrored(t)
 	s.addTopic("out")
 	s.runJob(s.west, mirrorjob.Request{Promote: &mirrorjob.Promote{Topics: []string{"out"}, IdleMs: 20}})
-	s.write(s.east.Client(), "out", "B", "C")
+	s.east.Client().Write("out", "B", "C")
 	s.commit(s.east, 3)
 	s.expectOffset(s.west, 3)
 	s.refusedReversal(reverse.Options{Topics: []string{"out"}, Save: t.TempDir()}, "offset:g", "chronik group seek")
@@ -285,7 +284,7 @@ func TestAnOffsetThatBothSidesHadAtTheMoveNeedsNoConsent(t *testing.T) {
 	s := mirrored(t)
 	s.addTopic("out")
 	s.promote(s.west, false)
-	s.write(s.east.Client(), "out", "stray")
+	s.east.Client().Write("out", "stray")
 	_, _, err := s.reverse(s.west, reverse.Options{Topics: []string{"out"}, Save: t.TempDir()})
 	require.NoError(t, err)
 }
@@ -306,8 +305,8 @@ func TestRecordsThatWereDeletedHereAreDeletedThere(t *testing.T) {
 	f := func(name string, strays ...string) {
 		t.Run(name, func(t *testing.T) {
 			s := promoted(t, false)
-			s.write(s.east.Client(), "orders", strays...)
-			s.write(s.west.Client(), "orders", "d", "e")
+			s.east.Client().Write("orders", strays...)
+			s.west.Client().Write("orders", "d", "e")
 			s.trimTo(s.west, 4)
 			plan, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
 			require.NoError(t, err)
@@ -324,10 +323,10 @@ func TestRecordsThatWereDeletedHereAreDeletedThere(t *testing.T) {
 
 func TestALogThatCannotBeCutIsFoundInThePlan(t *testing.T) {
 	s := promoted(t, false)
-	s.write(s.east.Client(), "orders", "x", "y")
+	s.east.Client().Write("orders", "x", "y")
 	s.commit(s.east, 5)
 	s.trimTo(s.east, 5)
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	s.trimTo(s.west, 4) // the old side cannot start anew there
 	_, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
 	refusal, ok := errors.AsType[*reverse.UncuttableError](err)
@@ -336,8 +335,8 @@ func TestALogThatCannotBeCutIsFoundInThePlan(t *testing.T) {
 	}
 
 	// The remedy. The topic comes back while the deleted one is kept, and must not get its former offsets.
-	admin := kadm.NewClient(s.east.Client())
-	_, err = kadm.NewClient(s.west.Client()).DeleteGroup(s.ctx, "g")
+	admin := s.east.Client().Admin
+	_, err = s.west.Client().Admin.DeleteGroup(s.ctx, "g")
 	require.NoError(t, err)
 	_, err = admin.DeleteTopic(s.ctx, "orders")
 	require.NoError(t, err)
@@ -366,7 +365,7 @@ func (s *sites) compactAway(b *brokertest.Broker, topic string, offset int64) {
 	s.Helper()
 	producer := b.Client()
 	require.Until(s, fmt.Sprint("offset ", offset, " is compacted"), func() bool {
-		require.NoError(s, producer.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Key: []byte("filler"), Value: []byte("f")}).FirstErr())
+		producer.Send(&kgo.Record{Topic: topic, Key: []byte("filler"), Value: []byte("f")})
 		return s.firstOffsetFrom(b, topic, offset) > offset
 	})
 }
@@ -374,20 +373,15 @@ func (s *sites) compactAway(b *brokertest.Broker, topic string, offset int64) {
 func (s *sites) firstOffsetFrom(b *brokertest.Broker, topic string, offset int64) int64 {
 	consumer := b.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(offset)}}))
 	defer consumer.Close()
-	for s.ctx.Err() == nil {
-		if records := consumer.PollRecords(s.ctx, 1).Records(); len(records) > 0 {
-			return records[0].Offset
-		}
-	}
-	return int64(model.NoOffset)
+	return consumer.Read(1)[0].Offset
 }
 
 func TestAKeyWhoseTombstoneIsGoneIsDeletedThere(t *testing.T) {
 	s := mirrored(t)
 	s.addTopic("table", "cleanup.policy=compact", "delete.retention.ms=1", "segment.ms=10", "min.cleanable.dirty.ratio=0.001")
-	require.NoError(t, s.east.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "table", Key: []byte("k"), Value: []byte("v")}).FirstErr())
+	s.east.Client().Send(&kgo.Record{Topic: "table", Key: []byte("k"), Value: []byte("v")})
 	s.promote(s.west, false)
-	require.NoError(t, s.west.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "table", Key: []byte("k")}).FirstErr())
+	s.west.Client().Send(&kgo.Record{Topic: "table", Key: []byte("k")})
 	s.compactAway(s.west, "table", 1)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
@@ -406,7 +400,7 @@ func TestAnOldSideThatDoesNotCompactIsToldOfMissedTombstones(t *testing.T) {
 		name, value, _ := strings.Cut(setting, "=")
 		s.alter(s.west, name, value)
 	}
-	require.NoError(t, s.west.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "orders", Key: []byte("k")}).FirstErr())
+	s.west.Client().Send(&kgo.Record{Topic: "orders", Key: []byte("k")})
 	s.compactAway(s.west, "orders", 3)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
@@ -425,7 +419,7 @@ func TestMissedTombstonesAtTheStartOfThePromotedLogAreInTheAccount(t *testing.T)
 		name, value, _ := strings.Cut(setting, "=")
 		s.alter(s.west, name, value)
 	}
-	require.NoError(t, s.west.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "orders", Key: []byte("k")}).FirstErr())
+	s.west.Client().Send(&kgo.Record{Topic: "orders", Key: []byte("k")})
 	s.compactAway(s.west, "orders", 3)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)

@@ -28,8 +28,8 @@ func unequal(t *testing.T, overrides map[string]string, eastSettings ...string) 
 		T: t, ctx: brokertest.Context(t),
 		east: brokertest.Start(t, t.TempDir(), append(settings, eastSettings...)...), west: brokertest.Start(t, t.TempDir(), settings...),
 	}
-	s.east.CreateTopic(s, "orders", 1)
-	s.write(s.east.Client(), "orders", "a", "b", "c")
+	s.east.Client().CreateTopic("orders", 1, 1)
+	s.east.Client().Write("orders", "a", "b", "c")
 	s.west.Mirror("m", s.east, model.MirrorSpec{Settings: overrides})
 	return s
 }
@@ -40,7 +40,7 @@ func (s *sites) awaitStart(b *brokertest.Broker, want model.Offset) {
 }
 
 func (s *sites) retention(b *brokertest.Broker) string {
-	described, err := kadm.NewClient(b.Client()).DescribeTopicConfigs(s.ctx, "orders")
+	described, err := b.Client().Admin.DescribeTopicConfigs(s.ctx, "orders")
 	require.NoError(s, err)
 	for _, c := range described[0].Configs {
 		if c.Key == "retention.ms" {
@@ -52,7 +52,7 @@ func (s *sites) retention(b *brokertest.Broker) string {
 
 func (s *sites) alter(b *brokertest.Broker, name, value string) {
 	s.Helper()
-	altered, err := kadm.NewClient(b.Client()).AlterTopicConfigs(s.ctx, []kadm.AlterConfig{{Name: name, Value: &value}}, "orders")
+	altered, err := b.Client().Admin.AlterTopicConfigs(s.ctx, []kadm.AlterConfig{{Name: name, Value: &value}}, "orders")
 	require.NoError(s, err)
 	require.NoError(s, altered[0].Err)
 }
@@ -77,14 +77,14 @@ func TestEachSideKeepsItsRetentionThereAndBack(t *testing.T) {
 func TestARoundTripLeavesDefaultsInheritedAndNoTopicUncopied(t *testing.T) {
 	s := unequal(t, nil)
 	s.promote(s.west, false)
-	s.east.CreateTopic(s, "late", 1)
-	s.write(s.east.Client(), "late", "l")
+	s.east.Client().CreateTopic("late", 1, 1)
+	s.east.Client().Write("late", "l")
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
 	if len(plan.Staying) != 1 || plan.Staying[0].Name != "late" {
 		t.Errorf("staying: %+v", plan.Staying)
 	}
-	s.east.CreateTopic(s, "own", 1) // made while east was the standby
+	s.east.Client().CreateTopic("own", 1, 1) // made while east was the standby
 	s.alter(s.west, "retention.ms", "-1")
 	s.promote(s.east, false) // it copies the settings
 	_, _, err = s.reverse(s.east, reverse.Options{})
@@ -102,7 +102,7 @@ func TestWhatOnlyTheOldSideHasDeletedIsInTheAccount(t *testing.T) {
 	s.addTopic("gone")
 	s.promote(s.west, false)
 	s.trimTo(s.east, 2)
-	_, err := kadm.NewClient(s.east.Client()).DeleteTopic(s.ctx, "gone")
+	_, err := s.east.Client().Admin.DeleteTopic(s.ctx, "gone")
 	require.NoError(t, err)
 	f := func(o reverse.Options, want string) {
 		t.Helper()
@@ -126,10 +126,10 @@ func TestWhatOnlyTheOldSideHasDeletedIsInTheAccount(t *testing.T) {
 func TestTheOldSideFollowsErasuresButNotRetention(t *testing.T) {
 	s := unequal(t, map[string]string{"retention.ms": "1"}, "log.retention.ms=-1")
 	s.promote(s.west, false)
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	s.awaitStart(s.west, 4)
 	s.alter(s.west, "retention.ms", "-1")
-	s.write(s.west.Client(), "orders", "e", "f")
+	s.west.Client().Write("orders", "e", "f")
 	west, err := client.Open(s.ctx, client.Options{Servers: []string{s.west.Addr}, Timeout: time.Minute})
 	require.NoError(t, err)
 	defer west.Close()
@@ -184,7 +184,7 @@ func TestAnOwnSettingFollowsAgainOnceItIsUnset(t *testing.T) {
 // deleteOrders deletes the topic, and returns a function that undeletes it.
 func (s *sites) deleteOrders(b *brokertest.Broker) (undelete func()) {
 	id := b.Image().Topics.ByName("orders").ID
-	_, err := kadm.NewClient(b.Client()).DeleteTopic(s.ctx, "orders")
+	_, err := b.Client().Admin.DeleteTopic(s.ctx, "orders")
 	require.NoError(s, err)
 	return func() { require.NoError(s, client.Undelete(s.ctx, b.Client(), "orders", id.String())) }
 }
@@ -201,7 +201,7 @@ func TestAnUndeletedTopicKeepsItsHistory(t *testing.T) {
 			s.addTopic("other")
 			s.promote(s.west, false)
 			reverseAndUndelete(s)
-			s.write(s.west.Client(), "orders", "d")
+			s.west.Client().Write("orders", "d")
 			require.Until(t, "east follows the first topic", func() bool {
 				copied := s.east.Image().Topics.ByName("orders")
 				return copied != nil && copied.ID == s.west.Image().Topics.ByName("orders").ID && copied.HaltedBy(model.NotHalted)
@@ -230,7 +230,7 @@ func TestAnUndeletedTopicKeepsItsHistory(t *testing.T) {
 	f("recreated meanwhile", func(s *sites) {
 		reverseWest(s)
 		undelete := s.deleteOrders(s.west)
-		s.west.CreateTopic(s, "orders", 1)
+		s.west.Client().CreateTopic("orders", 1, 1)
 		require.Until(s, "the new topic has no history", func() bool { return !keeps(s) })
 		s.deleteOrders(s.west)
 		undelete()
@@ -250,9 +250,9 @@ func TestRecordsInTheObjectStoreAreCut(t *testing.T) {
 					return remote.End == end && remote.LocalStart == localStart
 				})
 			}
-			s.write(s.east.Client(), "orders", "x", "y")
+			s.east.Client().Write("orders", "x", "y")
 			await(5, localStart)
-			s.write(s.west.Client(), "orders", "d", "e", "f")
+			s.west.Client().Write("orders", "d", "e", "f")
 			_, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
 			require.NoError(t, err)
 			if c := result.Truncations[0]; c.From != 3 || c.To != 5 {
@@ -270,10 +270,10 @@ func TestRecordsInTheObjectStoreAreCut(t *testing.T) {
 
 func TestATopicThatWasRecreatedHereIsReplacedThere(t *testing.T) {
 	s := promoted(t, false)
-	_, err := kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "orders")
+	_, err := s.west.Client().Admin.DeleteTopic(s.ctx, "orders")
 	require.NoError(t, err)
-	s.west.CreateTopic(s, "orders", 1)
-	s.write(s.west.Client(), "orders", "n")
+	s.west.Client().CreateTopic("orders", 1, 1)
+	s.west.Client().Write("orders", "n")
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
 	if a := plan.Account; len(a) != 1 || a[0].Kind != "topic" {
@@ -293,9 +293,9 @@ func TestATopicThatWasRecreatedThereHoldsBackNoOther(t *testing.T) {
 	s := mirrored(t)
 	s.addTopic("again")
 	s.promote(s.west, false)
-	_, err := kadm.NewClient(s.east.Client()).DeleteTopic(s.ctx, "again")
+	_, err := s.east.Client().Admin.DeleteTopic(s.ctx, "again")
 	require.NoError(t, err)
-	s.east.CreateTopic(s, "again", 1)
+	s.east.Client().CreateTopic("again", 1, 1)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
 	if got := fmt.Sprint(plan.Follow.Kept, plan.Follow.Last, len(plan.Account)); got != "[orders] false 1" {
@@ -309,8 +309,8 @@ func TestAFailoverKnowsTheAgeOfRecordsThatHaveLeftTheDisk(t *testing.T) {
 			t.Parallel()
 			s := &sites{T: t, ctx: brokertest.Context(t), east: brokertest.Start(t, t.TempDir(), "offsets.topic.num.partitions=1"), west: brokertest.Start(t, t.TempDir(),
 				"offsets.topic.num.partitions=1", "log.retention.check.interval.ms=20", "remote.storage.url=file://"+t.TempDir(), "remote.log.copy.interval.ms=1000")}
-			s.east.CreateTopic(s, "orders", 1)
-			require.NoError(t, s.east.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-age)}).FirstErr())
+			s.east.Client().CreateTopic("orders", 1, 1)
+			s.east.Client().Send(&kgo.Record{Topic: "orders", Timestamp: time.Now().Add(-age)})
 			s.west.Mirror("m", s.east, model.MirrorSpec{IntervalMs: 100, Settings: map[string]string{"remote.storage.enable": "true", "local.retention.ms": "1"}})
 			require.Until(t, "the record has left the disk", func() bool { return s.west.Image().Topics.ByName("orders").HasRemoteOnly(0) })
 			done, err := mirrors.Result[mirrorjob.FailoverResult](s.ctx, brokertest.Mirrors(t, s.west.Addr),

@@ -25,7 +25,7 @@ import (
 
 func (s *sites) setPassword(b *brokertest.Broker, user string) {
 	s.Helper()
-	r, err := kadm.NewClient(b.Client()).AlterUserSCRAMs(s.ctx, nil,
+	r, err := b.Client().Admin.AlterUserSCRAMs(s.ctx, nil,
 		[]kadm.UpsertSCRAM{{User: user, Mechanism: kadm.ScramSha256, Iterations: access.IterationsMin, Password: "secret"}})
 	require.NoError(s, err)
 	require.NoError(s, r.Error())
@@ -56,7 +56,7 @@ func TestAUserOrMemberThatWasRemovedIsNotLetInAgain(t *testing.T) {
 	s.promote(s.west, false)
 
 	require.NoError(t, access.AlterGroup(s.ctx, s.west.Client(), "payments", nil, []string{"bob"}))
-	_, err := kadm.NewClient(s.west.Client()).AlterUserSCRAMs(s.ctx, []kadm.DeleteSCRAM{{User: "bob", Mechanism: kadm.ScramSha256}}, nil)
+	_, err := s.west.Client().Admin.AlterUserSCRAMs(s.ctx, []kadm.DeleteSCRAM{{User: "bob", Mechanism: kadm.ScramSha256}}, nil)
 	require.NoError(t, err)
 	s.setPassword(s.west, "cyd")
 	want := []string{"user:bob", "user:cyd", "member:User:bob in Group:payments"}
@@ -98,7 +98,7 @@ func TestAPromotionNamesEveryRowThatStaysBehindAndAsksNothing(t *testing.T) {
 	set(kmsg.ConfigResourceTypeGroupConfig, "workers", "share.auto.offset.reset", "earliest")
 	everybody := access.Entity{{Type: "user", Default: true}, {Type: "client-id", Name: "app"}}
 	require.NoError(t, access.QuotaChange{Quotas: []access.Quota{{Entity: everybody, Name: "producer_byte_rate", Value: 1e9}}}.Send(s.ctx, east))
-	_, err := kadm.NewClient(east).CreateACLs(s.ctx, readACL("ann", "*"))
+	_, err := east.Admin.CreateACLs(s.ctx, readACL("ann", "*"))
 	require.NoError(t, err)
 	s.east.Mirror("other", s.west, model.MirrorSpec{Topics: []string{"none"}, NoACLs: true, NoQuotas: true, NoSchemas: true})
 

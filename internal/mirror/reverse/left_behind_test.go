@@ -13,7 +13,7 @@ func TestACommitAtTheSourceAfterThePromotionIsReported(t *testing.T) {
 	s := promoted(t, true)
 	s.commit(s.east, 3)
 	s.awaitWarning(`group "g" has commits at the source that are not copied, in topics that are promoted (1, such as orders)`)
-	_, err := kadm.NewClient(s.east.Client()).DeleteOffsets(s.ctx, "g", kadm.TopicsSet{"orders": {0: {}}})
+	_, err := s.east.Client().Admin.DeleteOffsets(s.ctx, "g", kadm.TopicsSet{"orders": {0: {}}})
 	require.NoError(t, err)
 	s.awaitWarning("")
 	s.commitAs(s.east, "new", 1)
@@ -24,8 +24,8 @@ func TestACommitAtTheSourceAfterThePromotionIsReported(t *testing.T) {
 
 func TestATopicThatTheSourceCreatesAfterTheLastPromotionIsReported(t *testing.T) {
 	s := promoted(t, true)
-	s.east.CreateTopic(s, "late", 1)
-	s.write(s.east.Client(), "late", "l")
+	s.east.Client().CreateTopic("late", 1, 1)
+	s.east.Client().Write("late", "l")
 	s.awaitWarning("(1, such as late): copy them by repeating its patterns with chronik mirror update m --topics '.*'")
 	s.runJob(s.west, mirrorjob.Request{Update: &mirrorjob.Update{Topics: &[]string{".*"}}})
 	s.expect(s.west, "late", "0l")

@@ -49,16 +49,14 @@ func (s *sites) work(b *brokertest.Broker, want, release string) {
 	worker := b.Client(kgo.ShareGroup("q"), kgo.ConsumeTopics("orders"))
 	defer worker.Close()
 	var got []string
-	for len(got) < len(strings.Fields(want)) && s.ctx.Err() == nil {
-		worker.PollFetches(s.ctx).EachRecord(func(r *kgo.Record) {
-			got = append(got, string(r.Value))
-			if string(r.Value) == release {
-				r.Ack(kgo.AckRelease)
-			} else {
-				r.Ack(kgo.AckAccept)
-			}
-		})
-	}
+	worker.ReadUntil(func() bool { return len(got) >= len(strings.Fields(want)) }, func(r *kgo.Record) {
+		got = append(got, string(r.Value))
+		if string(r.Value) == release {
+			r.Ack(kgo.AckRelease)
+		} else {
+			r.Ack(kgo.AckAccept)
+		}
+	})
 	require.NoError(s, worker.FlushAcks(s.ctx))
 	if strings.Join(got, " ") != want {
 		s.Fatalf("the queue delivers %v, want %s", got, want)
@@ -111,17 +109,17 @@ func TestAQueueSkipsNoJobThereAndBack(t *testing.T) {
 		return err
 	})
 	s.setStart(s.west, "q", 1) // the checkpoint may be older
-	s.write(s.west.Client(), "orders", "drill")
+	s.west.Client().Write("orders", "drill")
 	s.work(s.west, "b c drill", "b")
 	s.runJob(s.west, mirrorjob.Request{Drill: &mirrorjob.Drill{End: true}})
-	s.write(s.east.Client(), "orders", "d")
+	s.east.Client().Write("orders", "d")
 	s.promote(s.west, false)
 
 	// The old side finishes jobs above its start, and beyond the common point. Another queue begins there.
-	s.write(s.east.Client(), "orders", "stray", "stray")
+	s.east.Client().Write("orders", "stray", "stray")
 	s.work(s.east, "b c d stray stray", "b")
 	s.setStart(s.east, "late", 6)
-	s.write(s.west.Client(), "orders", "e", "f")
+	s.west.Client().Write("orders", "e", "f")
 	_, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir(), Accept: loss.Consent{loss.AcceptAll}})
 	require.NoError(t, err)
 	s.promote(s.east, false)
@@ -132,7 +130,7 @@ func TestAQueueSkipsNoJobThereAndBack(t *testing.T) {
 func TestAFailoverTakesQueuesBackToTheCheckpoint(t *testing.T) {
 	s := withQueues(t)
 	s.setStart(s.east, "q", 1)
-	s.write(s.east.Client(), "orders", "d")
+	s.east.Client().Write("orders", "d")
 	require.Until(t, "a checkpoint has the record", func() bool {
 		image := s.west.Image()
 		if topic := image.Topics.ByName("orders"); topic != nil {
@@ -156,7 +154,7 @@ func TestAFailoverTakesQueuesBackToTheCheckpoint(t *testing.T) {
 func TestGroupSettingsFollowTheSideInUse(t *testing.T) {
 	const reset, limit, backoff = "share.auto.offset.reset", "share.delivery.count.limit", "share.retry.backoff.ms"
 	s := withQueues(t, "group.share.max.delivery.count.limit=20")
-	s.west.CreateTopic(s, "dlq.own", 1)
+	s.west.Client().CreateTopic("dlq.own", 1, 1)
 	s.configure(s.west, "own", limit+"=3")
 	s.configure(s.east, "own", limit+"=4", reset+"=earliest")
 	s.configure(s.east, "unfit", limit+"=20", backoff+"=5000", "errors.deadletterqueue.topic.name=dlq.own")
@@ -190,7 +188,7 @@ func TestAQueueGoesBackToKafka(t *testing.T) {
 	s.setStart(s.east, "rewound", 3)
 	s.configure(s.east, "q", "share.record.lock.duration.ms=20000")
 	s.promote(s.west, true)
-	s.write(s.west.Client(), "orders", "d", "e")
+	s.west.Client().Write("orders", "d", "e")
 	s.work(s.west, "b c d e", "e")
 	s.setStart(s.west, "new", 2)
 	s.setStart(s.west, "rewound", 1)
@@ -271,7 +269,7 @@ func TestOffsetsThatTheSourceHasDeletedAreNamed(t *testing.T) {
 		})
 	}
 	awaitFailover(3, false)
-	deleted, err := kadm.NewClient(s.east.Client()).DeleteGroup(s.ctx, "deleted")
+	deleted, err := s.east.Client().Admin.DeleteGroup(s.ctx, "deleted")
 	require.NoError(t, errors.Join(err, deleted.Err))
 	awaitFailover(2, true)
 	r, err := s.tryToPromote(s.west, false)

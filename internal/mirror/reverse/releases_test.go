@@ -91,7 +91,7 @@ func TestAnEarlierReleaseOnEitherSideStopsThePlan(t *testing.T) {
 
 func TestTheWayBackFromAnEarlierReleaseCallsTheRightsUnknown(t *testing.T) {
 	s := promoted(t, true)
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 	r, err := reverse.Prepare(s.ctx, reverse.Options{Mirror: "m", Copy: true, Promoted: without(s.west, `"rights",`)})
 	require.NoError(t, err)
 	defer r.Close()

@@ -40,8 +40,8 @@ func mirroredWith(t *testing.T, bothSettings, eastSettings []string) *sites {
 		east: brokertest.Start(t, t.TempDir(), append(settings, eastSettings...)...),
 		west: brokertest.Start(t, t.TempDir(), append(settings, "log.cleaner.backoff.ms=10")...),
 	}
-	s.east.CreateTopic(s, "orders", 1)
-	s.write(s.east.Client(), "orders", "a", "b", "c")
+	s.east.Client().CreateTopic("orders", 1, 1)
+	s.east.Client().Write("orders", "a", "b", "c")
 	s.commit(s.east, 1)
 	s.west.Mirror("m", s.east, model.MirrorSpec{})
 	return s
@@ -59,18 +59,11 @@ func (s *sites) promote(b *brokertest.Broker, fence bool) {
 	require.NoError(s, err)
 }
 
-func (s *sites) write(c *kgo.Client, topic string, values ...string) {
-	s.Helper()
-	for _, v := range values {
-		require.NoError(s, c.ProduceSync(s.ctx, &kgo.Record{Topic: topic, Value: []byte(v)}).FirstErr())
-	}
-}
-
 func (s *sites) commit(b *brokertest.Broker, offset int64) {
 	s.Helper()
 	offsets := kadm.Offsets{}
 	offsets.AddOffset("orders", 0, offset, -1)
-	require.NoError(s, kadm.NewClient(b.Client()).CommitAllOffsets(s.ctx, "g", offsets))
+	require.NoError(s, b.Client().Admin.CommitAllOffsets(s.ctx, "g", offsets))
 }
 
 // expect waits for a topic's first committed records, given as offset and value.
@@ -79,8 +72,8 @@ func (s *sites) expect(b *brokertest.Broker, topic, want string) {
 	require.Until(s, topic+" exists", func() bool { return b.Image().Topics.ByName(topic) != nil })
 	consumer := b.Client(kgo.ConsumeTopics(topic), kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.MetadataMinAge(10*time.Millisecond))
 	var got []string
-	for len(got) < len(strings.Fields(want)) && s.ctx.Err() == nil {
-		consumer.PollFetches(s.ctx).EachRecord(func(r *kgo.Record) { got = append(got, fmt.Sprintf("%d%s", r.Offset, r.Value)) })
+	for _, r := range consumer.Read(len(strings.Fields(want))) {
+		got = append(got, fmt.Sprintf("%d%s", r.Offset, r.Value))
 	}
 	if strings.Join(got, " ") != want {
 		s.Fatalf("%s has %v, want %s", topic, got, want)
@@ -89,7 +82,7 @@ func (s *sites) expect(b *brokertest.Broker, topic, want string) {
 
 func (s *sites) expectOffset(b *brokertest.Broker, want int64) {
 	s.Helper()
-	admin := kadm.NewClient(b.Client())
+	admin := b.Client().Admin
 	require.Until(s, fmt.Sprint("the group is at ", want), func() bool {
 		offsets, _ := admin.FetchOffsets(s.ctx, "g")
 		return offsets["orders"][0].At == want
@@ -109,10 +102,10 @@ func (s *sites) reverse(at *brokertest.Broker, o reverse.Options) (reverse.Plan,
 
 func TestTheOldSideIsCutAndFollows(t *testing.T) {
 	s := promoted(t, false)
-	s.write(s.east.Client(), "orders", "stray")
-	s.write(s.west.Client(), "orders", "d", "e")
-	s.west.CreateTopic(s, "new", 1)
-	s.write(s.west.Client(), "new", "n")
+	s.east.Client().Write("orders", "stray")
+	s.west.Client().Write("orders", "d", "e")
+	s.west.Client().CreateTopic("new", 1, 1)
+	s.west.Client().Write("new", "n")
 	s.commit(s.west, 4)
 
 	// The first run stops after it has held the topic.
@@ -139,25 +132,25 @@ func TestTheOldSideIsCutAndFollows(t *testing.T) {
 	}
 
 	// And back again, through the fence.
-	s.write(s.east.Client(), "orders", "f")
+	s.east.Client().Write("orders", "f")
 	_, _, err = s.reverse(s.east, reverse.Options{})
 	require.NoError(t, err)
 	s.promote(s.west, false)
-	s.write(s.west.Client(), "orders", "g")
+	s.west.Client().Write("orders", "g")
 	s.expect(s.west, "orders", "0a 1b 2c 3d 4e 5f 6g")
 }
 
 func TestACutBelowTheLogStartIsRefused(t *testing.T) {
 	s := promoted(t, false)
-	s.write(s.east.Client(), "orders", "x", "y")
+	s.east.Client().Write("orders", "x", "y")
 	trim := kadm.Offsets{}
 	trim.AddOffset("orders", 0, 4, -1)
-	_, err := kadm.NewClient(s.east.Client()).DeleteRecords(s.ctx, trim)
+	_, err := s.east.Client().Admin.DeleteRecords(s.ctx, trim)
 	require.NoError(t, err)
 	if _, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "--exclude-topics 'orders'") {
 		t.Fatal(err)
 	}
-	admin := kadm.NewClient(s.east.Client())
+	admin := s.east.Client().Admin
 	_, err = admin.AlterBrokerConfigs(s.ctx, []kadm.AlterConfig{{Name: "delete.topic.grace.ms", Value: new("0")}})
 	require.NoError(t, err)
 	_, err = admin.DeleteTopic(s.ctx, "orders")
@@ -171,7 +164,7 @@ func TestAFailoversMarkersAreNotTakenForTheSources(t *testing.T) {
 	s := mirrored(t)
 	producer := s.east.Client(kgo.TransactionalID("t"))
 	require.NoError(t, producer.BeginTransaction())
-	s.write(producer, "orders", "open")
+	producer.Write("orders", "open")
 	jobs := brokertest.Mirrors(t, s.west.Addr)
 	require.Until(s, "the open transaction is copied", func() bool {
 		status, err := jobs.Status(s.ctx, "m")
@@ -181,7 +174,7 @@ func TestAFailoversMarkersAreNotTakenForTheSources(t *testing.T) {
 	require.NoError(t, err)
 	require.NoError(t, producer.EndTransaction(s.ctx, kgo.TryCommit))
 	s.expect(s.east, "orders", "0a 1b 2c 3open")
-	s.write(s.west.Client(), "orders", "d")
+	s.west.Client().Write("orders", "d")
 
 	_, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
 	require.NoError(t, err)

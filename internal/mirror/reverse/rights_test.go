@@ -18,7 +18,7 @@ import (
 func granted(t *testing.T, topic string, users ...string) *sites {
 	s := mirroredWith(t, withACLs(), nil)
 	for _, user := range users {
-		_, err := kadm.NewClient(s.east.Client()).CreateACLs(s.ctx, readACL(user, topic))
+		_, err := s.east.Client().Admin.CreateACLs(s.ctx, readACL(user, topic))
 		require.NoError(t, err)
 	}
 	s.promote(s.west, false)
@@ -31,7 +31,7 @@ func readACL(user, topic string) *kadm.ACLBuilder {
 
 func (s *sites) revoke(b *brokertest.Broker, user string) {
 	s.Helper()
-	deleted, err := kadm.NewClient(b.Client()).DeleteACLs(s.ctx, readACL(user, "orders"))
+	deleted, err := b.Client().Admin.DeleteACLs(s.ctx, readACL(user, "orders"))
 	if err != nil || len(deleted[0].Deleted) != 1 {
 		s.Fatalf("revoke: %v, %v", deleted, err)
 	}
@@ -39,7 +39,7 @@ func (s *sites) revoke(b *brokertest.Broker, user string) {
 
 func (s *sites) expectReaders(b *brokertest.Broker, want string) {
 	s.Helper()
-	admin := kadm.NewClient(b.Client())
+	admin := b.Client().Admin
 	require.Eventually(s, func() error {
 		described, err := admin.DescribeACLs(s.ctx, readACL("", "orders").Allow())
 		if err != nil {
@@ -88,10 +88,10 @@ func TestARightThatWouldComeBackNeedsConsent(t *testing.T) {
 func TestADenialThatTheOldSideLosesIsInTheAccount(t *testing.T) {
 	s := mirroredWith(t, withACLs(), nil)
 	denial := kadm.NewACLs().Topics("orders").ResourcePatternType(kadm.ACLPatternLiteral).Deny("User:eve").DenyHosts("*").Operations(kadm.OpRead)
-	_, err := kadm.NewClient(s.east.Client()).CreateACLs(s.ctx, denial)
+	_, err := s.east.Client().Admin.CreateACLs(s.ctx, denial)
 	require.NoError(t, err)
 	s.promote(s.west, false)
-	_, err = kadm.NewClient(s.west.Client()).DeleteACLs(s.ctx, denial)
+	_, err = s.west.Client().Admin.DeleteACLs(s.ctx, denial)
 	require.NoError(t, err)
 	plan, _, err := s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
@@ -107,9 +107,9 @@ func withACLs() []string {
 func TestTheWayBackNamesTheRightsThatClientsLose(t *testing.T) {
 	s := granted(t, "orders", "ann", "bob")
 	s.revoke(s.east, "ann")
-	s.west.CreateTopic(s, "stays", 1)
+	s.west.Client().CreateTopic("stays", 1, 1)
 	for user, topic := range map[string]string{"cyd": "planned", "dan": "stays"} {
-		_, err := kadm.NewClient(s.west.Client()).CreateACLs(s.ctx, readACL(user, topic))
+		_, err := s.west.Client().Admin.CreateACLs(s.ctx, readACL(user, topic))
 		require.NoError(t, err)
 	}
 	plan, _, err := s.copyBack(reverse.Options{ExcludedTopics: []string{"stays"}})
@@ -139,7 +139,7 @@ func TestAWildcardCanStillBeRevokedAfterARoundTrip(t *testing.T) {
 	require.NoError(t, err)
 	s.expectReaders(s.east, "")
 	s.expectReaders(s.west, "ann")
-	_, err = kadm.NewClient(s.east.Client()).DeleteACLs(s.ctx, readACL("ann", "*"))
+	_, err = s.east.Client().Admin.DeleteACLs(s.ctx, readACL("ann", "*"))
 	require.NoError(t, err)
 	s.expectReaders(s.west, "")
 }
@@ -147,7 +147,7 @@ func TestAWildcardCanStillBeRevokedAfterARoundTrip(t *testing.T) {
 func TestARevokedRightThatBothSidesHadOfTheirOwnNeedsConsent(t *testing.T) {
 	s := mirroredWith(t, withACLs(), nil)
 	for _, b := range []*brokertest.Broker{s.west, s.east} {
-		_, err := kadm.NewClient(b.Client()).CreateACLs(s.ctx, readACL("ann", "orders"))
+		_, err := b.Client().Admin.CreateACLs(s.ctx, readACL("ann", "orders"))
 		require.NoError(t, err)
 	}
 	promote := func(p mirrorjob.Promote) error {
@@ -172,12 +172,12 @@ func TestAFailBackNamesARevokedRightOnAGroupThatAWildcardGrants(t *testing.T) {
 	onGroup := func(name string) *kadm.ACLBuilder {
 		return kadm.NewACLs().Groups(name).ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ann").AllowHosts("*").Operations(kadm.OpRead)
 	}
-	_, err := kadm.NewClient(s.east.Client()).CreateACLs(s.ctx, onGroup("*"))
+	_, err := s.east.Client().Admin.CreateACLs(s.ctx, onGroup("*"))
 	require.NoError(t, err)
 	s.promote(s.west, false)
 	_, _, err = s.reverse(s.west, reverse.Options{})
 	require.NoError(t, err)
-	deleted, err := kadm.NewClient(s.west.Client()).DeleteACLs(s.ctx, onGroup("g"))
+	deleted, err := s.west.Client().Admin.DeleteACLs(s.ctx, onGroup("g"))
 	if err != nil || len(deleted[0].Deleted) != 1 {
 		t.Fatalf("revoke: %v, %v", deleted, err)
 	}

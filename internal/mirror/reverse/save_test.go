@@ -8,7 +8,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
@@ -21,22 +20,23 @@ import (
 	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // begin writes to orders at east in a new transaction.
-func (s *sites) begin(id string, values ...string) *kgo.Client {
+func (s *sites) begin(id string, values ...string) *testclient.Client {
 	s.Helper()
 	producer := s.east.Client(kgo.TransactionalID(id))
 	require.NoError(s, producer.BeginTransaction())
-	s.write(producer, "orders", values...)
+	producer.Write("orders", values...)
 	return producer
 }
 
 // end ends a transaction, and waits until its marker is the last offset below end.
-func (s *sites) end(producer *kgo.Client, how kgo.TransactionEndTry, end int64) {
+func (s *sites) end(producer *testclient.Client, how kgo.TransactionEndTry, end int64) {
 	s.Helper()
 	require.NoError(s, producer.EndTransaction(s.ctx, how))
-	admin := kadm.NewClient(s.east.Client())
+	admin := s.east.Client().Admin
 	require.Until(s, fmt.Sprint("east ends at ", end), func() bool {
 		ends, _ := admin.ListEndOffsets(s.ctx, "orders")
 		return ends["orders"][0].Offset == end
@@ -84,12 +84,12 @@ func TestATransactionThatTheFailoverHasAbortedIsNamedAndSaved(t *testing.T) {
 			s := unequal(t, nil, "remote.storage.url=file://"+t.TempDir(), "log.remote.storage.enable=true", "remote.log.copy.interval.ms=1000")
 			earlier := s.begin("earlier", "e")
 			committed := s.begin("committed", "p")
-			s.write(s.east.Client(), "orders", "d")
+			s.east.Client().Write("orders", "d")
 			s.end(earlier, kgo.TryCommit, 7)
 			aborted := s.begin("aborted", "x")
-			s.write(committed, "orders", "q")
+			committed.Write("orders", "q")
 			s.failOverAt(9)
-			s.write(committed, "orders", "r")
+			committed.Write("orders", "r")
 			s.end(committed, kgo.TryCommit, 11)
 			s.end(aborted, kgo.TryAbort, 12)
 			s.alter(s.east, "local.retention.ms", localRetention)
@@ -100,7 +100,7 @@ func TestATransactionThatTheFailoverHasAbortedIsNamedAndSaved(t *testing.T) {
 				})
 			}
 			await(12, localStart)
-			s.write(s.west.Client(), "orders", "w")
+			s.west.Client().Write("orders", "w")
 
 			plan, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()})
 			require.NoError(t, err)
@@ -144,7 +144,7 @@ func TestMarkersAndAbortedRecordsAreNoLoss(t *testing.T) {
 	s := mirrored(t)
 	producer := s.begin("t", "x")
 	s.failOverAt(4)
-	s.write(producer, "orders", "y")
+	producer.Write("orders", "y")
 	s.end(producer, kgo.TryAbort, 6)
 	plan, result, err := s.reverse(s.west, reverse.Options{Save: os.DevNull, SaveByDefault: true})
 	require.NoError(t, err)
@@ -154,7 +154,7 @@ func TestMarkersAndAbortedRecordsAreNoLoss(t *testing.T) {
 func TestALaterReversalOverwritesNoFile(t *testing.T) {
 	s, dir, files := promoted(t, false), t.TempDir(), map[string]string{}
 	for _, stray := range []string{"first", "second", "third"} {
-		s.write(s.east.Client(), "orders", stray)
+		s.east.Client().Write("orders", stray)
 		_, result, err := s.reverse(s.west, reverse.Options{Save: dir})
 		require.NoError(t, err)
 		files[result.Saved[0].Path], files[result.Saved[0].Copy] = stray, stray
@@ -170,7 +170,7 @@ func TestALaterReversalOverwritesNoFile(t *testing.T) {
 
 func TestADefaultDirectoryDoesNotStandInForTheLeader(t *testing.T) {
 	s := promoted(t, false)
-	s.write(s.east.Client(), "orders", "stray")
+	s.east.Client().Write("orders", "stray")
 	require.NoError(t, os.WriteFile(filepath.Join(s.east.Dir, fetch.SavedDir), nil, 0o600))
 	o := reverse.Options{Save: t.TempDir(), SaveByDefault: true}
 	if _, _, err := s.reverse(s.west, o); err == nil || !strings.Contains(err.Error(), "--save") {
@@ -187,7 +187,7 @@ func TestALogThatIsCompactedBeyondTheCommonPointIsSavedAndCopiedAnew(t *testing.
 	s := mirrored(t, "log.cleaner.backoff.ms=10")
 	s.addTopic("table", "cleanup.policy=compact", "segment.ms=10", "min.cleanable.dirty.ratio=0.001")
 	set := func(value string) {
-		require.NoError(t, s.east.Client().ProduceSync(s.ctx, &kgo.Record{Topic: "table", Key: []byte("k"), Value: []byte(value)}).FirstErr())
+		s.east.Client().Send(&kgo.Record{Topic: "table", Key: []byte("k"), Value: []byte(value)})
 	}
 	set("v")
 	s.promote(s.west, false)
@@ -230,12 +230,12 @@ func TestARepeatedReversalNamesWhatTheFirstRunHasCut(t *testing.T) {
 	f := func(name string, strays ...string) {
 		t.Run(name, func(t *testing.T) {
 			s := promoted(t, false)
-			s.write(s.east.Client(), "orders", strays...)
-			s.west.CreateTopic(s, "new", 1)
+			s.east.Client().Write("orders", strays...)
+			s.west.Client().CreateTopic("new", 1, 1)
 			// The first run fails after the cut, since it has planned to copy a topic that is gone by then.
 			r, err := reverse.Prepare(s.ctx, reverse.Options{Mirror: "m", Promoted: client.Options{Servers: []string{s.west.Addr}}, Progress: func(step string, _, _ int64) {
 				if step == "Asking the partitions' leaders" && s.east.Image().Mirrors.ByName("m") != nil {
-					_, _ = kadm.NewClient(s.west.Client()).DeleteTopic(s.ctx, "new")
+					_, _ = s.west.Client().Admin.DeleteTopic(s.ctx, "new")
 				}
 			}})
 			require.NoError(t, err)
@@ -264,14 +264,14 @@ func TestACutBeforeAGapIsCountedAndSavedFromWhereNoTransactionIsOpen(t *testing.
 	earlier := s.begin("earlier", "e")
 	split := s.begin("split", "p")
 	s.end(earlier, kgo.TryCommit, 6)
-	s.write(s.east.Client(), "orders", "d")
+	s.east.Client().Write("orders", "d")
 	s.failOverAt(7)
 	s.end(split, kgo.TryCommit, 8)
-	s.write(s.east.Client(), "orders", "tail")
+	s.east.Client().Write("orders", "tail")
 	s.alter(s.west, "retention.ms", "1")
 	s.awaitStart(s.west, 8)
 	s.alter(s.west, "retention.ms", "604800000")
-	s.write(s.west.Client(), "orders", "w")
+	s.west.Client().Write("orders", "w")
 
 	plan, result, err := s.reverse(s.west, reverse.Options{Save: t.TempDir(), Accept: loss.Consent{"transaction"}})
 	require.NoError(t, err)

@@ -41,9 +41,8 @@ func TestAStandbyOfOneNodeDoesNotWeakenAPrimaryOfThree(t *testing.T) {
 	few := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
 	east := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, few...)
 	s := &sites{T: t, ctx: brokertest.Context(t), east: east.Nodes[0], west: brokertest.Start(t, t.TempDir(), append(few, "log.retention.ms=3600000")...)}
-	_, err := kadm.NewClient(s.east.Client()).CreateTopic(s.ctx, 1, 3, map[string]*string{"min.insync.replicas": new("2")}, "orders")
-	require.NoError(t, err)
-	s.write(s.east.Client(), "orders", "a")
+	s.east.Client().CreateTopic("orders", 1, 3, "min.insync.replicas=2")
+	s.east.Client().Write("orders", "a")
 	s.west.Mirror("m", s.east, model.MirrorSpec{ReplicationFactor: 1, SkipGaps: true, Rate: 1 << 30, Settings: map[string]string{
 		"min.insync.replicas": "1", "unclean.leader.election.enable": "true", "flush.ms": "1000", "compression.type": "zstd",
 	}})
@@ -56,10 +55,8 @@ func TestAStandbyOfOneNodeDoesNotWeakenAPrimaryOfThree(t *testing.T) {
 		created := fmt.Sprint("created-", round)
 		s.turn(s.west, func() {
 			s.alter(s.west, "max.message.bytes", "5000000")
-			_, err := kadm.NewClient(s.west.Client()).CreateTopic(s.ctx, 1, 1,
-				map[string]*string{"min.insync.replicas": new("1"), "cleanup.policy": new("compact")}, created)
-			require.NoError(t, err)
-			_, err = kadm.NewClient(s.west.Client()).CreatePartitions(s.ctx, 1, "orders")
+			s.west.Client().CreateTopic(created, 1, 1, "min.insync.replicas=1", "cleanup.policy=compact")
+			_, err := s.west.Client().Admin.CreatePartitions(s.ctx, 1, "orders")
 			require.NoError(t, err)
 		})
 		if got := own(s.east); got != "0 false 1073741824 map[]" {
@@ -146,12 +143,12 @@ func TestAReversalNotesWhatTheEarlierReleaseHasToKeep(t *testing.T) {
 func TestSettingsThatKafkaDoesNotGetAreNamed(t *testing.T) {
 	s := mirroredWith(t, nil, []string{"message.max.bytes=500000"})
 	alter := func(b *brokertest.Broker, topic string, changes ...kadm.AlterConfig) {
-		altered, err := kadm.NewClient(b.Client()).AlterTopicConfigs(s.ctx, changes, topic)
+		altered, err := b.Client().Admin.AlterTopicConfigs(s.ctx, changes, topic)
 		require.NoError(t, err)
 		require.NoError(t, altered[0].Err)
 	}
 	for _, topic := range []string{"own", "inherits"} {
-		s.east.CreateTopic(s, topic, 1)
+		s.east.Client().CreateTopic(topic, 1, 1)
 	}
 	alter(s.east, "own", kadm.AlterConfig{Name: "max.message.bytes", Value: new("700000")})
 	alter(s.east, "orders", kadm.AlterConfig{Name: "segment.ms", Value: new("7200000")})
@@ -176,7 +173,7 @@ func TestASettingThatUsersHaveUnsetIsNamedIfThatWeakensIt(t *testing.T) {
 	s.alter(s.east, "unclean.leader.election.enable", "false")
 	s.alter(s.east, "flush.messages", "1")
 	s.promote(s.west, false)
-	_, err := kadm.NewClient(s.west.Client()).AlterTopicConfigs(s.ctx, []kadm.AlterConfig{
+	_, err := s.west.Client().Admin.AlterTopicConfigs(s.ctx, []kadm.AlterConfig{
 		{Op: kadm.DeleteConfig, Name: "unclean.leader.election.enable"}, {Op: kadm.DeleteConfig, Name: "flush.messages"},
 	}, "orders")
 	require.NoError(t, err)

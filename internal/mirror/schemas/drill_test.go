@@ -24,7 +24,7 @@ func startDrill(east, west side, prepare func()) {
 
 func TestADrillKeepsTheSchemasOfTopicsThatHaveMoved(t *testing.T) {
 	east, west := sides(t)
-	east.CreateTopic(t, "moved", 1)
+	east.Client().CreateTopic("moved", 1, 1)
 	startDrill(east, west, func() {
 		west.run(mirrorjob.Request{Promote: &mirrorjob.Promote{Topics: []string{"moved"}, IdleMs: 20}})
 	})
@@ -42,7 +42,7 @@ func TestAnEarlierDrillDropsNoSchemaOfARealFailover(t *testing.T) {
 	west.run(mirrorjob.Request{Failover: &mirrorjob.Failover{KeepAll: true, Accept: loss.Consent{loss.AcceptAll}}})
 	west.registerAfterGap("real", "R", 1)
 
-	east.CreateTopic(t, "later", 1)
+	east.Client().CreateTopic("later", 1, 1)
 	east.register("b", "B", 2)
 	west.run(mirrorjob.Request{Update: &mirrorjob.Update{Topics: &[]string{".*"}, Paused: new(false)}})
 	west.awaitSubjects("a b real")

@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client"
@@ -42,7 +41,7 @@ func startSide(t *testing.T, settings ...string) side {
 func sides(t *testing.T, ofTarget ...string) (east, west side) {
 	t.Parallel()
 	east = startSide(t)
-	east.CreateTopic(t, "orders", 1)
+	east.Client().CreateTopic("orders", 1, 1)
 	return east, startSide(t, ofTarget...)
 }
 
@@ -185,7 +184,7 @@ func TestEveryOtherEndLeavesAGapInTheIDs(t *testing.T) {
 		"update": func(_, west side) { west.run(mirrorjob.Request{Update: &mirrorjob.Update{NoSchemas: new(true)}}) },
 		"delete": func(_, west side) {
 			require.NoError(west.t, west.mirrors.Pause(west.ctx, "m"))
-			_, err := kadm.NewClient(west.Client()).DeleteTopic(west.ctx, "orders")
+			_, err := west.Client().Admin.DeleteTopic(west.ctx, "orders")
 			require.NoError(west.t, err)
 			west.run(mirrorjob.Request{Delete: &mirrorjob.Delete{}})
 		},
@@ -256,7 +255,7 @@ func TestAConflictIsShownAndHaltsNoRecord(t *testing.T) {
 		t.Errorf("%+v", checked)
 	}
 	west.Mirror("m", east.Broker, model.MirrorSpec{})
-	require.NoError(t, east.Client().ProduceSync(east.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	east.Client().Send(&kgo.Record{Topic: "orders"})
 	west.awaitStatus("it is shown", func(s *mirrorjob.MirrorStatus) bool {
 		return strings.Contains(fmt.Sprint(s.Errors), "its id 1 belongs") && s.Topics[0].Partitions[0].HighWatermark == 1
 	})
@@ -272,13 +271,13 @@ func TestAConflictIsShownAndHaltsNoRecord(t *testing.T) {
 
 func TestARegistryIsFollowedByItsTopic(t *testing.T) {
 	east, west := sides(t)
-	east.CreateTopic(t, "_schemas", 1)
+	east.Client().CreateTopic("_schemas", 1, 1)
 	producer := east.Client()
 	write := func(subject string, id int) {
-		require.NoError(t, producer.ProduceSync(east.ctx, &kgo.Record{
+		producer.Send(&kgo.Record{
 			Topic: "_schemas", Key: fmt.Appendf(nil, `{"keytype":"SCHEMA","subject":%q,"version":1,"magic":1}`, subject),
 			Value: fmt.Appendf(nil, `{"id":%d,"schema":%q}`, id, fixed(subject)),
-		}).FirstErr())
+		})
 	}
 	write("a", 7)
 	west.Mirror("m", east.Broker, model.MirrorSpec{SchemaTopic: "_schemas"})

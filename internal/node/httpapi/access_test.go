@@ -76,7 +76,7 @@ func TestPasswords(t *testing.T) {
 	t.Parallel()
 	log := filepath.Join(t.TempDir(), "audit")
 	b := brokertest.Start(t, t.TempDir(), secured("audit.log.destination=file", "audit.log.file="+log, "super.users=User:root;User:bo")...)
-	c, admin := callerOf(t, b), kadm.NewClient(b.Client(asRoot()))
+	c, admin := callerOf(t, b), b.Client(asRoot()).Admin
 	alter := func(remove []kadm.DeleteSCRAM, set ...kadm.UpsertSCRAM) {
 		altered, err := admin.AlterUserSCRAMs(c.ctx, remove, set)
 		require.NoError(t, err)
@@ -155,7 +155,7 @@ func TestACLsApplyOnEveryNode(t *testing.T) {
 	root.await("POST /topics/t", all, 200)
 	ann.expect("POST /topics/t", all, 403, "Write")
 	c.as("ann", "secret").expect(v3, plain+plain, 403, "Write")
-	_, err := kadm.NewClient(cluster.Client(asRoot())).CreateACLs(c.ctx, kadm.NewACLs().Topics("t").
+	_, err := cluster.Client(asRoot()).Admin.CreateACLs(c.ctx, kadm.NewACLs().Topics("t").
 		ResourcePatternType(kadm.ACLPatternLiteral).Allow("User:ann").AllowHosts("127.0.0.1").Operations(kadm.OpWrite))
 	require.NoError(t, err)
 	ann.await("POST /topics/t", all, 200)

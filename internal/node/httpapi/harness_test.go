@@ -33,7 +33,7 @@ func callerOf(t *testing.T, b *brokertest.Broker) caller {
 // start starts a node with a topic t of three partitions.
 func start(t *testing.T, settings ...string) (caller, *brokertest.Broker) {
 	b := brokertest.Start(t, t.TempDir(), append(settings, listening, "admin.addr=127.0.0.1:0")...)
-	b.CreateTopic(t, "t", 3)
+	b.Client().CreateTopic("t", 3, 1)
 	return callerOf(t, b), b
 }
 

@@ -38,7 +38,7 @@ func TestLargeRecordsAreReadInTurnOrRefused(t *testing.T) {
 	produce := func(partition int32, codec kgo.CompressionCodec, mib int) {
 		producer := b.Client(kgo.ProducerBatchCompression(codec), kgo.ProducerBatchMaxBytes(60<<20), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 		value := []byte(strings.Repeat("a", mib<<20))
-		require.NoError(t, producer.ProduceSync(c.ctx, &kgo.Record{Topic: "t", Partition: partition, Value: value}).FirstErr())
+		producer.Send(&kgo.Record{Topic: "t", Partition: partition, Value: value})
 	}
 	produce(0, kgo.GzipCompression(), 12)
 	produce(1, kgo.GzipCompression(), 49)
@@ -103,7 +103,7 @@ func TestFailedLoginsCountForEachClientOfATrustedProxy(t *testing.T) {
 		t.Helper()
 		log := filepath.Join(t.TempDir(), "audit")
 		b := brokertest.Start(t, t.TempDir(), secured(setting, "audit.log.destination=file", "audit.log.file="+log)...)
-		c, admin := callerOf(t, b), kadm.NewClient(b.Client(asRoot()))
+		c, admin := callerOf(t, b), b.Client(asRoot()).Admin
 		_, err := admin.CreateACLs(c.ctx, kadm.NewACLs().Topics("t").ResourcePatternType(kadm.ACLPatternLiteral).
 			Allow("User:ann").AllowHosts("192.0.2.2").Operations(kadm.OpRead))
 		require.NoError(t, err)

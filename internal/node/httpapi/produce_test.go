@@ -73,7 +73,7 @@ func TestV2(t *testing.T) {
 func TestKeysArePartitionedAsInJava(t *testing.T) {
 	t.Parallel()
 	c, b := start(t)
-	b.CreateTopic(t, "seven", 7)
+	b.Client().CreateTopic("seven", 7, 1)
 	for key, hash := range map[string]int32{"21": -973932308, "foobar": -790332482, "abc": 479470107} {
 		c.expect("POST /v3/clusters/x/topics/seven/records", `{"key":{"type":"STRING","data":"`+key+`"}}`, 200,
 			fmt.Sprintf(`"partition_id":%d`, hash&0x7fffffff%7))
@@ -183,7 +183,7 @@ func TestARecordThatWasReadIsProducedAsItWas(t *testing.T) {
 func TestARefusedRecordFailsAlone(t *testing.T) {
 	t.Parallel()
 	c, b := start(t)
-	b.CreateTopic(t, "keyed", 1, "cleanup.policy=compact", "max.message.bytes=500")
+	b.Client().CreateTopic("keyed", 1, 1, "cleanup.policy=compact", "max.message.bytes=500")
 	large := `{"key":1,"value":"` + strings.Repeat("x", 300) + `"}`
 	c.v2("json").expect("POST /topics/keyed", `{"records":[`+large+`,{"value":1},`+large+`,`+large+`]}`, 422, "records[1]", "key",
 		`"offset":0`, `"offset":null,"error_code":1`, `"offset":1`, `"offset":2`)
@@ -193,7 +193,7 @@ func TestARefusedRecordFailsAlone(t *testing.T) {
 func TestATopicsValidationNamesTheField(t *testing.T) {
 	t.Parallel()
 	c, b := start(t)
-	b.CreateTopic(t, "checked", 1, "value.schema.validation=payload")
+	b.Client().CreateTopic("checked", 1, 1, "value.schema.validation=payload")
 	const checked = "POST /v3/clusters/x/topics/checked/records"
 	c.expect(checked, `{"value":{"type":"AVRO","schema":`+quoted(user)+`,"data":{"name":"x"}}}`, 200)
 	c.expect(checked, plain, 422, "no schema id")
@@ -238,7 +238,7 @@ func TestAProducerThatAPartitionHasForgottenGoesOn(t *testing.T) {
 	c.expect(v3, plain+plain, 200, `"offset":1`)
 	var all kadm.Offsets
 	all.AddOffset("t", 0, 2, -1)
-	_, err := kadm.NewClient(b.Client()).DeleteRecords(c.ctx, all)
+	_, err := b.Client().Admin.DeleteRecords(c.ctx, all)
 	require.NoError(t, err)
 	c.expect(v3, plain, 200, `"offset":2`)
 	c.expect("GET /topics/t/partitions/0/records?offset=1", "", 200, `[{"offset":2`, `"next_offset":3,"start_offset":2,"end_offset":3`)
@@ -246,7 +246,7 @@ func TestAProducerThatAPartitionHasForgottenGoesOn(t *testing.T) {
 
 // producersOf returns the producers that the partitions of topic t remember.
 func producersOf(c caller, b *brokertest.Broker) []kadm.DescribedProducer {
-	described, err := kadm.NewClient(b.Client()).DescribeProducers(c.ctx, kadm.TopicsSet{"t": {0: {}, 1: {}, 2: {}}})
+	described, err := b.Client().Admin.DescribeProducers(c.ctx, kadm.TopicsSet{"t": {0: {}, 1: {}, 2: {}}})
 	require.NoError(c.t, err)
 	return described.SortedProducers()
 }
@@ -279,7 +279,7 @@ func TestAProducerIDThatAnotherHasUsedIsReplaced(t *testing.T) {
 func TestAQuotaGivesStatus429(t *testing.T) {
 	t.Parallel()
 	c, b := start(t)
-	_, err := kadm.NewClient(b.Client()).AlterClientQuotas(c.ctx, []kadm.AlterClientQuotaEntry{{
+	_, err := b.Client().Admin.AlterClientQuotas(c.ctx, []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "client-id", Name: new("chronik-http")}},
 		Ops:    []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1000}},
 	}})
@@ -295,7 +295,7 @@ func TestEachAcknowledgedRecordIsThereOnceAfterItsLeaderStops(t *testing.T) {
 	t.Parallel()
 	cluster := brokertest.StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, listening, "admin.addr=none")
 	c := callerOf(t, cluster.Nodes[0])
-	brokertest.EnsureTopic(t, kadm.NewClient(cluster.Client()), "t", 1, 3)
+	cluster.Client().EnsureTopic("t", 1, 3)
 	require.Until(t, "the topic on node 1", func() bool { return cluster.Nodes[0].Image().Topics.ByName("t") != nil })
 	c.await(v3, plain, 200)
 	leader := int(cluster.Nodes[0].Image().Topics.ByName("t").Partitions[0].Leader)

@@ -34,7 +34,7 @@ func TestALongPollEndsWithTheFirstCommittedRecord(t *testing.T) {
 	producer := b.Client(kgo.TransactionalID("x"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	begin := func(value string) {
 		require.NoError(t, producer.BeginTransaction())
-		require.NoError(t, producer.ProduceSync(c.ctx, &kgo.Record{Topic: "t", Value: []byte(value)}).FirstErr())
+		producer.Write("t", value)
 	}
 	begin("aborted")
 	c.expect(read, "", 200, `[],"next_offset":0`)

@@ -41,7 +41,7 @@ func TestAnExportIsWholeOrSaysThatItIsNot(t *testing.T) {
 	if whole, subjects := export("revision=" + part.Revision); whole.Withheld != 0 || len(subjects) != 4 {
 		t.Errorf("an administrator gets %+v", whole)
 	}
-	_, err := kadm.NewClient(root).CreateACLs(brokertest.Context(t),
+	_, err := root.Admin.CreateACLs(brokertest.Context(t),
 		kadm.NewACLs().Deny("User:ann").Topics("hidden").Operations(kadm.OpAll).ResourcePatternType(kadm.ACLPatternLiteral))
 	require.NoError(t, err)
 	ann.fails("GET /chronik/export", rest.Forbidden)

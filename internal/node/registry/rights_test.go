@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 func secured(more ...string) []string {
@@ -37,7 +38,7 @@ type grant struct {
 const cluster = acl.ClusterName
 
 // grantOnly replaces all ACLs. They are in force on the client's node when it returns.
-func grantOnly(t *testing.T, root *kgo.Client, grants ...grant) {
+func grantOnly(t *testing.T, root *testclient.Client, grants ...grant) {
 	t.Helper()
 	create := new(kmsg.CreateACLsRequest)
 	for _, g := range grants {
@@ -58,7 +59,7 @@ func grantOnly(t *testing.T, root *kgo.Client, grants ...grant) {
 }
 
 // startSecured starts a node whose subject orders-value refers to B, which refers to A. Their ids are 3, 2 and 1.
-func startSecured(t *testing.T, settings ...string) (root *kgo.Client, ann user) {
+func startSecured(t *testing.T, settings ...string) (root *testclient.Client, ann user) {
 	t.Parallel()
 	b := brokertest.Start(t, t.TempDir(), secured(settings...)...)
 	u := userOf(t, b.Addr, as("root"))

@@ -19,7 +19,7 @@ import (
 func TestKafkasClientsCannotChangeTheTopic(t *testing.T) {
 	b, u := start(t)
 	ctx, client := brokertest.Context(t), b.Client()
-	admin := kadm.NewClient(client)
+	admin := client.Admin
 	u.gets(`POST /subjects/a/versions {"schema":"\"int\""}`, `{"id":1…`)
 	refused := func(err error, want *kerr.Error) {
 		t.Helper()
@@ -44,7 +44,7 @@ func TestKafkasClientsCannotChangeTheTopic(t *testing.T) {
 
 func TestTheRegistryBeginsAgainOnceItsTopicIsDeleted(t *testing.T) {
 	b, u := start(t)
-	ctx, admin := brokertest.Context(t), kadm.NewClient(b.Client())
+	ctx, admin := brokertest.Context(t), b.Client().Admin
 	u.gets(`PUT /mode {"mode":"IMPORT"}`, "…")
 	u.gets(`POST /subjects/a/versions {"schema":"\"int\"","id":2147483646,"version":2147483647}`, `{"id":2147483646}`)
 	u.gets(`PUT /mode {"mode":"READWRITE"}`, "…")

@@ -7,7 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // These are the tests of package validate that need a node.
@@ -28,13 +28,12 @@ const (
 )
 
 // createChecked creates the topic t, which checks payloads, and registers schema 1 for it.
-func createChecked(t *testing.T, cl *kgo.Client, partitions int32) {
+func createChecked(t *testing.T, cl *testclient.Client, partitions int32) {
 	ctx := brokertest.Context(t)
-	_, err := kadm.NewClient(cl).CreateTopic(ctx, partitions, -1, map[string]*string{"value.schema.validation": new("payload")}, "t")
-	require.NoError(t, err)
+	cl.CreateTopic("t", partitions, -1, "value.schema.validation=payload")
 	price := rest.Schema{Text: `{"type":"record","name":"P","fields":[{"name":"net","type":"long"},{"name":"tax","type":"long"}]}`}
 	for {
-		_, err = rest.Call[rest.Schema](ctx, schemaclient.Over(cl), "POST", "/subjects/t-value/versions", price)
+		_, err := rest.Call[rest.Schema](ctx, schemaclient.Over(cl), "POST", "/subjects/t-value/versions", price)
 		if rest.StatusOf(err) != 500 { // no leader in time
 			require.NoError(t, err)
 			return
@@ -97,7 +96,7 @@ func TestTheSettingsAreListedOnlyWhereTheyAreSet(t *testing.T) {
 	t.Parallel()
 	cl := brokertest.Start(t, t.TempDir()).Client()
 	createChecked(t, cl, 1)
-	described, err := kadm.NewClient(cl).DescribeTopicConfigs(brokertest.Context(t), "t")
+	described, err := cl.Admin.DescribeTopicConfigs(brokertest.Context(t), "t")
 	require.NoError(t, err)
 	var listed []string
 	for _, c := range described[0].Configs {

@@ -29,7 +29,7 @@ func layers() [][]string {
 		folder("gateway", "memory", "body forward oidc", "login", "console records"),
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "flaghelp kubernetes nodes setup", "bench cli localcluster"),
-		folder("testkit", "inprocess lazygc logtest minio require", "kafkadir observer", "archtest brokertest modeltest sim sweep virtual", "explore"),
+		folder("testkit", "inprocess lazygc logtest minio require", "kafkadir observer testclient", "archtest brokertest modeltest sim sweep virtual", "explore"),
 		[][]string{{"chroniktest", "cmd", "examples", "packaging", "test"}},
 	)
 }
@@ -72,7 +72,8 @@ func restrictions() []Restriction {
 		{
 			Imports: []string{"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm"},
 			Except: []string{"internal/client", "internal/gateway", "internal/mirror", "internal/tools", "internal/testkit/brokertest",
-				"internal/testkit/modeltest", "internal/testkit/sweep", "internal/testkit/virtual", "chroniktest", "examples", "packaging/check", "test"},
+				"internal/testkit/modeltest", "internal/testkit/sweep", "internal/testkit/testclient", "internal/testkit/virtual",
+				"chroniktest", "examples", "packaging/check", "test"},
 			Why: "a broker is a client only of a mirror's source",
 		},
 		{

@@ -16,14 +16,15 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // aclBroker has an authorizer. Clients of its first listener are User:ANONYMOUS, who has only
 // what a test grants. It has the topics x and y, and groups and transactions of the same names.
 type aclBroker struct {
 	*Broker
-	root *kgo.Client // a super user
-	x    [16]byte    // the topic's id
+	root *testclient.Client // a super user
+	x    [16]byte           // the topic's id
 }
 
 func startACLBroker(t *testing.T) *aclBroker {
@@ -41,18 +42,17 @@ func startTieredACLBroker(t *testing.T, store objstore.Store) *aclBroker {
 		"offsets.topic.num.partitions=1", "auto.create.topics.enable=true")}
 	login := kgo.SASL(plain.Auth{User: "root", Pass: "secret"}.AsMechanism())
 	b.root = Client(t, inner, login)
-	ctx, admin := Context(t), kadm.NewClient(b.root)
-	created, err := admin.CreateTopics(ctx, 1, 1, nil, "x", "y")
-	b.x = created["x"].ID
+	ctx, admin := Context(t), b.root.Admin
+	b.x = b.root.CreateTopic("x", 1, 1)
+	b.root.CreateTopic("y", 1, 1)
 	var offsets kadm.Offsets
 	offsets.AddOffset("x", 0, 0, -1)
 	offsets.AddOffset("y", 0, 0, -1)
 	for _, name := range []string{"x", "y"} {
 		producer := Client(t, inner, login, kgo.TransactionalID(name))
-		err = errors.Join(err, admin.CommitAllOffsets(ctx, name, offsets), producer.BeginTransaction(),
-			producer.ProduceSync(ctx, &kgo.Record{Topic: "x"}, &kgo.Record{Topic: "y"}).FirstErr())
+		must(t, errors.Join(admin.CommitAllOffsets(ctx, name, offsets), producer.BeginTransaction()))
+		producer.Send(&kgo.Record{Topic: "x"}, &kgo.Record{Topic: "y"})
 	}
-	must(t, err)
 	return b
 }
 

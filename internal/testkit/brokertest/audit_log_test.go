@@ -85,14 +85,14 @@ func withoutAuditLine(t *testing.T, missing []auditEvent, line string) []auditEv
 // awaitAuditEvents reads the topic from its start until it has seen the events.
 func awaitAuditEvents(t *testing.T, b *Broker, want []auditEvent) {
 	t.Helper()
-	ctx, c := Context(t), b.Client(auditedAs("admin"), kgo.ConsumeTopics(audit.TopicName))
+	c, missing := b.Client(auditedAs("admin"), kgo.ConsumeTopics(audit.TopicName)), slices.Clone(want)
 	defer c.Close()
-	for missing := slices.Clone(want); len(missing) > 0; {
-		c.PollFetches(ctx).EachRecord(func(r *kgo.Record) { missing = withoutAuditLine(t, missing, string(r.Value)) })
-		if ctx.Err() != nil {
-			t.Fatalf("missing: %#v", missing)
+	defer func() {
+		if len(missing) > 0 {
+			t.Logf("missing: %#v", missing)
 		}
-	}
+	}()
+	c.ReadUntil(func() bool { return len(missing) == 0 }, func(r *kgo.Record) { missing = withoutAuditLine(t, missing, string(r.Value)) })
 }
 
 func TestEachNodeAuditsToItsFile(t *testing.T) {
@@ -126,7 +126,7 @@ func TestAllNodesAuditToTheTopicAcrossItsLeadersStop(t *testing.T) {
 		want = append(want, causeAuditEvents(t, b, i+1, "before")...)
 	}
 	awaitAuditEvents(t, c.Nodes[0], want)
-	admin := kadm.NewClient(c.Client(auditedAs("admin")))
+	admin := c.Client(auditedAs("admin")).Admin
 	topics, err := admin.ListTopics(Context(t), audit.TopicName)
 	admin.Close()
 	p := topics[audit.TopicName].Partitions[0]
@@ -155,10 +155,10 @@ func TestNoClientChangesTheAuditTopic(t *testing.T) {
 	}
 	var all kadm.Offsets
 	all.AddOffset(audit.TopicName, 0, -1, -1)
-	if deleted, err := kadm.NewClient(c).DeleteRecords(ctx, all); err != nil || deleted.Error() == nil {
+	if deleted, err := c.Admin.DeleteRecords(ctx, all); err != nil || deleted.Error() == nil {
 		t.Fatalf("delete records: %v, %v", deleted, err)
 	}
-	if _, err := kadm.NewClient(c).DeleteTopic(ctx, audit.TopicName); err == nil {
+	if _, err := c.Admin.DeleteTopic(ctx, audit.TopicName); err == nil {
 		t.Fatal("the topic was deleted")
 	}
 	awaitAuditEvents(t, b, want)

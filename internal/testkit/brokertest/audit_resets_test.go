@@ -19,7 +19,7 @@ import (
 func TestResetsAndAbortsAreAudited(t *testing.T) {
 	t.Parallel()
 	b, ctx := Start(t, t.TempDir(), "audit.log.destination=file", "audit.log.events=administration"), Context(t)
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	client, raw := b.Client(), b.Raw(t)
 	join := kmsg.NewPtrConsumerGroupHeartbeatRequest()
 	join.Group, join.MemberID, join.RebalanceTimeoutMillis, join.SubscribedTopicNames = "joined", "m", 60_000, []string{"t"}
@@ -48,7 +48,7 @@ func TestResetsAndAbortsAreAudited(t *testing.T) {
 	for range 2 { // the second aborts the transaction of the first
 		producer := b.Client(kgo.TransactionalID("job"))
 		must(t, producer.BeginTransaction())
-		produceCopies(t, producer, 1, kgo.Record{Topic: "t"})
+		producer.Send(&kgo.Record{Topic: "t"})
 	}
 	b.Stop()
 

@@ -33,7 +33,7 @@ func startUneven(t *testing.T, logger *slog.Logger, valueBytes int, settings ...
 	c.layout.dirs = [...]string{"/data", "/data", "/data"}
 	c.Start(1, 2)
 	replicas := slices.Repeat([][]int32{{1, 2}, {2, 1}}, unevenPartitions/2)
-	createAssigned(t, c.Nodes[0].Client(), kmsg.CreateTopicsRequestTopic{Topic: unevenTopic}, replicas...)
+	c.Nodes[0].Client().CreateTopicOn(unevenTopic, replicas)
 	c.fill(t, valueBytes)
 	c.Start(3)
 	return c
@@ -45,7 +45,7 @@ func (c *Cluster) fill(t *testing.T, bytes int) {
 	producer := c.Nodes[0].Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for p := range int32(unevenPartitions) {
 		r := &kgo.Record{Topic: unevenTopic, Partition: p, Value: make([]byte, bytes)}
-		must(t, producer.ProduceSync(Context(t), r).FirstErr())
+		producer.Send(r)
 	}
 }
 
@@ -237,8 +237,8 @@ func TestAClusterBalancesItself(t *testing.T) {
 	ready := adminAddresses{strictLogger(t).Handler(), make(chan string, clusterSize)}
 	c := startUneven(t, slog.New(ready), valueBytes,
 		"balancer.enable=true", "balancer.check.interval.seconds=1", "auto.leader.rebalance.enable=false")
-	stop := produceUntilStopped(t, c.Client(kgo.DefaultProduceTopic(unevenTopic), kgo.RequiredAcks(kgo.AllISRAcks()),
-		kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))) // the balancer would trade replicas against uneven traffic
+	stop := c.Client(kgo.RequiredAcks(kgo.AllISRAcks()),
+		kgo.RecordPartitioner(kgo.RoundRobinPartitioner())).WriteUntilStopped(unevenTopic) // the balancer would trade replicas against uneven traffic
 	even := func() error {
 		replicas, first := c.spread(t)
 		if replicas != [clusterSize]int{8, 8, 8} || first != [clusterSize]int{4, 4, 4} {

@@ -24,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // startMax bounds how long a broker may take to start or to stop before the
@@ -156,8 +157,8 @@ func (b *Broker) Stop() {
 	b.done = nil
 }
 
-// Client is a franz-go client of the broker, closed with the test.
-func (b *Broker) Client(opts ...kgo.Opt) *kgo.Client {
+// Client is a client of the broker, closed with the test.
+func (b *Broker) Client(opts ...kgo.Opt) *testclient.Client {
 	b.t.Helper()
 	return Client(b.t, b.Addr, opts...)
 }
@@ -171,14 +172,11 @@ func backoff(failures int) time.Duration {
 	return retry.Backoff{Min: 5 * time.Millisecond, Max: 2560 * time.Millisecond}.Delay(failures)
 }
 
-// Client is a franz-go client, closed with the test.
-func Client(t testing.TB, addr string, opts ...kgo.Opt) *kgo.Client {
+// Client is a client of the node at an address, closed with the test.
+func Client(t testing.TB, addr string, opts ...kgo.Opt) *testclient.Client {
 	t.Helper()
 	defaults := []kgo.Opt{kgo.SeedBrokers(addr), kgo.MetadataMinAge(metadataAge), kgo.RetryBackoffFn(backoff)}
-	c, err := kgo.NewClient(append(defaults, opts...)...)
-	must(t, err)
-	atEnd(t, c.Close)
-	return c
+	return testclient.New(t, append(defaults, opts...)...)
 }
 
 // logger writes INFO and above to the test's log.

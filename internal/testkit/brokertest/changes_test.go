@@ -27,7 +27,7 @@ func TestChangesAreLogged(t *testing.T) {
 	admin := "http://" + <-served.admin
 	ctx := Context(t)
 	client := b.Client(kgo.ClientID(unprintableName), kgo.DefaultProduceTopic("asked"), kgo.AllowAutoTopicCreation())
-	a := kadm.NewClient(client)
+	a := client.Admin
 
 	alter := func(op kadm.IncrementalOp, value string) {
 		t.Helper()
@@ -46,7 +46,7 @@ func TestChangesAreLogged(t *testing.T) {
 	must(t, err)
 	must(t, grown.Error())
 	for range 4 {
-		must(t, client.ProduceSync(ctx, kgo.StringRecord("value")).FirstErr())
+		client.Send(kgo.StringRecord("value"))
 	}
 	for _, at := range []int64{1, 3, 2} {
 		offsets := kadm.Offsets{}

@@ -5,7 +5,6 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
 
@@ -19,10 +18,10 @@ func TestFranzGoProducesAndConsumesEveryCodec(t *testing.T) {
 		"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "snappy": kgo.SnappyCompression(),
 		"lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
 	}
-	admin := kadm.NewClient(b.Client())
+	client := b.Client()
 	for name, codec := range codecs {
 		t.Run(name, func(t *testing.T) {
-			CreateTopic(t, admin, name, 1, 1)
+			client.CreateTopic(name, 1, 1)
 			producer := Client(t, b.Addr, kgo.DefaultProduceTopic(name), kgo.ProducerBatchCompression(codec))
 			var want []string
 			for i := range 500 {
@@ -31,7 +30,7 @@ func TestFranzGoProducesAndConsumesEveryCodec(t *testing.T) {
 			}
 			must(t, producer.Flush(ctx))
 			consumer := Client(t, b.Addr, kgo.ConsumeTopics(name), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-			if got := consume(ctx, t, consumer, len(want)); !slices.Equal(got, want) {
+			if got := consumer.ReadValues(len(want)); !slices.Equal(got, want) {
 				t.Errorf("read back %d records that are not the %d produced", len(got), len(want))
 			}
 		})

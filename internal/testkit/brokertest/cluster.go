@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // clusterSize is how many nodes the clusters of tests have.
@@ -109,8 +110,8 @@ func (c *Cluster) Stop(ids ...int) {
 	}
 }
 
-// Client is a franz-go client that knows all nodes; closed with the test.
-func (c *Cluster) Client(opts ...kgo.Opt) *kgo.Client {
+// Client is a client that knows all nodes; closed with the test.
+func (c *Cluster) Client(opts ...kgo.Opt) *testclient.Client {
 	c.t.Helper()
 	var seeds []string
 	for _, b := range c.Nodes {

@@ -49,7 +49,7 @@ func TestCrashOfLeadersKeepsEveryAcknowledgedRecordOnceAndInOrder(t *testing.T) 
 	defer cancel()
 
 	load := startCrashLoad(ctx, c.Client(crashLoadOptions()...))
-	admin := kadm.NewClient(c.Client())
+	admin := c.Client().Admin
 	load.awaitAcks(ctx, t, 500) // the topic is there
 	for round := range *crashRounds {
 		leader := leaderOf(ctx, t, admin, "crash", int32(round%crashPartitions))
@@ -93,15 +93,15 @@ func TestCommittedOffsetsOutliveTheirCoordinator(t *testing.T) {
 	c := NewProcesses(t, "offsets.topic.num.partitions=3", "group.initial.rebalance.delay.ms=0")
 	c.Start(1, 2, 3)
 	ctx := Context(t)
-	admin := kadm.NewClient(c.Client())
-	EnsureTopic(t, admin, "t", 3, clusterSize)
-	produceCopies(t, c.Client(kgo.DefaultProduceTopic("t")), 30, kgo.Record{Value: []byte("value")})
+	client := c.Client()
+	client.EnsureTopic("t", 3, clusterSize)
+	c.Client(kgo.DefaultProduceTopic("t")).SendCopies(30, kgo.Record{Value: []byte("value")})
 	// A member that has read and committed, one group for each partition of the offsets.
 	groups := []string{"group-a", "group-b", "group-c", "group-d"}
 	for _, group := range groups {
 		member := c.Client(kgo.ConsumerGroup(group), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(),
 			kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-		consume(ctx, t, member, 30)
+		member.ReadValues(30)
 		must(t, member.CommitUncommittedOffsets(ctx))
 		member.Close()
 	}
@@ -121,7 +121,7 @@ func TestCommittedOffsetsOutliveTheirCoordinator(t *testing.T) {
 		}
 	}
 	committed()
-	coordinator := admin.FindGroupCoordinators(ctx, groups[0])[groups[0]]
+	coordinator := client.Admin.FindGroupCoordinators(ctx, groups[0])[groups[0]]
 	if coordinator.Err != nil {
 		t.Fatal(coordinator.Err)
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/testkit/logtest"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // Three nodes, started in any order, are one cluster, whichever of them is asked; and
@@ -37,7 +38,7 @@ func TestThreeNodesAreOneCluster(t *testing.T) {
 		t.Errorf("there were %d partitions, and %d are left", len(before), len(after))
 	}
 	t.Run("franz-go, after a restart of all", func(t *testing.T) {
-		if got := consumeAll(t, c.Nodes[1], "franz-1", 90); len(got) != 90 {
+		if got := c.Nodes[1].Client(kgo.ConsumeTopics("franz-1")).ReadSorted(90); len(got) != 90 {
 			t.Errorf("%d records are left", len(got))
 		}
 	})
@@ -88,7 +89,7 @@ func described(t *testing.T, node *Broker, topics []string) (all []partitionStat
 func (c *Cluster) testTopics(t *testing.T) {
 	for i, node := range c.Nodes {
 		name := fmt.Sprint("by-", i+1)
-		c.mustCreate(t, node, name, 6)
+		node.Raw(t).CreateTopic(name, 6, clusterSize)
 		want := c.describe(t, node, name)
 		leaders := map[int32]int{}
 		for _, p := range want {
@@ -108,22 +109,12 @@ func (c *Cluster) testTopics(t *testing.T) {
 	}
 }
 
-func (c *Cluster) mustCreate(t *testing.T, node *Broker, name string, partitions int32) {
-	t.Helper()
-	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: clusterSize}
-	ask := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
-	got := node.Raw(t).Ask(ask).(*kmsg.CreateTopicsResponse).Topics[0]
-	if err := kerr.ErrorForCode(got.ErrorCode); err != nil {
-		t.Fatalf("create %s: %v", name, err)
-	}
-}
-
 // testChanges sends each kind of metadata change to each node, of which only one is the active controller.
 func (c *Cluster) testChanges(t *testing.T) {
 	for i, node := range c.Nodes {
 		other := c.Nodes[(i+1)%clusterSize]
 		name := fmt.Sprint("changed-", i+1)
-		c.mustCreate(t, node, name, 1)
+		node.Raw(t).CreateTopic(name, 1, clusterSize)
 
 		more := &kmsg.CreatePartitionsRequest{TimeoutMillis: 10_000, Topics: []kmsg.CreatePartitionsRequestTopic{{Topic: name, Count: 3}}}
 		if got := node.Raw(t).Ask(more).(*kmsg.CreatePartitionsResponse).Topics[0]; got.ErrorCode != 0 {
@@ -150,7 +141,7 @@ func (c *Cluster) testChanges(t *testing.T) {
 		if got[0].ErrorCode != 0 || got[1].ErrorCode != kerr.UnknownTopicOrPartition.Code {
 			t.Errorf("delete: %+v", got)
 		}
-		c.mustCreate(t, other, name, 2) // nobody has it any more
+		other.Raw(t).CreateTopic(name, 2, clusterSize) // nobody has it any more
 		if got := c.describe(t, node, name); len(got) != 2 {
 			t.Errorf("%d partitions of the topic that was made anew", len(got))
 		}
@@ -177,18 +168,16 @@ func retention(t *testing.T, node *Broker, topic string) string {
 
 // testFranzGo produces through each node alone, and consumes through the next.
 func (c *Cluster) testFranzGo(t *testing.T) {
-	ctx := Context(t)
 	for i, node := range c.Nodes {
 		topic := fmt.Sprint("franz-", i+1)
-		c.mustCreate(t, node, topic, 3)
-		producer := node.Client(kgo.DefaultProduceTopic(topic), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
+		node.Raw(t).CreateTopic(topic, 3, clusterSize)
+		producer := node.Client(kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 		var want []string
 		for n := range 90 {
 			want = append(want, fmt.Sprintf("%02d", n))
-			producer.Produce(ctx, kgo.StringRecord(want[n]), nil)
 		}
-		must(t, producer.Flush(ctx))
-		if got := consumeAll(t, c.Nodes[(i+1)%clusterSize], topic, len(want)); !slices.Equal(got, want) {
+		producer.Send(testclient.Records(topic, want...)...)
+		if got := c.Nodes[(i+1)%clusterSize].Client(kgo.ConsumeTopics(topic)).ReadSorted(len(want)); !slices.Equal(got, want) {
 			t.Errorf("through node %d: %v", i+1, got)
 		}
 	}

@@ -13,13 +13,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 var (
@@ -66,7 +66,7 @@ func TestCrashKeepsEveryAcknowledgedRecordOnceAndInOrder(t *testing.T) {
 
 // crashLoad produces numbered records and remembers what was acknowledged.
 type crashLoad struct {
-	client *kgo.Client
+	client *testclient.Client
 	stop   context.CancelFunc
 	done   chan struct{}
 
@@ -88,7 +88,7 @@ func crashLoadOptions() []kgo.Opt {
 	}
 }
 
-func startCrashLoad(ctx context.Context, client *kgo.Client) *crashLoad {
+func startCrashLoad(ctx context.Context, client *testclient.Client) *crashLoad {
 	ctx, stop := context.WithCancel(ctx)
 	l := &crashLoad{client: client, stop: stop, done: make(chan struct{})}
 	l.more = sync.NewCond(&l.mu)
@@ -150,7 +150,7 @@ func (l *crashLoad) finish(ctx context.Context, t *testing.T) [crashPartitions]u
 func readBackCrashed(ctx context.Context, t *testing.T, addr string, acked [crashPartitions]uint64) {
 	t.Helper()
 	client := Client(t, addr, kgo.ConsumeTopics("crash"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	ends, err := kadm.NewClient(client).ListEndOffsets(ctx, "crash")
+	ends, err := client.Admin.ListEndOffsets(ctx, "crash")
 	must(t, err)
 	var got [crashPartitions]uint64
 	for p := range got {
@@ -159,16 +159,13 @@ func readBackCrashed(ctx context.Context, t *testing.T, addr string, acked [cras
 			t.Errorf("partition %d ends at %d; %d records were acknowledged", p, end.Offset, acked[p])
 		}
 	}
-	for got != acked {
-		fetches := client.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			t.Fatalf("reading back: %v, with %v of %v", err, got, acked)
-		}
-		fetches.EachRecord(func(r *kgo.Record) {
-			must(t, checkCrashed(r, got[r.Partition]))
-			got[r.Partition]++
-		})
+	if deadline, ok := ctx.Deadline(); ok { // the more rounds, the more there is to read
+		client.Timeout = time.Until(deadline)
 	}
+	client.ReadUntil(func() bool { return got == acked }, func(r *kgo.Record) {
+		must(t, checkCrashed(r, got[r.Partition]))
+		got[r.Partition]++
+	})
 }
 
 func checkCrashed(r *kgo.Record, want uint64) error {
@@ -202,15 +199,14 @@ func TestCrashAfterACheckpointChecksWhatCameAfter(t *testing.T) {
 		process := StartProcess(t, server, args...)
 		client := Client(t, "localhost:"+port, kgo.DefaultProduceTopic("t"), kgo.AllowAutoTopicCreation(),
 			kgo.ProducerBatchCompression(kgo.NoCompression()))
-		ctx := Context(t)
 		for range written / (64 << 10) {
 			value := make([]byte, 64<<10)
-			must(t, client.ProduceSync(ctx, kgo.SliceRecord(value)).FirstErr())
+			client.Send(kgo.SliceRecord(value))
 		}
 		if checkpointed {
 			require.Until(t, "the recovery point has passed all", func() bool { return recoveryPoint(t, dir) >= written/(64<<10) })
 		}
-		must(t, client.ProduceSync(ctx, kgo.SliceRecord(make([]byte, little))).FirstErr())
+		client.Send(kgo.SliceRecord(make([]byte, little)))
 		process.Kill()
 		process = StartProcess(t, server, args...)
 		said := bytesChecked.FindStringSubmatch(process.Log())

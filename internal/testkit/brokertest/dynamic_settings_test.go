@@ -24,6 +24,7 @@ import (
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // alterNode sets name=value, or with an empty value removes it, for a broker or with "" for all.
@@ -75,7 +76,7 @@ func TestKeystoreChangesAtRunTime(t *testing.T) {
 	write := func(file string, p certtest.Pair) string { return certtest.Write(t, s.dir, file, p.Certificate, p.Key) }
 	first, second, third := s.authority.Issue(t, name), s.authority.Issue(t, name), s.authority.Issue(t, name)
 	data, static, next := t.TempDir(), write("static.pem", first), write("next.pem", second)
-	restart := func() *kgo.Client {
+	restart := func() *testclient.Client {
 		if s.Broker != nil {
 			s.Stop()
 		}
@@ -133,7 +134,7 @@ func TestLoginsChangeAtRunTime(t *testing.T) {
 	data, secrets, log := t.TempDir(), t.TempDir(), new(logtest.Buffer)
 	certtest.Write(t, secrets, "carol", "filed-"+saslSecret)
 	b := new(saslBroker)
-	restart := func(more ...string) *kgo.Client {
+	restart := func(more ...string) *testclient.Client {
 		if b.Broker != nil {
 			b.Stop()
 		}
@@ -165,7 +166,7 @@ func TestLoginsChangeAtRunTime(t *testing.T) {
 	if _, err := saslExchange(t, open, saslPlain("alice")); !errors.Is(err, kerr.SaslAuthenticationFailed) {
 		t.Errorf("a removed user authenticates again: %v", err)
 	}
-	deleted, err := kadm.NewClient(c).AlterUserSCRAMs(Context(t), []kadm.DeleteSCRAM{{User: "first", Mechanism: kadm.ScramSha512}}, nil)
+	deleted, err := c.Admin.AlterUserSCRAMs(Context(t), []kadm.DeleteSCRAM{{User: "first", Mechanism: kadm.ScramSha512}}, nil)
 	must(t, cmp.Or(err, deleted.Error()))
 	ask := kmsg.NewPtrDescribeConfigsRequest()
 	ask.IncludeSynonyms, ask.Resources = true, []kmsg.DescribeConfigsRequestResource{{ResourceType: 4, ResourceName: "1"}}
@@ -236,13 +237,13 @@ func TestConnectionLimitsChangeAtRunTimeOnAllNodes(t *testing.T) {
 func TestCleanerBackoffChangesAtRunTime(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "log.cleaner.backoff.ms=3600000")
-	b.CreateTopic(t, "t", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0")
+	b.Client().CreateTopic("t", 1, 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0")
 	must(t, alterNode(t, b.Client(), "", false, "log.cleaner.backoff.ms=1"))
 	producer, written := b.Client(), 0
 	require.Until(t, "the log is compacted", func() bool {
-		must(t, producer.ProduceSync(Context(t), &kgo.Record{Topic: "t", Key: []byte("k"), Value: fmt.Append(nil, written)}).FirstErr())
+		producer.Send(&kgo.Record{Topic: "t", Key: []byte("k"), Value: fmt.Append(nil, written)})
 		written++
-		return consumeAll(t, b, "t", 1)[0] != "0"
+		return b.Client(kgo.ConsumeTopics("t")).ReadSorted(1)[0] != "0"
 	})
 }
 
@@ -257,7 +258,7 @@ func TestHarmlessSettingsAreAcceptedWithAWarning(t *testing.T) {
 		"ssl.keystore.location="+certtest.Write(t, s.dir, "node.pem", pair.Certificate, pair.Key))
 	c := s.Client(kgo.DialTLSConfig(s.client(t, nil)))
 
-	replaced, err := kadm.NewClient(c).AlterBrokerConfigsState(Context(t), []kadm.AlterConfig{{Name: name, Value: new("58000")}}, 1)
+	replaced, err := c.Admin.AlterBrokerConfigsState(Context(t), []kadm.AlterConfig{{Name: name, Value: new("58000")}}, 1)
 	must(t, err)
 	must(t, replaced[0].Err)
 	must(t, alterNode(t, c, "1", false, name+"=58000", ofListener+"=TLSv1.2", "listener.name.ssl.ssl.enabled.protocols=TLSv1.3"))
@@ -266,7 +267,7 @@ func TestHarmlessSettingsAreAcceptedWithAWarning(t *testing.T) {
 	refusedWith(t, alterNode(t, c, "", false, name+"=1"), "broker id must be specified")
 	refusedWith(t, alterNode(t, c, "1", false, "ssl.provider=BCJSSE"), "not served")
 
-	described, err := kadm.NewClient(c).DescribeBrokerConfigs(Context(t), 1)
+	described, err := c.Admin.DescribeBrokerConfigs(Context(t), 1)
 	must(t, err)
 	for setting, want := range map[string]string{name: "58000", ofListener: "TLSv1.2", "metric.reporters": "com.example.Reporter"} {
 		if !slices.ContainsFunc(described[0].Configs, func(c kadm.Config) bool { return c.Key == setting && c.MaybeValue() == want }) {

@@ -82,7 +82,7 @@ func forget(r *kmsg.FetchRequest, partitions ...int32) *kmsg.FetchRequest {
 func TestFetchSessionTellsOfWhatHasChanged(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 3)
+	b.Client().CreateTopic("t", 3, 1)
 	batch := goodBatch(record.CodecNone, []byte("v"))
 	c := &sessionClient{Raw: b.Raw(t)}
 	c.fetch(fetchOf(map[int32]int64{0: 0, 1: 0, 2: 0}), map[int32]int{0: 0, 1: 0, 2: 0}) // all, in full
@@ -103,7 +103,7 @@ func TestFetchSessionTellsOfWhatHasChanged(t *testing.T) {
 func TestFetchSessionsAreHeldToTheirEpochs(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	c := &sessionClient{Raw: b.Raw(t)}
 	all := func() *kmsg.FetchRequest { return fetchOf(map[int32]int64{0: 0}) }
 	c.fetch(all(), map[int32]int{0: 0})
@@ -136,7 +136,7 @@ func TestFetchSessionsAreHeldToTheirEpochs(t *testing.T) {
 func TestFetchSessionsAreLimited(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "max.incremental.fetch.session.cache.slots=1")
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	first, second := &sessionClient{Raw: b.Raw(t)}, &sessionClient{Raw: b.Raw(t)}
 	all := func() *kmsg.FetchRequest { return fetchOf(map[int32]int64{0: 0}) }
 	first.fetch(all(), map[int32]int{0: 0})

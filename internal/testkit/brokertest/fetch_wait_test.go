@@ -24,7 +24,7 @@ func fetchedBytes(resp *kmsg.FetchResponse) []int {
 func TestFetchWaitsForMinBytes(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	batch := goodBatch(record.CodecNone, []byte("v"))
 	produceTo(b.Raw(t), "t", batch)
 	waiting := b.Raw(t)
@@ -42,7 +42,7 @@ func TestFetchWaitsForMinBytes(t *testing.T) {
 func TestFetchAnswersWithWhatThereIsOnceItsTimeIsUp(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	batch := goodBatch(record.CodecNone, []byte("v"))
 	produceTo(b.Raw(t), "t", batch)
 	r := fetchOf(map[int32]int64{0: 0})
@@ -57,7 +57,7 @@ func TestFetchAnswersWithWhatThereIsOnceItsTimeIsUp(t *testing.T) {
 func TestFetchWithAnErrorDoesNotWait(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	r := fetchOf(map[int32]int64{0: 0, 9: 0})
 	r.MaxWaitMillis = 600_000
 	resp := b.Raw(t).Ask(r).(*kmsg.FetchResponse)
@@ -71,7 +71,7 @@ func TestFetchWithAnErrorDoesNotWait(t *testing.T) {
 func TestFetchReturnsAtLeastOneBatch(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	batch := goodBatch(record.CodecNone, bytes.Repeat([]byte("v"), 1000))
 	for range 4 {
 		produceTo(b.Raw(t), "t", batch)
@@ -97,7 +97,7 @@ func TestFetchReturnsAtLeastOneBatch(t *testing.T) {
 func TestFetchLimitHoldsBehindTheFirstPartition(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 2)
+	b.Client().CreateTopic("t", 2, 1)
 	batch := goodBatch(record.CodecNone, bytes.Repeat([]byte("v"), 1000))
 	for partition := range int32(2) {
 		r := produceBatchTo("t", batch)

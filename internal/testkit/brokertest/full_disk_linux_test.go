@@ -21,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // smallDisk mounts a file system in memory on a directory, until the test ends.
@@ -53,7 +54,7 @@ func fillUp(t *testing.T, dir string) (file string) {
 }
 
 // produceOnce sends a batch to one broker, and returns the partition's error without a retry.
-func produceOnce(t *testing.T, client *kgo.Client, broker, partition int32, topic string, batch []byte) (*kerr.Error, string) {
+func produceOnce(t *testing.T, client *testclient.Client, broker, partition int32, topic string, batch []byte) (*kerr.Error, string) {
 	t.Helper()
 	req := produceBatchTo(topic, slices.Clone(batch))
 	req.Acks, req.TimeoutMillis, req.Topics[0].Partitions[0].Partition = -1, 10_000, partition
@@ -85,9 +86,9 @@ func TestAFullDiskRefusesProducersAndNothingElse(t *testing.T) {
 		"--override", "offsets.topic.num.partitions=1"}
 	node := StartProcess(t, Build(t), args...)
 	client := Client(t, "localhost:"+port, kgo.MaxVersions(kversion.V3_9_0())) // Produce by names
-	admin := kadm.NewClient(client)
-	CreateTopic(t, admin, "large", 1, 1)
-	CreateTopic(t, admin, "small", 1, 1)
+	admin := client.Admin
+	client.CreateTopic("large", 1, 1)
+	client.CreateTopic("small", 1, 1)
 
 	batch := batchOf(strings.Repeat("x", 500_000))
 	written := int64(0)
@@ -158,7 +159,7 @@ func TestOneFullDirectoryRefusesItsOwnPartitions(t *testing.T) {
 		"text",
 		"--log-dirs", small+","+large)
 	client := Client(t, "localhost:"+port, kgo.MaxVersions(kversion.V3_9_0())) // Produce by names
-	CreateTopic(t, kadm.NewClient(client), "spread", 2, 1)
+	client.CreateTopic("spread", 2, 1)
 	fillUp(t, small)
 	batch := batchOf(strings.Repeat("x", 100_000))
 	for _, dir := range []string{small, large} {
@@ -187,8 +188,8 @@ func testOneOfThreeIsFull(t *testing.T, node int) {
 	smallDisk(t, disk, "64m")
 	c.Start(1, 2, 3)
 	client := c.Client(kgo.DefaultProduceTopic("t"), kgo.RequiredAcks(kgo.AllISRAcks()))
-	admin := kadm.NewClient(client)
-	createAssigned(t, client, kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
+	admin := client.Admin
+	client.CreateTopicOn("t", [][]int32{{1, 2, 3}})
 	inSync := func(want int) (leader int32) {
 		t.Helper()
 		require.Until(t, fmt.Sprint("the ISR has the size ", want), func() bool {
@@ -204,11 +205,11 @@ func testOneOfThreeIsFull(t *testing.T, node int) {
 	}
 	others := fillUp(t, disk)
 	large := kgo.Record{Value: []byte(strings.Repeat("x", 100_000))}
-	produceCopies(t, client, 20, large)
+	client.SendCopies(20, large)
 	if leader := inSync(2); int(leader) == node {
 		t.Errorf("node %d leads with a full disk", leader)
 	}
-	produceCopies(t, client, 20, large)
+	client.SendCopies(20, large)
 	must(t, os.Remove(others))
 	inSync(3)
 	for _, node := range c.Nodes {
@@ -228,7 +229,7 @@ func TestAJournalWithoutSpaceTakesTheBallast(t *testing.T) {
 	args := []string{"--data-dir", dir, "--kafka-port", port, "--admin-addr", "none", "--log-format", "text"}
 	node := StartProcess(t, Build(t), args...)
 	client := Client(t, "localhost:"+port, kgo.MaxVersions(kversion.V3_9_0())) // Produce by names
-	CreateTopic(t, kadm.NewClient(client), "t", 1, 1)
+	client.CreateTopic("t", 1, 1)
 	want := []string{"bypasses the journal, in a new segment"}
 	if code, text := produceOnce(t, client, 1, 0, "t", batchOf(want[0])); code != nil {
 		t.Fatalf("%v: %s", code, text)
@@ -246,7 +247,7 @@ func TestAJournalWithoutSpaceTakesTheBallast(t *testing.T) {
 	node.Kill()
 	node = StartProcess(t, Build(t), args...)
 	reader := Client(t, "localhost:"+port, kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	if got := consume(Context(t), t, reader, len(want)); !slices.Equal(got, want) {
+	if got := reader.ReadValues(len(want)); !slices.Equal(got, want) {
 		t.Errorf("read %q, want %q", got, want)
 	}
 	must(t, node.Interrupt(Context(t)))

@@ -4,7 +4,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -25,8 +24,8 @@ func offsetDeletion(group string, topics ...string) *kmsg.OffsetDeleteRequest {
 func TestAnswersAboutGroups(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
-	b.CreateTopic(t, "t", 1)
-	b.CreateTopic(t, "other", 1)
+	b.Client().CreateTopic("t", 1, 1)
+	b.Client().CreateTopic("other", 1, 1)
 	joinStatic(t, b, "one").awaitAssigned(t, 1)
 	raw := b.Raw(t)
 
@@ -68,7 +67,7 @@ func TestOffsetFetchAtAnotherNodeFails(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, logger(t), []int{1, 2, 3}, "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=3")
 	cl := c.Client(kgo.RequestRetries(20))
-	created, err := kadm.NewClient(cl).CreateTopic(Context(t), 1, 3, nil, "t")
+	created, err := cl.Admin.CreateTopic(Context(t), 1, 3, nil, "t")
 	must(t, err)
 	find := kmsg.NewPtrFindCoordinatorRequest()
 	find.CoordinatorKey, find.CoordinatorKeys = "g", []string{"g"}

@@ -63,7 +63,7 @@ func TestGroupsHaveSettingsOfTheirOwn(t *testing.T) {
 func TestTheDefaultOfGroupsChangesWithinItsBounds(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	admin := kadm.NewClient(b.Client())
+	admin := b.Client().Admin
 	f := func(name, value string, want error) {
 		t.Helper()
 		if got, err := admin.AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: name, Value: &value}}); err != nil ||

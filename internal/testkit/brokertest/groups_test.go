@@ -5,15 +5,16 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // staticMember is a consumer with an instance id, and the assignments and revocations that it has received.
 type staticMember struct {
-	*kgo.Client
+	*testclient.Client
 	assigned, revoked chan map[string][]int32
 }
 
@@ -51,7 +52,7 @@ func TestStaticMemberComesBackWithoutARebalance(t *testing.T) {
 	listener := "listeners=PLAINTEXT://127.0.0.1:" + FreePort(t)
 	settings := []string{listener, "offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0"}
 	b := Start(t, t.TempDir(), settings...)
-	b.CreateTopic(t, "t", 2)
+	b.Client().CreateTopic("t", 2, 1)
 	first := joinStatic(t, b, "one")
 	first.awaitAssigned(t, 2)
 	second := joinStatic(t, b, "two")
@@ -99,7 +100,8 @@ func TestOffsetsExpire(t *testing.T) {
 	settings := []string{"offsets.topic.num.partitions=1", "offsets.retention.check.interval.ms=1"}
 	b := Start(t, t.TempDir(), settings...)
 	ctx := Context(t)
-	admin := b.CreateTopic(t, "t", 2)
+	b.Client().CreateTopic("t", 2, 1)
+	admin := b.Client().Admin
 	if _, err := admin.FetchOffsets(ctx, "g"); err != nil { // its coordinator is there
 		t.Fatal(err)
 	}
@@ -127,7 +129,7 @@ func TestOffsetsExpire(t *testing.T) {
 	}
 	b.Stop()
 	b = Start(t, b.Dir, settings...)
-	offsets, err := kadm.NewClient(b.Client()).FetchOffsets(ctx, "g")
+	offsets, err := b.Client().Admin.FetchOffsets(ctx, "g")
 	must(t, err)
 	if _, ok := offsets.Lookup("t", 0); ok {
 		t.Error("the offset that expired is back after a restart")

@@ -52,9 +52,9 @@ func grow(t *testing.T) *growingCluster {
 	t.Helper()
 	g := newGrowingCluster(t)
 	g.startStandalone()
-	one := kadm.NewClient(Client(t, g.servers()[0], kgo.AllowAutoTopicCreation()))
-	CreateTopic(t, one, "old", 2, -1)
-	must(t, Client(t, g.servers()[0]).ProduceSync(Context(t), &kgo.Record{Topic: "old", Value: []byte("v")}).FirstErr())
+	one := Client(t, g.servers()[0], kgo.AllowAutoTopicCreation()).Admin
+	Client(t, g.servers()[0], kgo.AllowAutoTopicCreation()).CreateTopic("old", 2, -1)
+	Client(t, g.servers()[0]).Write("old", "v")
 	must(t, one.CommitAllOffsets(Context(t), "readers", kadm.OffsetsFromRecords(kgo.Record{Topic: "old", Offset: 0})))
 	must(t, g.Nodes[0].Interrupt(Context(t)))
 	g.startMember(1)
@@ -104,7 +104,7 @@ func TestAClusterThatGrewOutlivesItsFirstNode(t *testing.T) {
 	if err := client.ProduceSync(Context(t), &kgo.Record{Topic: "old", Value: []byte("w")}).FirstErr(); err != nil {
 		t.Error(err)
 	}
-	offsets, err := kadm.NewClient(client).FetchOffsets(Context(t), "readers")
+	offsets, err := client.Admin.FetchOffsets(Context(t), "readers")
 	if err != nil || len(offsets) == 0 {
 		t.Errorf("the group has %v, %v", offsets, err)
 	}
@@ -114,8 +114,8 @@ func TestAClusterThatGrewOutlivesItsFirstNode(t *testing.T) {
 func TestBalanceKeepsAChosenReplicationFactor(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
-	admin := kadm.NewClient(c.Client())
-	CreateTopic(t, admin, "scratch", 6, 1)
+	client := c.Client()
+	client.CreateTopic("scratch", 6, 1)
 	for _, node := range c.Nodes { // "balance" asks any of them, and a slow one learns of the topic later
 		c.describe(t, node, "scratch")
 	}
@@ -149,7 +149,7 @@ func TestAClusterOfTwoSaysWhatItCannotDo(t *testing.T) {
 		p.Await("A cluster of two nodes cannot lose one")
 	}
 	topics := []string{"a", "b"} // the leader of one of them has to change
-	if _, err := kadm.NewClient(Client(t, g.servers()[0])).CreateTopics(Context(t), 1, -1, nil, topics...); err != nil {
+	if _, err := Client(t, g.servers()[0]).Admin.CreateTopics(Context(t), 1, -1, nil, topics...); err != nil {
 		t.Fatal(err)
 	}
 	must(t, g.Nodes[1].Interrupt(Context(t)))

@@ -2,16 +2,12 @@ package brokertest
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
 	"net/http"
 	"reflect"
-	"slices"
 	"strconv"
 	"strings"
-	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -22,6 +18,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/testkit/logtest"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // plainUsers is the start of the setting that lists the PLAIN users of the listener SASL_PLAINTEXT.
@@ -36,45 +33,6 @@ func startThreeNodes(t *testing.T, settings ...string) *Cluster {
 // strictLogger writes to the test's log, and fails the test if a node logs an error.
 func strictLogger(t testing.TB) *slog.Logger {
 	return logtest.OnError(logger(t), func(r slog.Record) { t.Errorf("logged as an error: %s", r.Message) })
-}
-
-// consume reads n values.
-func consume(ctx context.Context, t *testing.T, c *kgo.Client, n int) []string {
-	t.Helper()
-	var got []string
-	for len(got) < n {
-		fetches := c.PollFetches(ctx)
-		if err := fetches.Err(); err != nil {
-			t.Fatalf("after %d records: %v", len(got), err)
-		}
-		fetches.EachRecord(func(r *kgo.Record) { got = append(got, string(r.Value)) })
-	}
-	return got
-}
-
-// consumeAll reads n values of a topic through a node, sorted.
-func consumeAll(t *testing.T, node *Broker, topic string, n int) []string {
-	t.Helper()
-	got := consume(Context(t), t, node.Client(kgo.ConsumeTopics(topic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())), n)
-	slices.Sort(got)
-	return got
-}
-
-// produce writes records, and waits until they are acknowledged.
-func produce(t *testing.T, c *Cluster, topic string, n int) {
-	t.Helper()
-	client := c.Client(kgo.DefaultProduceTopic(topic))
-	for i := range n {
-		must(t, client.ProduceSync(Context(t), kgo.StringRecord(fmt.Sprint(i))).FirstErr())
-	}
-}
-
-// produceCopies produces n batches of one record.
-func produceCopies(t *testing.T, client *kgo.Client, n int, r kgo.Record) {
-	t.Helper()
-	for range n {
-		must(t, client.ProduceSync(Context(t), new(r)).FirstErr())
-	}
 }
 
 func goodBatch(codec record.Codec, value []byte) record.Batch {
@@ -197,21 +155,6 @@ func produceTo(c *Raw, topic string, batch []byte) kmsg.ProduceResponseTopicPart
 	return c.Ask(r).(*kmsg.ProduceResponse).Topics[0].Partitions[0]
 }
 
-// createAssigned creates a topic with the given replicas for each partition.
-func createAssigned(t *testing.T, client *kgo.Client, topic kmsg.CreateTopicsRequestTopic, replicas ...[]int32) {
-	t.Helper()
-	topic.NumPartitions, topic.ReplicationFactor = -1, -1
-	for p, nodes := range replicas {
-		assignment := kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(p), Replicas: nodes}
-		topic.ReplicaAssignment = append(topic.ReplicaAssignment, assignment)
-	}
-	request := kmsg.NewPtrCreateTopicsRequest()
-	request.Topics = append(request.Topics, topic)
-	resp, err := request.RequestWith(Context(t), client)
-	must(t, err)
-	must(t, kerr.ErrorForCode(resp.Topics[0].ErrorCode))
-}
-
 // mustAlter returns a function that fails the test unless a request to alter configs has succeeded for every resource.
 func mustAlter(t *testing.T) func(kadm.AlterConfigsResponses, error) {
 	return func(responses kadm.AlterConfigsResponses, err error) {
@@ -225,33 +168,11 @@ func mustAlter(t *testing.T) func(kadm.AlterConfigsResponses, error) {
 	}
 }
 
-// produceUntilStopped produces numbers one at a time in the background. stop returns those that were acknowledged.
-func produceUntilStopped(t *testing.T, producer *kgo.Client) (stop func() []string) {
-	var stopped atomic.Bool
-	var acknowledged []string
-	var producing sync.WaitGroup
-	producing.Go(func() {
-		for !stopped.Load() {
-			value := fmt.Sprint(len(acknowledged))
-			if err := producer.ProduceSync(t.Context(), kgo.StringRecord(value)).FirstErr(); err != nil {
-				t.Errorf("record %s: %v", value, err)
-				return
-			}
-			acknowledged = append(acknowledged, value)
-		}
-	})
-	return func() []string {
-		stopped.Store(true)
-		producing.Wait()
-		return acknowledged
-	}
-}
-
 // openTransaction writes a value to topic t in a transaction that it leaves open, and returns the producer.
-func openTransaction(t *testing.T, c *Cluster, id, value string, opts ...kgo.Opt) *kgo.Client {
+func openTransaction(t *testing.T, c *Cluster, id, value string, opts ...kgo.Opt) *testclient.Client {
 	t.Helper()
 	cl := c.Client(append(opts, kgo.TransactionalID(id), kgo.TransactionTimeout(10*time.Minute))...)
 	must(t, cl.BeginTransaction())
-	produceCopies(t, cl, 1, kgo.Record{Topic: "t", Value: []byte(value)})
+	cl.Send(&kgo.Record{Topic: "t", Value: []byte(value)})
 	return cl
 }

@@ -6,7 +6,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -50,7 +49,7 @@ func (s sender) send(b *Broker, epoch model.ProducerEpoch, sequence model.Sequen
 func TestBatchSentAgainAfterARestartHasItsOldOffset(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	s := newSender(t, b)
 	for i := range model.Sequence(7) {
 		s.send(b, 0, 10*i, int64(10*i), nil)
@@ -101,7 +100,7 @@ func TestFranzGoProducesOnOverRestarts(t *testing.T) {
 	listener := "listeners=PLAINTEXT://127.0.0.1:" + FreePort(t)
 	b := Start(t, t.TempDir(), listener)
 	ctx := Context(t)
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 	producer := b.Client(kgo.DefaultProduceTopic("t"), kgo.MaxBufferedRecords(50), kgo.ProducerLinger(0))
 	const records = 3000
 	var want []string
@@ -131,10 +130,10 @@ func checkTopic(t *testing.T, b *Broker, want []string) {
 	t.Helper()
 	ctx := Context(t)
 	consumer := b.Client(kgo.ConsumeTopics("t"), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	if got := consume(ctx, t, consumer, len(want)); !slices.Equal(got, want) {
+	if got := consumer.ReadValues(len(want)); !slices.Equal(got, want) {
 		t.Errorf("read back %d records that are not the %d produced", len(got), len(want))
 	}
-	ends, err := kadm.NewClient(consumer).ListEndOffsets(ctx, "t")
+	ends, err := consumer.Admin.ListEndOffsets(ctx, "t")
 	must(t, err)
 	if end, _ := ends.Lookup("t", 0); end.Offset != int64(len(want)) {
 		t.Errorf("the partition ends at %d, %d records were produced", end.Offset, len(want))

@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/security/certificate"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/tools/setup"
 )
 
@@ -124,7 +125,7 @@ func (c *initCluster) page(id int, path, token string) int {
 }
 
 // client connects with a file for --command-config.
-func (c *initCluster) client(file string, port setup.Port, opts ...kgo.Opt) *kgo.Client {
+func (c *initCluster) client(file string, port setup.Port, opts ...kgo.Opt) *testclient.Client {
 	c.t.Helper()
 	var flags client.Flags
 	set := pflag.NewFlagSet("", pflag.ContinueOnError)
@@ -135,7 +136,7 @@ func (c *initCluster) client(file string, port setup.Port, opts ...kgo.Opt) *kgo
 	return Client(c.t, "", append(o.Kafka(), opts...)...)
 }
 
-func (c *initCluster) user(name string, opts ...kgo.Opt) *kgo.Client {
+func (c *initCluster) user(name string, opts ...kgo.Opt) *testclient.Client {
 	c.t.Helper()
 	return c.client(c.file("users/"+name, setup.ClientFile), setup.SSLPort, opts...)
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/tools/setup"
 )
 
@@ -43,10 +44,10 @@ func TestInitSecuresANode(t *testing.T) {
 	if log := c.nodes[1].Log(); strings.Contains(log, "look at the configuration") || strings.Contains(log, "settings that do nothing") {
 		t.Errorf("the node finds fault with its file:\n%s", log)
 	}
-	admin := kadm.NewClient(c.user("admin"))
+	admin := c.user("admin").Admin
 	_, err := admin.CreateTopic(c.ctx, 1, 1, nil, "t")
 	must(c.t, err)
-	produce := func(cl *kgo.Client) error { return cl.ProduceSync(c.ctx, &kgo.Record{Topic: "t"}).FirstErr() }
+	produce := func(cl *testclient.Client) error { return cl.ProduceSync(c.ctx, &kgo.Record{Topic: "t"}).FirstErr() }
 	must(c.t, produce(c.user("admin")))
 
 	c.run("user", "bob")
@@ -59,7 +60,7 @@ func TestInitSecuresANode(t *testing.T) {
 	_, err = admin.CreateACLs(c.ctx,
 		kadm.NewACLs().Allow("User:alice", "User:bob").Topics("t").ResourcePatternType(kadm.ACLPatternLiteral).Operations(kadm.OpWrite))
 	must(c.t, err)
-	alice := func(password string) *kgo.Client {
+	alice := func(password string) *testclient.Client {
 		text := setup.Holder{Dir: c.file("users/admin", "")}.PasswordProperties("alice", password)
 		return c.client(certtest.Write(t, c.dir, "alice.properties", text), setup.SASLPort)
 	}
@@ -159,8 +160,7 @@ func TestAuthoritiesChangeUnderLoad(t *testing.T) {
 		t.Fatalf("the page has the steps %q", steps)
 	}
 	c.start(1, 2, 3)
-	_, err = kadm.NewClient(c.user("admin")).CreateTopic(c.ctx, 3, 3, nil, "t")
-	must(c.t, err)
+	c.user("admin").CreateTopic("t", 3, 3)
 	oldUser, oldNode := c.identity("users/admin"), c.identity("node1")
 	var acknowledged atomic.Int64
 	for i, step := range steps {

@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // deleteInternal tries to add a partition to an internal topic, and deletes it. It returns what brings the topic back. Both
@@ -25,7 +26,7 @@ import (
 func deleteInternal(t *testing.T, c *Cluster, name string) (undelete func()) {
 	t.Helper()
 	cl := c.Nodes[0].Client()
-	grown, err := kadm.NewClient(cl).CreatePartitions(Context(t), 1, name)
+	grown, err := cl.Admin.CreatePartitions(Context(t), 1, name)
 	a := grown[name]
 	if err != nil || !errors.Is(a.Err, kerr.InvalidRequest) || !strings.Contains(a.ErrMessage, "by the number of partitions") {
 		t.Fatalf("one more partition: %+v, %v", a, err)
@@ -53,11 +54,11 @@ func deleteInternal(t *testing.T, c *Cluster, name string) (undelete func()) {
 func TestUndeleteBringsGroupsOffsetsBack(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t, "offsets.topic.num.partitions=3")
-	topic, _ := model.ParseUUID(filledTopic(t, c.Client(), "t", 1, 3))
+	topic, _ := model.ParseUUID(filledTopic(c.Client(), "t", 1, 3))
 	groups := strings.Split("abcdef", "")
 	commit := func(at int64) {
 		t.Helper()
-		admin := kadm.NewClient(c.Client())
+		admin := c.Client().Admin
 		for _, g := range groups {
 			require.Eventually(t, func() error {
 				return admin.CommitAllOffsets(Context(t), g, kadm.Offsets{"t": {0: {Topic: "t", At: at}}})
@@ -66,7 +67,7 @@ func TestUndeleteBringsGroupsOffsetsBack(t *testing.T) {
 	}
 	expect := func(at int64) {
 		t.Helper()
-		admin := kadm.NewClient(c.Client())
+		admin := c.Client().Admin
 		for _, g := range groups {
 			require.Eventually(t, func() error {
 				offsets, err := admin.FetchOffsets(kadm.RequireStable(Context(t)), g)
@@ -102,12 +103,12 @@ func TestUndeleteBringsGroupsOffsetsBack(t *testing.T) {
 func TestUndeleteBringsTransactionsBack(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t, "transaction.state.log.num.partitions=2")
-	filledTopic(t, c.Client(), "t", 1, 3)
+	filledTopic(c.Client(), "t", 1, 3)
 	old, kip890 := openTransaction(t, c, "old", "old", protocols()["plain"]), openTransaction(t, c, "raising", "raising")
 	undelete := deleteInternal(t, c, transaction.StateTopic)
 	openTransaction(t, c, "between", "between")
 	undelete()
-	for _, cl := range []*kgo.Client{old, kip890, openTransaction(t, c, "between", "after")} {
+	for _, cl := range []*testclient.Client{old, kip890, openTransaction(t, c, "between", "after")} {
 		must(t, cl.EndTransaction(Context(t), kgo.TryCommit))
 	}
 	if got := readCommitted(t, c, []string{"t"}, 3)["t-0"]; !slices.Equal(got, []string{"old", "raising", "after"}) {
@@ -123,7 +124,7 @@ func TestUndeleteBringsShareGroupsStateBack(t *testing.T) {
 	wantCodes(t, cl, startsAt("jobs", 0, 0, 0))
 	undelete()
 	awaitStarts(t, c.Nodes[0], "jobs-0=1+2", "jobs-1=2+1", "jobs-2=3+0")
-	leader := leaderOf(Context(t), t, kadm.NewClient(cl), "jobs", 0)
+	leader := leaderOf(Context(t), t, cl.Admin, "jobs", 0)
 	session := shareTopic(t, cl, "q", "jobs").session(c.Nodes[leader-1], "m")
 	session.Topics[0].Partitions = session.Topics[0].Partitions[:1]
 	session.getsInTheEnd(t, "0:1-2×1")

@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // journalFiles returns the paths of the files of a directory's journal.
@@ -52,8 +53,8 @@ func recordsInSegments(t *testing.T, dir string) (count int) {
 func TestACleanStopLeavesCompleteSegmentsAndNoJournal(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	b.CreateTopic(t, "t", 1)
-	produceCopies(t, b.Client(kgo.DefaultProduceTopic("t")), 20, kgo.Record{Value: []byte("value")})
+	b.Client().CreateTopic("t", 1, 1)
+	b.Client(kgo.DefaultProduceTopic("t")).SendCopies(20, kgo.Record{Value: []byte("value")})
 	if len(journalFiles(t, b.Dir)) == 0 {
 		t.Fatal("the journal is not in use")
 	}
@@ -70,8 +71,9 @@ func TestTheJournalWaitsForItsMetadataVersion(t *testing.T) {
 	dir := t.TempDir()
 	must(t, os.CopyFS(dir, os.DirFS("testdata/metadata-version-31")))
 	b := Start(t, dir)
-	admin := b.CreateTopic(t, "t", 1)
-	stop := produceUntilStopped(t, b.Client(kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(0)))
+	b.Client().CreateTopic("t", 1, 1)
+	admin := b.Client().Admin
+	stop := b.Client(kgo.ProducerLinger(0)).WriteUntilStopped("t")
 	require.Until(t, "there are records", func() bool {
 		ends, err := admin.ListEndOffsets(Context(t), "t")
 		return err == nil && ends["t"][0].Offset > 10
@@ -85,7 +87,7 @@ func TestTheJournalWaitsForItsMetadataVersion(t *testing.T) {
 	require.Until(t, "the journal is in use", func() bool { return len(journalFiles(t, dir)) > 0 })
 	acknowledged := stop()
 	slices.Sort(acknowledged)
-	if got := consumeAll(t, b, "t", len(acknowledged)); !slices.Equal(got, acknowledged) {
+	if got := b.Client(kgo.ConsumeTopics("t")).ReadSorted(len(acknowledged)); !slices.Equal(got, acknowledged) {
 		t.Errorf("read %v, want %v", got, acknowledged)
 	}
 }
@@ -97,8 +99,8 @@ func TestANodeWithADamagedJournalCatchesUp(t *testing.T) {
 	logged := new(logtest.Buffer)
 	c := StartCluster(t, logtest.OnError(logger(t), func(r slog.Record) { fmt.Fprint(logged, r.Message) }), []int{1, 2, 3})
 	client := c.Client()
-	createAssigned(t, client, kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
-	produce(t, c, "t", 30)
+	client.CreateTopicOn("t", [][]int32{{1, 2, 3}})
+	c.Client().Write("t", testclient.Numbers(30)...)
 	dir := c.Nodes[0].Dir
 	path := journalFiles(t, dir)[0]
 	asRunning := filepath.Join(t.TempDir(), "copy")
@@ -125,13 +127,13 @@ func TestANodeWithADamagedJournalCatchesUp(t *testing.T) {
 	if err != nil || len(aside) != 1 {
 		t.Errorf("set aside: %v, %v", aside, err)
 	}
-	admin := kadm.NewClient(client)
+	admin := client.Admin
 	require.Until(t, "node 1 leads again", func() bool {
 		_, _ = admin.ElectLeaders(Context(t), kadm.ElectPreferredReplica, kadm.TopicsSet{"t": {0: {}}}) // refused until it is in sync
 		topics, err := admin.ListTopics(Context(t), "t")
 		return err == nil && topics["t"].Partitions[0].Leader == 1
 	})
-	consumeAll(t, c.Nodes[0], "t", 30)
+	c.Nodes[0].Client(kgo.ConsumeTopics("t")).ReadSorted(30)
 	c.Stop(1)
 	if records := recordsInSegments(t, dir); records != 30 {
 		t.Errorf("node 1 has %d of 30 records", records)

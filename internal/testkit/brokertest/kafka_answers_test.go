@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // fetchAs fetches partition 0 of a topic with a client id.
@@ -46,7 +47,8 @@ func baseOffsets(t *testing.T, batches []byte) string {
 func TestConsumersGetNoEmptyBatchButTheLast(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "log.cleaner.backoff.ms=10")
-	admin := b.CreateTopic(t, "t", 1, "max.compaction.lag.ms=1", "min.cleanable.dirty.ratio=0")
+	b.Client().CreateTopic("t", 1, 1, "max.compaction.lag.ms=1", "min.cleanable.dirty.ratio=0")
+	admin := b.Client().Admin
 	id, conn := newSender(t, b).id, b.Raw(t)
 	for i, key := range [][]byte{{'a'}, {'b'}, {'b'}, {'b'}, nil, nil} {
 		batch := record.NewBuilder(record.BuildOptions{Producer: &record.Producer{ID: id, BaseSequence: model.Sequence(i)}})
@@ -90,12 +92,12 @@ func TestConsumersAreRedirectedOnlyToAFollowerThatHasTheirOffset(t *testing.T) {
 	leader := c.Nodes[0]
 	follower := start(t, t.TempDir(), logger(t), longSessionTimeout, "node.id=4", "raft.addr=127.0.0.1:"+FreePort(t), "broker.rack=near",
 		"peers="+c.layout.peers(4), selector)
-	createAssigned(t, leader.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 4})
+	leader.Client().CreateTopicOn("t", [][]int32{{1, 4}})
 	c.awaitTopic(t, "t", true)
-	produce(t, c, "t", 20)
+	c.Client().Write("t", testclient.Numbers(20)...)
 	var before kadm.Offsets
 	before.AddOffset("t", 0, 10, -1)
-	deleted, err := kadm.NewClient(leader.Client()).DeleteRecords(Context(t), before)
+	deleted, err := leader.Client().Admin.DeleteRecords(Context(t), before)
 	must(t, err)
 	must(t, deleted.Error())
 	rack := "near"
@@ -129,8 +131,8 @@ func TestConsumersAreRedirectedOnlyToAFollowerThatHasTheirOffset(t *testing.T) {
 func TestRollingRestartShowsNoPartitionWithoutALeader(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, logger(t), []int{1, 2, 3})
-	admin := kadm.NewClient(c.Client())
-	CreateTopic(t, admin, "t", 12, 3)
+	client := c.Client()
+	client.CreateTopic("t", 12, 3)
 	c.awaitTopic(t, "t", true)
 	for id := 1; id <= clusterSize; id++ {
 		require.Until(t, "all replicas are in sync", func() bool {

@@ -61,7 +61,7 @@ func TestKerberosSettingsChangeAtRunTime(t *testing.T) {
 	must(t, alterNode(t, admin, "1", false, line(keytab, "*")))
 	logsIn("alice", false)
 	b.service = next
-	token, err := kadm.NewClient(b.Client(kgo.SASL(b.login(t, "alice")))).CreateDelegationToken(Context(t), kadm.CreateDelegationToken{})
+	token, err := b.Client(kgo.SASL(b.login(t, "alice"))).Admin.CreateDelegationToken(Context(t), kadm.CreateDelegationToken{})
 	if err != nil || token.Owner.Name != "ALICE" {
 		t.Errorf("%+v, %v", token.Owner, err)
 	}

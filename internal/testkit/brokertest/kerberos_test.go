@@ -52,7 +52,7 @@ func (b *kerberosBroker) exchange(t *testing.T, name string, ask func(message []
 func TestKerberosUserOwnsItsDelegationTokens(t *testing.T) {
 	t.Parallel()
 	b := startKerberosBroker(t)
-	token, err := kadm.NewClient(b.Client(kgo.SASL(b.login(t, "app/host")))).CreateDelegationToken(Context(t), kadm.CreateDelegationToken{})
+	token, err := b.Client(kgo.SASL(b.login(t, "app/host"))).Admin.CreateDelegationToken(Context(t), kadm.CreateDelegationToken{})
 	if err != nil || token.Owner.Name != "APP" {
 		t.Errorf("%+v, %v", token.Owner, err)
 	}

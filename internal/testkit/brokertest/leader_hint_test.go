@@ -3,7 +3,6 @@ package brokertest
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -13,10 +12,10 @@ import (
 func TestFetchNamesTheLeaderWithoutAReplica(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, logger(t), []int{1, 2, 3})
-	admin := kadm.NewClient(c.Client())
-	CreateTopic(t, admin, "t", 1, 1)
+	client := c.Client()
+	client.CreateTopic("t", 1, 1)
 	c.awaitTopic(t, "t", true)
-	topics, err := admin.ListTopics(Context(t), "t")
+	topics, err := client.Admin.ListTopics(Context(t), "t")
 	must(t, err)
 	leader := topics["t"].Partitions[0].Leader
 	raw := c.Nodes[leader%clusterSize].Raw(t) // the one after the leader

@@ -32,7 +32,8 @@ func listOffset(c *Raw, version int16, timestamp int64) listed {
 func TestListOffsetsAtSpecialTimestamps(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "log.retention.ms=-1")
-	admin := b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
+	admin := b.Client().Admin
 	c := b.Raw(t)
 	none := listed{offset: -1, timestamp: -1}
 	f := func(version int16, timestamp int64, want listed) {

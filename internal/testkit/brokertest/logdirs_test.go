@@ -99,7 +99,7 @@ func TestPartitionsMoveBetweenLogDirectoriesUnderLoad(t *testing.T) {
 	defer cancel()
 	load := startCrashLoad(ctx, Client(t, "localhost:"+port, crashLoadOptions()...))
 	load.awaitAcks(ctx, t, 20_000)
-	l := &logDirs{t, ctx, kadm.NewClient(Client(t, "localhost:"+port)), dirs}
+	l := &logDirs{t, ctx, Client(t, "localhost:"+port).Admin, dirs}
 	spread := map[string]int{}
 	l.await("three partitions", func(current, _ map[int32]kadm.DescribedLogDirPartition) bool {
 		for _, p := range current {
@@ -159,8 +159,8 @@ func TestAnswersToAlterReplicaLogDirs(t *testing.T) {
 	b := Start(t, filepath.Join(dir, "node"), "log.dirs="+strings.Join(disks, ","))
 	ctx := Context(t)
 	client := b.Client()
-	admin := kadm.NewClient(client)
-	CreateTopic(t, admin, "t", 1, 1)
+	admin := client.Admin
+	client.CreateTopic("t", 1, 1)
 	for _, c := range []struct {
 		topic     string
 		partition int32

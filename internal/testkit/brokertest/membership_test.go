@@ -121,12 +121,9 @@ func (r *changingCluster) refuses(err error, code *kerr.Error, words string) {
 }
 
 // produced writes a record with acks=all to each partition.
-func (r *changingCluster) produced(ctx context.Context) {
+func (r *changingCluster) produced() {
 	r.Helper()
-	c := r.c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	for p := range int32(movedPartitions) {
-		must(r, c.ProduceSync(ctx, &kgo.Record{Topic: movedTopic, Partition: p, Value: []byte("v")}).FirstErr())
-	}
+	r.c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).WriteToEach(movedTopic, movedPartitions, "v")
 }
 
 // Goal: the whole life of a fourth node, with the leader of the quorum among those that
@@ -147,7 +144,7 @@ func TestANodeJoinsVotesAndLeaves(t *testing.T) {
 	})
 	r.refuses(r.add(ctx, 9), kerr.VoterNotFound, "node 9 is not of the cluster")
 	r.reassign(sameReplicas(4, 1, 2))
-	r.produced(ctx)
+	r.produced()
 	r.refuses(r.unregister(ctx, 4), kerr.InvalidRequest, "broker 4 has replicas of 6 partitions, moved-0 among them")
 
 	must(r, r.add(ctx, 4))
@@ -174,7 +171,7 @@ func TestANodeJoinsVotesAndLeaves(t *testing.T) {
 	// It may come back, with what it has.
 	r.newcomer(4, dir)
 	r.wantQuorum(ctx, "[1 2 3] [4]")
-	r.produced(ctx)
+	r.produced()
 }
 
 // Goal: a node whose disk is lost comes back under its id, and gets everything that it
@@ -183,7 +180,7 @@ func TestALostDiskIsReplacedUnderTheSameID(t *testing.T) {
 	t.Parallel()
 	r := startChangingCluster(t)
 	ctx := Context(t)
-	r.produced(ctx)
+	r.produced()
 	r.c.Stop(3)
 	dir := filepath.Join(t.TempDir(), "node3")
 	early := r.launch(3, dir)
@@ -192,14 +189,14 @@ func TestALostDiskIsReplacedUnderTheSameID(t *testing.T) {
 	}
 	early.done = nil
 	must(r, r.remove(ctx, 3))
-	r.produced(ctx)
+	r.produced()
 	r.c.Nodes[2] = r.newcomer(3, dir) // which the refused start has left something in
 	r.wantQuorum(ctx, "[1 2] [3]")
 	r.await(func(p int32) []int32 { return r.replicas(p) })
 	must(r, r.add(ctx, 3))
 	r.wantQuorum(ctx, "[1 2 3] []")
 	r.c.Stop(1) // the new copies and votes count
-	r.produced(ctx)
+	r.produced()
 	r.readAll(ctx, 3)
 }
 
@@ -241,12 +238,8 @@ func (r *changingCluster) replicas(partition int32) []int32 {
 func (r *changingCluster) readAll(ctx context.Context, each int) {
 	r.Helper()
 	c := r.c.Client(kgo.ConsumeTopics(movedTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	for got := 0; got < each*movedPartitions; {
-		fetches := c.PollFetches(ctx)
-		must(r, fetches.Err0())
-		got += fetches.NumRecords()
-	}
-	offsets, err := kadm.NewClient(c).ListEndOffsets(ctx, movedTopic)
+	c.Read(each * movedPartitions)
+	offsets, err := c.Admin.ListEndOffsets(ctx, movedTopic)
 	must(r, err)
 	offsets.Each(func(o kadm.ListedOffset) {
 		if o.Offset != int64(each) {

@@ -20,7 +20,7 @@ import (
 
 func (f *followed) setLimit(topic, value string) {
 	f.t.Helper()
-	_, err := f.from.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{{Name: fence.Setting, Value: &value}}, topic)
+	_, err := f.from.Admin.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{{Name: fence.Setting, Value: &value}}, topic)
 	require.NoError(f.t, err)
 }
 
@@ -32,15 +32,15 @@ func (f *followed) warns(kind string) bool {
 func (f *followed) restartTarget() {
 	f.target.Stop()
 	f.target = Start(f.t, f.target.Dir, "offsets.topic.num.partitions=2", "transaction.state.log.num.partitions=1")
-	f.to, f.mirrors = kadm.NewClient(f.target.Client()), Mirrors(f.t, f.target.Addr)
+	f.to.Admin, f.mirrors = f.target.Client().Admin, Mirrors(f.t, f.target.Addr)
 }
 
 // The topic "denied" has an operator's denial, and "old" a fence without a mark, as an older version sets it.
 func TestASecondMirrorCopiesAnOperatorsDenialButNoFence(t *testing.T) {
 	t.Parallel()
 	f := newAuthorizedFollowed(t)
-	CreateTopic(t, f.from, "denied", 1, 1)
-	CreateTopic(t, f.from, "old", 1, 1)
+	f.from.CreateTopic("denied", 1, 1)
+	f.from.CreateTopic("old", 1, 1)
 	for _, topic := range []string{"orders", "denied", "old"} {
 		f.createACLs(f.source, allowed("ANONYMOUS", acl.All, acl.Topic, topic))
 	}
@@ -69,7 +69,7 @@ func TestASecondMirrorCopiesAnOperatorsDenialButNoFence(t *testing.T) {
 func TestUnfencingAWritableTopicNeedsConsent(t *testing.T) {
 	t.Parallel()
 	f := newFollowed(t)
-	CreateTopic(t, f.from, "other", 1, 1, fence.Setting+"=5000")
+	f.from.CreateTopic("other", 1, 1, fence.Setting+"=5000")
 	f.mirror(model.MirrorSpec{})
 	_, err := f.promote(mirrorjob.Promote{Fence: true})
 	require.NoError(t, err)
@@ -101,7 +101,7 @@ func TestAFenceThatACrashHasLeftIsShownAndLifted(t *testing.T) {
 		},
 		"delete": func(f *followed) error {
 			require.NoError(f.t, f.mirrors.Pause(f.ctx, "m"))
-			_, err := f.to.DeleteTopic(f.ctx, "orders")
+			_, err := f.to.Admin.DeleteTopic(f.ctx, "orders")
 			return errors.Join(err, f.mirrors.Delete(f.ctx, "m", mirrorjob.Delete{}))
 		},
 	} {
@@ -136,10 +136,10 @@ func TestAPausedMirrorWatchesItsSourceAndRemembers(t *testing.T) {
 	require.Until(t, "the source is checked", func() bool { return f.status().Unchecked == 0 })
 
 	require.NoError(t, f.write(f.source, "orders", 1))
-	_, err = f.from.UpdatePartitions(f.ctx, 3, "orders")
+	_, err = f.from.Admin.UpdatePartitions(f.ctx, 3, "orders")
 	require.NoError(t, err)
 	producer := f.source.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	require.NoError(t, producer.ProduceSync(f.ctx, &kgo.Record{Topic: "orders", Partition: 2}).FirstErr())
+	producer.Send(&kgo.Record{Topic: "orders", Partition: 2})
 	reported := func() bool {
 		orders := f.status().Topics[0]
 		return orders.Partitions[0].WrittenAtSource == 1 && orders.Partitions[0].TailAtSource == 0 && orders.WrittenInNewPartitions == 1

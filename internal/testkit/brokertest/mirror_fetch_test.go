@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -22,8 +21,7 @@ func TestAMirrorSurvivesChangesOfLeaderOnBothSides(t *testing.T) {
 	source, target := StartCluster(t, quiet, []int{1, 2, 3}, few), StartCluster(t, quiet, []int{1, 2, 3}, few)
 	ctx, quick := Context(t), kgo.MetadataMinAge(10*time.Millisecond)
 	producer := source.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), quick)
-	_, err := kadm.NewClient(producer).CreateTopic(ctx, partitions, 3, nil, "orders")
-	require.NoError(t, err)
+	producer.CreateTopic("orders", partitions, 3)
 	f := &followed{t: t, ctx: ctx}
 	inSync := func(c *Cluster) {
 		require.Until(f.t, "all replicas are in sync", func() bool {
@@ -48,7 +46,7 @@ func TestAMirrorSurvivesChangesOfLeaderOnBothSides(t *testing.T) {
 		for i := range partitions * each {
 			records = append(records, &kgo.Record{Topic: "orders", Partition: int32(i % partitions), Value: fmt.Append(nil, written+i/partitions)})
 		}
-		require.NoError(t, producer.ProduceSync(ctx, records...).FirstErr())
+		producer.Send(records...)
 		written += each
 		for left := len(records); left > 0; {
 			fetches := consumer.PollFetches(ctx)

@@ -18,10 +18,10 @@ import (
 // newTwoTopics has the topics "orders" and "clicks" with ten records each. The group "g" is at 2 in both.
 func newTwoTopics(t *testing.T) *followed {
 	f := newFollowed(t, "group.initial.rebalance.delay.ms=0", "share.coordinator.state.topic.num.partitions=1")
-	CreateTopic(t, f.from, "clicks", 1, 1)
+	f.from.CreateTopic("clicks", 1, 1)
 	for _, topic := range []string{"orders", "clicks"} {
 		require.NoError(t, f.write(f.source, topic, 10))
-		f.commitIn(f.from, "g", topic, 2)
+		f.commitIn(f.from.Admin, "g", topic, 2)
 	}
 	f.mirror(model.MirrorSpec{})
 	f.awaitOffset("g", "orders", 2)
@@ -42,7 +42,7 @@ func (f *followed) commitIn(admin *kadm.Client, group, topic string, offset int6
 func (f *followed) awaitOffset(group, topic string, want int64) {
 	f.t.Helper()
 	require.Until(f.t, "the target has the offset in "+topic, func() bool {
-		offsets, _ := f.to.FetchOffsets(f.ctx, group)
+		offsets, _ := f.to.Admin.FetchOffsets(f.ctx, group)
 		o, ok := offsets.Lookup(topic, 0)
 		return ok && o.At == want
 	})
@@ -81,14 +81,14 @@ func TestAGroupThatRunsOnAPromotedTopicGetsItsOtherOffsets(t *testing.T) {
 			require.NoError(t, err)
 			member := f.target.Client(protocol, kgo.ConsumerGroup("g"), kgo.ConsumeTopics("clicks"), kgo.DisableAutoCommit())
 			require.NoError(t, member.CommitRecords(f.ctx, member.PollRecords(f.ctx, 1).Records()...))
-			f.commitIn(f.from, "g", "orders", 7)
+			f.commitIn(f.from.Admin, "g", "orders", 7)
 			f.awaitOffset("g", "orders", 7)
 
 			here := f.committedHere()
 			if len(here) != 1 || here[0].Topic != "clicks" || len(f.status().MovedGroups) > 0 {
 				t.Errorf("committed here: %+v; moved: %v", here, f.status().MovedGroups)
 			}
-			f.commitIn(f.from, "g", "orders", 9)
+			f.commitIn(f.from.Admin, "g", "orders", 9)
 			_, err = f.promote(mirrorjob.Promote{})
 			require.NoError(t, err)
 			mustBe(t, f.committed("g", 0), 9)
@@ -99,15 +99,15 @@ func TestAGroupThatRunsOnAPromotedTopicGetsItsOtherOffsets(t *testing.T) {
 func TestACommitHereMovesOneTopicUntilTheGroupIsResumed(t *testing.T) {
 	t.Parallel()
 	f := newTwoTopics(t)
-	f.commitIn(f.to, "g", "orders", 8)
-	f.commit(f.to, "g", 1, 0)
+	f.commitIn(f.to.Admin, "g", "orders", 8)
+	f.commit(f.to.Admin, "g", 1, 0)
 	require.Until(t, "the move is recorded", func() bool { return len(f.status().Moves) == 1 })
 	mustBe(t, strings.Join(f.status().Moves[0].Topics, ","), "orders")
 	mustBe(t, strings.Join(f.exceptions(mirrorjob.Promote{}), ","), "group:g") // it may have been a trial read
 	mustBe(t, len(f.status().Warnings), 0)
 
-	f.commitIn(f.from, "g", "orders", 4)
-	f.commitIn(f.from, "g", "clicks", 5)
+	f.commitIn(f.from.Admin, "g", "orders", 4)
+	f.commitIn(f.from.Admin, "g", "clicks", 5)
 	f.awaitOffset("g", "clicks", 5)
 	require.Until(t, "the status warns", func() bool { return len(f.status().Warnings) == 1 })
 	mustBe(t, f.committed("g", 0), 8)
@@ -119,24 +119,24 @@ func TestACommitHereMovesOneTopicUntilTheGroupIsResumed(t *testing.T) {
 	mustBe(t, f.committed("g", 0), 4)
 	mustBe(t, f.committed("g", 1), -1)
 	mustBe(t, len(f.status().Moves)+len(f.status().Warnings), 0)
-	f.commitIn(f.from, "g", "orders", 6)
+	f.commitIn(f.from.Admin, "g", "orders", 6)
 	f.awaitOffset("g", "orders", 6)
 }
 
 func TestOnlyAGroupThatACommandHasMovedMayBeAheadOfTheSource(t *testing.T) {
 	t.Parallel()
 	f := newTwoTopics(t)
-	f.commitIn(f.to, "g", "orders", 8)
+	f.commitIn(f.to.Admin, "g", "orders", 8)
 	move := mirrorjob.Promote{Groups: []string{"g"}, Topics: []string{"orders"}}
 	mustBe(t, strings.Join(f.exceptions(move), ","), "group:g")
 	require.Until(t, "the move is recorded", func() bool { return len(f.status().Moves) == 1 })
-	_, err := f.to.DeleteGroup(f.ctx, "g")
+	_, err := f.to.Admin.DeleteGroup(f.ctx, "g")
 	require.NoError(t, err)
 	f.awaitOffset("g", "orders", 2)
 
 	_, err = f.promote(move)
 	require.NoError(t, err)
-	f.commitIn(f.to, "g", "orders", 8)
+	f.commitIn(f.to.Admin, "g", "orders", 8)
 	r, err := f.promote(mirrorjob.Promote{})
 	require.NoError(t, err)
 	if r.Account == nil || len(r.Account) > 0 || len(r.KeptGroups) != 1 {
@@ -161,8 +161,8 @@ func TestAGroupMovesAndReturnsTopicByTopic(t *testing.T) {
 	_, err = f.promote(mirrorjob.Promote{Groups: []string{"g"}})
 	require.NoError(t, err)
 	require.NoError(t, f.resumeGroups(mirrorjob.ResumeGroups{Groups: []string{"g"}, Topics: []string{"clicks"}}))
-	f.commitIn(f.from, "g", "orders", 9)
-	f.commitIn(f.from, "g", "clicks", 9)
+	f.commitIn(f.from.Admin, "g", "orders", 9)
+	f.commitIn(f.from.Admin, "g", "clicks", 9)
 	f.awaitOffset("g", "clicks", 9)
 	mustBe(t, f.committed("g", 0), 2)
 	if move := f.status().Moves[0]; !move.AllTopics || !slices.Equal(move.Except, []string{"clicks"}) {
@@ -244,7 +244,7 @@ func TestAPromotionNamesATransactionThatSpansTheSwitch(t *testing.T) {
 	f := newTwoTopics(t)
 	producer := f.source.Client(kgo.TransactionalID("both"))
 	require.NoError(t, producer.BeginTransaction())
-	require.NoError(t, producer.ProduceSync(f.ctx, &kgo.Record{Topic: "orders"}, &kgo.Record{Topic: "clicks"}).FirstErr())
+	producer.Send(&kgo.Record{Topic: "orders"}, &kgo.Record{Topic: "clicks"})
 	plan, err := f.promote(mirrorjob.Promote{Topics: []string{"orders"}, DryRun: true})
 	require.NoError(t, err)
 	if len(plan.Warnings) != 1 || !strings.Contains(plan.Warnings[0].Text, `"both"`) || plan.Following != 1 {
@@ -259,21 +259,21 @@ func TestAPromotionNamesATransactionThatSpansTheSwitch(t *testing.T) {
 func TestAPromotionNeedsConsentForWhatItLeavesOut(t *testing.T) {
 	t.Parallel()
 	f := newTwoTopics(t)
-	CreateTopic(t, f.to, "taken", 1, 1)
-	CreateTopic(t, f.from, "taken", 1, 1)
+	f.to.CreateTopic("taken", 1, 1)
+	f.from.CreateTopic("taken", 1, 1)
 
 	// The group has a member here, so the source's next commit cannot be written.
 	member := f.target.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 	require.NoError(t, member.PollRecords(f.ctx, 1).Err())
 	mustBe(t, strings.Join(f.exceptions(mirrorjob.Promote{}), ","), "topic:taken")
-	f.commitIn(f.from, "g", "orders", 7)
+	f.commitIn(f.from.Admin, "g", "orders", 7)
 
 	require.NoError(t, f.mirrors.Pause(f.ctx, "m"))
 	require.Until(t, "the mirror has a gap", func() bool { // a fetch may have been under way
 		require.NoError(t, f.write(f.source, "clicks", 5))
-		ends, err := f.from.ListEndOffsets(f.ctx, "clicks")
+		ends, err := f.from.Admin.ListEndOffsets(f.ctx, "clicks")
 		require.NoError(t, err)
-		_, err = f.from.DeleteRecords(f.ctx, ends.Offsets())
+		_, err = f.from.Admin.DeleteRecords(f.ctx, ends.Offsets())
 		require.NoError(t, err)
 		return ends["clicks"][0].Offset > 15
 	})

@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // lossyConn drops what is written while lost says so.
@@ -54,11 +55,11 @@ func TestAnInterruptedPromotionCanBeRepeated(t *testing.T) {
 			const small = "offsets.topic.num.partitions=1"
 			source, first := Start(t, t.TempDir(), small), StartWith(t, t.TempDir(), broker.Options{Logger: logger(t), DialSource: dial}, small)
 			f := followedOf(t, source, first)
-			_, err := f.from.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{{Name: fence.Setting, Value: new("5000")}}, "orders")
+			_, err := f.from.Admin.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{{Name: fence.Setting, Value: new("5000")}}, "orders")
 			require.NoError(t, err)
 			f.mirror(seldom)
 			require.NoError(t, f.write(source, "orders", 5))
-			f.commit(f.from, "g", 0, 4)
+			f.commit(f.from.Admin, "g", 0, 4)
 
 			lost.Store(new(func() bool { return reached(source, first) }))
 			ctx, cancel := context.WithCancel(f.ctx)
@@ -73,7 +74,7 @@ func TestAnInterruptedPromotionCanBeRepeated(t *testing.T) {
 			<-done
 
 			f.target = Start(t, first.Dir, small)
-			f.to, f.mirrors = kadm.NewClient(f.target.Client()), Mirrors(t, f.target.Addr)
+			f.to.Admin, f.mirrors = f.target.Client().Admin, Mirrors(t, f.target.Addr)
 			mustBe(t, slices.ContainsFunc(f.status().Errors, func(e string) bool { return strings.Contains(e, "interrupted") }), step == "held")
 			r, err := f.promote(mirrorjob.Promote{Fence: true})
 			require.NoError(t, err)
@@ -94,7 +95,7 @@ func TestANewControllerTakesAMirrorOver(t *testing.T) {
 	groups := []string{"a", "b", "c", "d"} // some have their coordinators on other nodes
 	commitAll := func(offset int64) {
 		for _, g := range groups {
-			f.commit(f.from, g, 0, offset)
+			f.commit(f.from.Admin, g, 0, offset)
 		}
 		require.Until(f.t, "the offsets are copied", func() bool {
 			return !slices.ContainsFunc(groups, func(g string) bool { return f.committed(g, 0) != offset })
@@ -106,14 +107,14 @@ func TestANewControllerTakesAMirrorOver(t *testing.T) {
 	controller := int(activeControllerOf(t, c.Client()))
 	c.Stop(controller)
 	f.target = c.Nodes[controller%clusterSize]
-	f.to, f.mirrors = kadm.NewClient(f.target.Client()), Mirrors(t, f.target.Addr)
+	f.to.Admin, f.mirrors = f.target.Client().Admin, Mirrors(t, f.target.Addr)
 	commitAll(3)
 	_, err := f.promote(mirrorjob.Promote{})
 	require.NoError(t, err)
 	require.NoError(t, f.write(f.target, "orders", 1))
 }
 
-func activeControllerOf(t *testing.T, cl *kgo.Client) (leader int32) {
+func activeControllerOf(t *testing.T, cl *testclient.Client) (leader int32) {
 	require.Eventually(t, func() error {
 		q, err := client.QuorumAt(Context(t), cl)
 		if err == nil {
@@ -136,13 +137,13 @@ func TestPauseOfALargePromotion(t *testing.T) {
 	producer := f.source.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	var records []*kgo.Record
 	for i := range 10 {
-		CreateTopic(t, f.from, fmt.Sprint("large", i), 100, 1)
+		f.from.CreateTopic(fmt.Sprint("large", i), 100, 1)
 		for p := range int32(100) {
 			records = append(records, &kgo.Record{Topic: fmt.Sprint("large", i), Partition: p})
 		}
 	}
-	require.NoError(t, producer.ProduceSync(f.ctx, records...).FirstErr())
-	f.commit(f.from, "g", 0, 0)
+	producer.Send(records...)
+	f.commit(f.from.Admin, "g", 0, 0)
 	f.mirror(model.MirrorSpec{ReplicationFactor: 3, IntervalMs: 1000})
 	require.Until(f.t, "the offset is copied", func() bool { return f.committed("g", 0) == 0 })
 	r, err := f.mirrors.Promote(f.ctx, "m", mirrorjob.Promote{Fence: true})

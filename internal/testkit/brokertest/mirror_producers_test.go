@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // sharingSides returns two clusters that give the same producer ids. The source has the topic "t".
@@ -20,7 +21,7 @@ func sharingSides(t *testing.T) (ctx context.Context, source, target *Broker) {
 	t.Parallel()
 	small := []string{"offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"}
 	source, target = Start(t, t.TempDir(), small...), Start(t, t.TempDir(), small...)
-	source.CreateTopic(t, "t", 1)
+	source.Client().CreateTopic("t", 1, 1)
 	return Context(t), source, target
 }
 
@@ -63,16 +64,16 @@ func TestOneProducersBatchIsNoRetryOfAnothersWithTheSameID(t *testing.T) {
 
 func TestAFailoversMarkerFencesNoLocalProducerWithTheSameID(t *testing.T) {
 	ctx, source, target := sharingSides(t)
-	start := func(b *Broker) (*kgo.Client, int64) {
+	start := func(b *Broker) (*testclient.Client, int64) {
 		c := b.Client(kgo.TransactionalID("x"), kgo.DefaultProduceTopic("t"))
 		id, _, err := c.ProducerID(ctx)
 		require.NoError(t, err)
 		return c, id
 	}
-	write := func(c *kgo.Client) {
+	write := func(c *testclient.Client) {
 		t.Helper()
 		require.NoError(t, c.BeginTransaction())
-		require.NoError(t, c.ProduceSync(ctx, kgo.StringRecord("v")).FirstErr())
+		c.Send(kgo.StringRecord("v"))
 	}
 	local, localID := start(target)
 	start(source) // for a higher epoch

@@ -20,12 +20,12 @@ func TestAPromotionDeletesWhatTheSourceHasDeleted(t *testing.T) {
 	require.NoError(t, f.mirrors.Update(f.ctx, "m", mirrorjob.Update{IntervalMs: &seldom.IntervalMs}, nil))
 	var below kadm.Offsets
 	below.AddOffset("orders", 0, 4, -1)
-	_, err := f.from.DeleteRecords(f.ctx, below)
+	_, err := f.from.Admin.DeleteRecords(f.ctx, below)
 	require.NoError(t, err)
 
 	_, err = f.promote(mirrorjob.Promote{})
 	require.NoError(t, err)
-	starts, err := f.to.ListStartOffsets(f.ctx, "orders")
+	starts, err := f.to.Admin.ListStartOffsets(f.ctx, "orders")
 	require.NoError(t, err)
 	mustBe(t, starts["orders"][0].Offset, 4)
 }

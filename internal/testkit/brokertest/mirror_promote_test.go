@@ -26,11 +26,11 @@ var seldom = model.MirrorSpec{IntervalMs: 3_600_000}
 func TestAPromotionCopiesTheLastRecordsAndCommits(t *testing.T) {
 	t.Parallel()
 	f := newFollowed(t)
-	CreateTopic(f.t, f.from, "other", 1, 1)
+	f.from.CreateTopic("other", 1, 1)
 	f.mirror(seldom)
 	require.NoError(t, f.write(f.source, "orders", 5))
-	f.commit(f.from, "g", 0, 4)
-	CreateTopic(f.t, f.from, "late", 1, 1, "max.message.bytes=5000")
+	f.commit(f.from.Admin, "g", 0, 4)
+	f.from.CreateTopic("late", 1, 1, "max.message.bytes=5000")
 
 	r, err := f.promote(mirrorjob.Promote{Topics: []string{"orders"}})
 	require.NoError(t, err)
@@ -59,7 +59,7 @@ func TestAPromotionGoesBackWhileATransactionIsOpen(t *testing.T) {
 	f.mirror(model.MirrorSpec{})
 	producer := f.source.Client(kgo.TransactionalID("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	require.NoError(t, producer.BeginTransaction())
-	require.NoError(t, producer.ProduceSync(f.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	producer.Send(&kgo.Record{Topic: "orders"})
 
 	brief := mirrorjob.Promote{Fence: true, TimeoutMs: 500}
 	require.Until(f.t, "a promotion has got as far as the transaction", func() bool {
@@ -104,13 +104,13 @@ func TestAGroupMovesBeforeItsTopics(t *testing.T) {
 	f := newFollowed(t)
 	f.mirror(seldom)
 	require.NoError(t, f.write(f.source, "orders", 5))
-	f.commit(f.from, "g", 0, 4)
+	f.commit(f.from.Admin, "g", 0, 4)
 	for range 2 {
 		_, err := f.promote(mirrorjob.Promote{Groups: []string{"g"}})
 		require.NoError(t, err)
 		mustBe(t, f.committed("g", 0), 4)
 	}
-	f.commit(f.from, "g", 0, 1)
+	f.commit(f.from.Admin, "g", 0, 1)
 	mustBe(t, f.topic("orders").Mirror.Phase, model.MirrorFollowing)
 	for _, q := range []mirrorjob.Promote{{Groups: []string{"nobody"}}, {Topics: []string{"nothing"}}, {Groups: []string{"g"}, Fence: true}} {
 		if _, err := f.promote(q); err == nil {

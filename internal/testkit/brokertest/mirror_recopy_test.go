@@ -21,10 +21,10 @@ func TestACopyThatHasMissedATombstoneIsCopiedAnew(t *testing.T) {
 	few := "offsets.topic.num.partitions=1"
 	target := StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, few)
 	f := followedOf(t, Start(t, t.TempDir(), few, "log.cleaner.backoff.ms=10"), target.Nodes[0])
-	CreateTopic(t, f.from, "users", 1, 1, "cleanup.policy=compact", "delete.retention.ms=1", "segment.ms=1", "min.cleanable.dirty.ratio=0")
+	f.from.CreateTopic("users", 1, 1, "cleanup.policy=compact", "delete.retention.ms=1", "segment.ms=1", "min.cleanable.dirty.ratio=0")
 	producer := f.source.Client()
 	put := func(key string, value []byte) {
-		require.NoError(t, producer.ProduceSync(f.ctx, &kgo.Record{Topic: "users", Key: []byte(key), Value: value}).FirstErr())
+		producer.Send(&kgo.Record{Topic: "users", Key: []byte(key), Value: value})
 	}
 	firstKey := func(b *Broker) string {
 		consumer := b.Client(kgo.ConsumeTopics("users"))
@@ -81,13 +81,13 @@ func TestTheRemedyForACopyThatCannotBeTruncatedWorks(t *testing.T) {
 	f.source.Stop()
 	require.NoError(t, os.CopyFS(backup, os.DirFS(dir)))
 	f.source = Start(t, dir, few)
-	f.from = kadm.NewClient(f.source.Client())
+	f.from = f.source.Client()
 	require.NoError(t, f.write(f.source, "orders", 5))
 	var offsets kadm.Offsets
 	offsets.Add(kadm.Offset{Topic: "orders", At: 5})
-	_, err := f.from.DeleteRecords(f.ctx, offsets)
+	_, err := f.from.Admin.DeleteRecords(f.ctx, offsets)
 	require.NoError(t, err)
-	f.commit(f.from, "g", 0, 6)
+	f.commit(f.from.Admin, "g", 0, 6)
 	f.mirror(model.MirrorSpec{})
 	require.Until(t, "all is copied", func() bool { return f.committed("g", 0) == 6 && f.topic("orders").StartOf(0) == 5 })
 
@@ -105,7 +105,7 @@ func TestTheRemedyForACopyThatCannotBeTruncatedWorks(t *testing.T) {
 	}
 	mustBe(t, f.committed("g", 0), 6)
 
-	_, err = f.to.DeleteTopic(f.ctx, "orders")
+	_, err = f.to.Admin.DeleteTopic(f.ctx, "orders")
 	require.NoError(t, err)
 	require.Until(t, "the topic is copied again", func() bool {
 		r, err := f.mirrors.Verify(f.ctx, "m", mirrorjob.Verify{})
@@ -121,7 +121,7 @@ func TestOnlyRecordsThatAreGoneBeforeTheMirrorBeginsLeaveNoNotice(t *testing.T) 
 		require.NoError(t, f.write(f.source, "orders", 5))
 		var offsets kadm.Offsets
 		offsets.Add(kadm.Offset{Topic: "orders", At: to})
-		_, err := f.from.DeleteRecords(f.ctx, offsets)
+		_, err := f.from.Admin.DeleteRecords(f.ctx, offsets)
 		require.NoError(t, err)
 	}
 	noticeAt := func(start model.Offset) string {
@@ -143,7 +143,7 @@ func TestTheRetentionOfACopyIsNotAlteredInVain(t *testing.T) {
 	f := newFollowed(t)
 	f.mirror(model.MirrorSpec{})
 	for value, refused := range map[string]bool{"-1": true, "86400000": false} {
-		altered, err := f.to.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: &value}}, "orders")
+		altered, err := f.to.Admin.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: &value}}, "orders")
 		require.NoError(t, err)
 		mustBe(t, strings.Contains(altered[0].ErrMessage, "chronik mirror update m --set retention.ms="+value), refused)
 	}

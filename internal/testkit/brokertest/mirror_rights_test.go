@@ -63,22 +63,22 @@ func TestAMirrorRemovesOnlyTheACLsAndQuotasThatItHasCopied(t *testing.T) {
 	lockout := allowed("ANONYMOUS", acl.All, acl.Cluster, acl.ClusterName)
 	f.createACLs(f.source, copied, own, lockout)
 	f.createACLs(f.target, own)
-	f.setQuota(f.from, "ann", 1000)
-	f.setQuota(f.from, "bob", 1000)
-	f.setQuota(f.to, "bob", 2000)
+	f.setQuota(f.from.Admin, "ann", 1000)
+	f.setQuota(f.from.Admin, "bob", 1000)
+	f.setQuota(f.to.Admin, "bob", 2000)
 	f.mirror(model.MirrorSpec{Rights: model.RightsAll})
 	require.Until(f.t, "they are copied", func() bool {
 		left := f.status().LeftOut
 		return f.target.Image().ACLs.Has(copied) && f.quotaOf("ann") == 1000 &&
 			hasLeftOut(left, lockout.String()) && hasLeftOut(left, "user=bob: producer_byte_rate")
 	})
-	f.setQuota(f.from, "ann", 3000)
+	f.setQuota(f.from.Admin, "ann", 3000)
 	require.Until(f.t, "the quota is changed", func() bool { return f.quotaOf("ann") == 3000 })
 
-	_, err := f.from.DeleteACLs(f.ctx, kadm.NewACLs().Groups().Allow().AllowHosts().Operations().ResourcePatternType(kadm.ACLPatternAny))
+	_, err := f.from.Admin.DeleteACLs(f.ctx, kadm.NewACLs().Groups().Allow().AllowHosts().Operations().ResourcePatternType(kadm.ACLPatternAny))
 	require.NoError(t, err)
-	f.setQuota(f.from, "bob", 0)
-	f.setQuota(f.from, "ann", 0)
+	f.setQuota(f.from.Admin, "bob", 0)
+	f.setQuota(f.from.Admin, "ann", 0)
 	require.Until(f.t, "the copies and their notes are removed", func() bool {
 		image := f.target.Image()
 		return !image.ACLs.Has(copied) && f.quotaOf("ann") == 0 && !slices.ContainsFunc(slices.Collect(maps.Keys(image.Mirrors.ByName("m").RawNotes)), func(key string) bool {
@@ -93,13 +93,13 @@ func TestAMirrorRemovesOnlyTheACLsAndQuotasThatItHasCopied(t *testing.T) {
 func TestAFenceLocksNoReaderOutAndIsNotCopied(t *testing.T) {
 	t.Parallel()
 	f := newAuthorizedFollowed(t)
-	CreateTopic(f.t, f.from, "open", 1, 1)
+	f.from.CreateTopic("open", 1, 1)
 	f.createACLs(f.source, allowed("ANONYMOUS", acl.All, acl.Topic, "orders"))
 	f.mirror(model.MirrorSpec{})
 	require.NoError(t, f.write(f.source, "open", 1))
 	producer := f.source.Client(kgo.TransactionalID("t"))
 	require.NoError(t, producer.BeginTransaction())
-	require.NoError(t, producer.ProduceSync(f.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	producer.Send(&kgo.Record{Topic: "orders"})
 
 	done := make(chan error, 1)
 	go func() {

@@ -25,17 +25,17 @@ func TestAMirrorGrantsRightsOnlyOnWhatItMirrors(t *testing.T) {
 		"offsets.topic.num.partitions=1", "audit.log.destination=file"}
 	dir := t.TempDir()
 	f := followedOf(t, Start(t, t.TempDir(), settings...), Start(t, dir, settings...))
-	CreateTopic(t, f.to, "salaries", 1, 1)
+	f.to.CreateTopic("salaries", 1, 1)
 	var own kadm.Offsets
 	own.AddOffset("salaries", 0, 0, -1)
-	require.NoError(t, f.to.CommitAllOffsets(f.ctx, "payroll", own))
-	f.commit(f.from, "payroll", 0, 0)
-	f.commit(f.from, "shop", 0, 0)
+	require.NoError(t, f.to.Admin.CommitAllOffsets(f.ctx, "payroll", own))
+	f.commit(f.from.Admin, "payroll", 0, 0)
+	f.commit(f.from.Admin, "shop", 0, 0)
 	wide := []acl.Binding{
 		allowed("12345", acl.All, acl.Topic, "*"), allowed("12345", acl.Read, acl.Group, "*"), allowed("12345", acl.All, acl.Cluster, acl.ClusterName),
 	}
 	f.createACLs(f.source, wide...)
-	_, err := f.from.AlterClientQuotas(f.ctx, []kadm.AlterClientQuotaEntry{{
+	_, err := f.from.Admin.AlterClientQuotas(f.ctx, []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: "user"}}, Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 30}},
 	}})
 	require.NoError(t, err)

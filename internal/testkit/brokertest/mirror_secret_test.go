@@ -12,7 +12,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
@@ -27,8 +26,7 @@ func TestAMirrorsSecretIsInNoFileLogEventOrAnswer(t *testing.T) {
 	source := Start(t, t.TempDir(), "listeners=SASL_PLAINTEXT://127.0.0.1:0", "sasl.enabled.mechanisms=PLAIN", saslUsers("sasl_plaintext"),
 		"connection.failed.authentication.delay.ms=0")
 	ctx, writer := Context(t), source.Client(kgo.SASL(saslPlain("bob")))
-	_, err := kadm.NewClient(writer).CreateTopic(ctx, 1, 1, nil, "orders")
-	must(t, err)
+	writer.CreateTopic("orders", 1, 1)
 	var log logtest.Buffer
 	dir, told := t.TempDir(), ""
 	startTarget := func() (*Broker, mirrors.Client) {
@@ -57,10 +55,10 @@ func TestAMirrorsSecretIsInNoFileLogEventOrAnswer(t *testing.T) {
 
 	target.Stop()
 	target, mirrors = startTarget()
-	must(t, writer.ProduceSync(ctx, &kgo.Record{Topic: "orders"}).FirstErr())
-	must(t, target.Client(kgo.ConsumeTopics("orders")).PollFetches(ctx).Err())
+	writer.Send(&kgo.Record{Topic: "orders"})
+	target.Client(kgo.ConsumeTopics("orders")).Read(1)
 	ask(mirrorjob.Request{Status: &mirrorjob.Status{Fresh: true}}, saslSecret, "<nil>")
-	configs, err := kadm.NewClient(target.Client()).DescribeBrokerConfigs(ctx, int32(target.Image().Brokers.Sorted()[0].ID))
+	configs, err := target.Client().Admin.DescribeBrokerConfigs(ctx, int32(target.Image().Brokers.Sorted()[0].ID))
 	must(t, err)
 	described, _ := json.Marshal(configs)
 	target.Stop()

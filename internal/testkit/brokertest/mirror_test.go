@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // followed is a source with the topic "orders" of two partitions, and a target.
@@ -25,7 +26,7 @@ type followed struct {
 	t              *testing.T
 	ctx            context.Context
 	source, target *Broker
-	from, to       *kadm.Client
+	from, to       *testclient.Client
 	mirrors        mirrors.Client
 }
 
@@ -35,8 +36,8 @@ func newFollowed(t *testing.T, settings ...string) *followed {
 }
 
 func followedOf(t *testing.T, source, target *Broker) *followed {
-	f := &followed{t: t, ctx: Context(t), source: source, target: target, from: kadm.NewClient(source.Client()), to: kadm.NewClient(target.Client())}
-	CreateTopic(f.t, f.from, "orders", 2, 1, "retention.ms=86400000")
+	f := &followed{t: t, ctx: Context(t), source: source, target: target, from: source.Client(), to: target.Client()}
+	f.from.CreateTopic("orders", 2, 1, "retention.ms=86400000")
 	return f
 }
 
@@ -60,7 +61,7 @@ func (f *followed) commit(admin *kadm.Client, group string, partition int32, off
 
 // committed returns a group's offset at the target, or -1.
 func (f *followed) committed(group string, partition int32) int64 {
-	offsets, _ := f.to.FetchOffsets(f.ctx, group)
+	offsets, _ := f.to.Admin.FetchOffsets(f.ctx, group)
 	if o, ok := offsets.Lookup("orders", partition); ok {
 		return o.At
 	}
@@ -87,10 +88,9 @@ func hasLeftOut(all []loss.Entry, name string) bool {
 func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
 	t.Parallel()
 	f := followedOf(t, Start(t, t.TempDir(), "log.cleanup.policy=compact"), Start(t, t.TempDir()))
-	CreateTopic(f.t, f.from, "taken", 1, 1)
-	CreateTopic(f.t, f.from, "private", 1, 1)
-	_, err := f.to.CreateTopic(f.ctx, 1, 1, nil, "taken")
-	require.NoError(t, err)
+	f.from.CreateTopic("taken", 1, 1)
+	f.from.CreateTopic("private", 1, 1)
+	f.to.CreateTopic("taken", 1, 1)
 	f.mirror(model.MirrorSpec{ExcludedTopics: []string{"priv.*"}, Settings: map[string]string{"segment.ms": "3600000"}})
 
 	mustBe(t, f.topic("orders").ID, f.source.Image().Topics.ByName("orders").ID)
@@ -103,10 +103,10 @@ func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
 		t.Errorf("an excluded or a local topic is mirrored, or is not listed: %+v", f.status())
 	}
 
-	CreateTopic(f.t, f.from, "later", 1, 1)
-	_, err = f.from.UpdatePartitions(f.ctx, 3, "orders")
+	f.from.CreateTopic("later", 1, 1)
+	_, err := f.from.Admin.UpdatePartitions(f.ctx, 3, "orders")
 	require.NoError(t, err)
-	_, err = f.from.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{
+	_, err = f.from.Admin.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{
 		{Op: kadm.DeleteConfig, Name: "retention.ms"}, {Name: "min.insync.replicas", Value: new("2")},
 	}, "orders")
 	require.NoError(t, err)
@@ -116,10 +116,10 @@ func TestAMirrorFollowsTopicsAndSettings(t *testing.T) {
 	})
 
 	id := f.topic("later").ID
-	_, err = f.from.DeleteTopic(f.ctx, "later")
+	_, err = f.from.Admin.DeleteTopic(f.ctx, "later")
 	require.NoError(t, err)
 	require.Until(f.t, "the deleted topic is halted", func() bool { return f.topic("later").MirroredOf(0).Halt != "" })
-	CreateTopic(f.t, f.from, "later", 2, 1)
+	f.from.CreateTopic("later", 2, 1)
 	require.Until(f.t, "the new topic is copied", func() bool {
 		copied := f.topic("later")
 		return copied != nil && copied.ID != id && len(copied.Partitions) == 2
@@ -133,14 +133,14 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 	t.Parallel()
 	f := newFollowed(t)
 	require.NoError(t, f.write(f.source, "orders", 5))
-	f.commit(f.from, "g", 0, 3)
-	f.commit(f.from, "g", 1, 0)
-	f.commit(f.from, "ahead", 0, 99)
+	f.commit(f.from.Admin, "g", 0, 3)
+	f.commit(f.from.Admin, "g", 1, 0)
+	f.commit(f.from.Admin, "ahead", 0, 99)
 	f.mirror(model.MirrorSpec{})
 	require.Until(f.t, "the offsets are copied", func() bool {
 		return f.committed("g", 0) == 3 && f.committed("g", 1) == 0 && f.committed("ahead", 0) == 5
 	})
-	offsets, err := f.to.FetchOffsets(f.ctx, "g")
+	offsets, err := f.to.Admin.FetchOffsets(f.ctx, "g")
 	require.NoError(t, err)
 	mustBe(t, offsets["orders"][0].LeaderEpoch, -1)
 
@@ -149,19 +149,19 @@ func TestAMirrorCopiesOffsetsUntilAGroupHasMoved(t *testing.T) {
 	require.Until(f.t, "the clock has moved", func() bool {
 		return model.TimestampOf(time.Now()) > f.target.Image().Mirrors.ByName("m").Created
 	})
-	f.commit(f.to, "g", 0, 4)
-	f.commit(f.from, "g", 0, 1)
-	f.commit(f.from, "ahead", 0, 2)
+	f.commit(f.to.Admin, "g", 0, 4)
+	f.commit(f.from.Admin, "g", 0, 1)
+	f.commit(f.from.Admin, "ahead", 0, 2)
 	f.target.Stop()
 	f.target = Start(t, f.target.Dir)
-	f.to, f.mirrors = kadm.NewClient(f.target.Client()), Mirrors(t, f.target.Addr)
+	f.to.Admin, f.mirrors = f.target.Client().Admin, Mirrors(t, f.target.Addr)
 	require.NoError(t, f.resume(mirrorjob.Resume{}))
 	require.Until(f.t, "the move is recorded", func() bool {
 		return slices.Equal(f.status().MovedGroups, []string{"g"}) && f.committed("ahead", 0) == 2
 	})
 	mustBe(t, f.committed("g", 0), 4)
 
-	_, err = f.to.DeleteGroup(f.ctx, "g")
+	_, err = f.to.Admin.DeleteGroup(f.ctx, "g")
 	require.NoError(t, err)
 	require.Until(f.t, "the source's offset is copied again", func() bool { return f.committed("g", 0) == 1 })
 }
@@ -173,7 +173,7 @@ func TestAMirrorLeavesAnActiveGroupAlone(t *testing.T) {
 	f.mirror(model.MirrorSpec{})
 	member := f.target.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("orders"), kgo.DisableAutoCommit())
 	require.NoError(t, member.PollRecords(f.ctx, 1).Err())
-	f.commit(f.from, "g", 0, 3)
+	f.commit(f.from.Admin, "g", 0, 3)
 	require.Until(f.t, "the group is listed", func() bool { return hasLeftOut(f.status().LeftOutGroups, "g") })
 	mustBe(t, f.committed("g", 0), -1)
 }
@@ -203,11 +203,11 @@ func TestAMirrorCopiesTheStartsOfShareGroups(t *testing.T) {
 func TestAPromotedTopicThatIsDeletedStaysDeleted(t *testing.T) {
 	t.Parallel()
 	f := newFollowed(t)
-	CreateTopic(f.t, f.from, "other", 1, 1)
+	f.from.CreateTopic("other", 1, 1)
 	f.mirror(model.MirrorSpec{})
 	_, err := f.promote(mirrorjob.Promote{Topics: []string{"orders"}})
 	require.NoError(t, err)
-	_, err = f.to.DeleteTopic(f.ctx, "orders")
+	_, err = f.to.Admin.DeleteTopic(f.ctx, "orders")
 	require.NoError(t, err)
 	require.Until(f.t, "the topic is listed", func() bool {
 		return slices.ContainsFunc(f.status().LeftOut, func(l loss.Entry) bool { return strings.Contains(l.Reason, "promoted") })
@@ -215,9 +215,9 @@ func TestAPromotedTopicThatIsDeletedStaysDeleted(t *testing.T) {
 
 	_, err = f.promote(mirrorjob.Promote{})
 	require.NoError(t, err)
-	_, err = f.to.DeleteTopic(f.ctx, "other")
+	_, err = f.to.Admin.DeleteTopic(f.ctx, "other")
 	require.NoError(t, err)
-	CreateTopic(f.t, f.from, "later", 1, 1)
+	f.from.CreateTopic("later", 1, 1)
 	_, err = f.promote(mirrorjob.Promote{Accept: loss.Consent{"topic:later"}})
 	require.NoError(t, err)
 	mustBe(t, len(f.status().Topics), 0)

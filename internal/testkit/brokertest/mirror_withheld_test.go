@@ -43,10 +43,10 @@ func TestAMirrorShowsOnlyTheNamesThatAUserMayDescribe(t *testing.T) {
 	t.Parallel()
 	target, login := startWithUsers(t)
 	f := followedOf(t, Start(t, t.TempDir()), target)
-	CreateTopic(t, f.from, "secret.plans", 1, 1)
-	CreateTopic(t, f.from, "secret.taken", 1, 1)
+	f.from.CreateTopic("secret.plans", 1, 1)
+	f.from.CreateTopic("secret.taken", 1, 1)
 	f.mirror(model.MirrorSpec{Topics: []string{"orders", `secret\.plans`}, NoACLs: true})
-	CreateTopic(t, f.to, "secret.taken", 1, 1)
+	f.to.CreateTopic("secret.taken", 1, 1)
 	must(t, f.mirrors.Update(f.ctx, "m", mirrorjob.Update{Topics: &[]string{"orders", `secret\..*`}}, nil))
 	require.Until(t, "the topics", func() bool { s := f.status(); return len(s.Topics) == 2 && hasLeftOut(s.LeftOut, "secret.taken") })
 	f.createACLs(target,

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 const movedTopic, movedPartitions = "moved", 6
@@ -37,8 +38,8 @@ type mover struct {
 func startMover(t *testing.T, replicas int16) mover {
 	t.Helper()
 	c := startThreeNodes(t)
-	m := mover{t, c, kadm.NewClient(c.Client())}
-	CreateTopic(t, m.admin, movedTopic, movedPartitions, replicas)
+	m := mover{t, c, c.Client().Admin}
+	c.Client().CreateTopic(movedTopic, movedPartitions, replicas)
 	return m
 }
 
@@ -118,7 +119,7 @@ func TestPartitionsMoveUnderLoad(t *testing.T) {
 	t.Parallel()
 	m := startMover(t, 2)
 	c := m.c
-	stop := produceUntilStopped(t, c.Client(kgo.DefaultProduceTopic(movedTopic), kgo.RequiredAcks(kgo.AllISRAcks())))
+	stop := c.Client(kgo.RequiredAcks(kgo.AllISRAcks())).WriteUntilStopped(movedTopic)
 	for _, to := range []replicasOf{
 		sameReplicas(2, 3), sameReplicas(3, 1), // one goes, which leads or does not
 		sameReplicas(2, 1, 3), sameReplicas(3), sameReplicas(1), sameReplicas(2), // all go
@@ -128,7 +129,7 @@ func TestPartitionsMoveUnderLoad(t *testing.T) {
 		m.await(to)
 	}
 	acknowledged := stop()
-	got := consumeAll(t, c.Nodes[1], movedTopic, len(acknowledged))
+	got := c.Nodes[1].Client(kgo.ConsumeTopics(movedTopic)).ReadSorted(len(acknowledged))
 	slices.Sort(acknowledged)
 	if !slices.Equal(got, acknowledged) {
 		t.Errorf("%d records were acknowledged, and other %d are there", len(acknowledged), len(got))
@@ -144,7 +145,7 @@ func TestAMoveToANodeThatIsDown(t *testing.T) {
 	c := m.c
 	m.reassign(sameReplicas(1, 2))
 	m.await(sameReplicas(1, 2))
-	produce(t, c, movedTopic, 100)
+	c.Client().Write(movedTopic, testclient.Numbers(100)...)
 	c.Stop(3)
 	m.reassign(sameReplicas(3, 1))
 	moving, err := m.admin.ListPartitionReassignments(Context(t), everyPartition())
@@ -157,7 +158,7 @@ func TestAMoveToANodeThatIsDown(t *testing.T) {
 			t.Errorf("%+v", p)
 		}
 	}
-	produce(t, c, movedTopic, 100)
+	c.Client().Write(movedTopic, testclient.Numbers(100)...)
 	m.reassign(nil)
 	if moving, err = m.admin.ListPartitionReassignments(Context(t), everyPartition()); err != nil || len(moving) > 0 {
 		t.Errorf("moving after it was cancelled: %+v, %v", moving, err)
@@ -165,7 +166,7 @@ func TestAMoveToANodeThatIsDown(t *testing.T) {
 	m.reassign(sameReplicas(3, 1))
 	c.Start(3)
 	m.await(sameReplicas(3, 1))
-	if got := consumeAll(t, c.Nodes[2], movedTopic, 200); len(got) != 200 {
+	if got := c.Nodes[2].Client(kgo.ConsumeTopics(movedTopic)).ReadSorted(200); len(got) != 200 {
 		t.Errorf("%d records", len(got))
 	}
 }
@@ -177,7 +178,7 @@ func TestPartitionsMoveAwayFromANodeThatIsDown(t *testing.T) {
 	c := m.c
 	m.reassign(sameReplicas(1, 2))
 	m.await(sameReplicas(1, 2))
-	produce(t, c, movedTopic, 100)
+	c.Client().Write(movedTopic, testclient.Numbers(100)...)
 	c.Stop(2)
 	m.reassign(sameReplicas(3, 1))
 	require.Eventually(t, func() error {
@@ -194,7 +195,7 @@ func TestPartitionsMoveAwayFromANodeThatIsDown(t *testing.T) {
 	}
 	m.reassign(sameReplicas(2, 3))
 	m.await(sameReplicas(2, 3))
-	if got := consumeAll(t, c.Nodes[1], movedTopic, 100); len(got) != 100 {
+	if got := c.Nodes[1].Client(kgo.ConsumeTopics(movedTopic)).ReadSorted(100); len(got) != 100 {
 		t.Errorf("%d records", len(got))
 	}
 }
@@ -202,8 +203,8 @@ func TestPartitionsMoveAwayFromANodeThatIsDown(t *testing.T) {
 func TestReassignmentsThatAreRefused(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
-	admin := kadm.NewClient(c.Client())
-	CreateTopic(t, admin, movedTopic, 1, 2)
+	client := c.Client()
+	client.CreateTopic(movedTopic, 1, 2)
 	one := func(fixed bool, topic string, partition int32, replicas []int32) error {
 		r := kmsg.NewPtrAlterPartitionAssignmentsRequest()
 		r.Version, r.AllowReplicationFactorChange = 1, !fixed

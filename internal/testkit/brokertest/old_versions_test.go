@@ -113,7 +113,8 @@ func TestDisabledDeletionHasACodeThatTheVersionKnows(t *testing.T) {
 func TestListOffsetsV0ListsSegments(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "log.retention.ms=-1")
-	admin := b.CreateTopic(t, "t", 1, "segment.bytes=1048576")
+	b.Client().CreateTopic("t", 1, 1, "segment.bytes=1048576")
+	admin := b.Client().Admin
 	c := b.Raw(t)
 	ask := func(timestamp int64, count int32) *kmsg.ListOffsetsResponse {
 		asked := kmsg.ListOffsetsRequestTopicPartition{Timestamp: timestamp, MaxNumOffsets: count}
@@ -163,7 +164,8 @@ func TestListOffsetsV0ListsSegments(t *testing.T) {
 func TestOffsetsOfVersion1ExpireByTheirOwnTime(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "offsets.topic.num.partitions=1", "offsets.retention.check.interval.ms=1")
-	admin := b.CreateTopic(t, "t", 3)
+	b.Client().CreateTopic("t", 3, 1)
+	admin := b.Client().Admin
 	_, err := admin.FetchOffsets(Context(t), "g") // its coordinator is there
 	must(t, err)
 	c, now := b.Raw(t), time.Now()
@@ -251,11 +253,11 @@ func TestAClientOfKafka011Works(t *testing.T) {
 		versions.SetMaxKeyVersion(key.Int16(), version)
 	}
 	ctx, producer := Context(t), b.Client(kgo.MaxVersions(versions))
-	CreateTopic(t, kadm.NewClient(producer), "t", 1, 1)
+	producer.CreateTopic("t", 1, 1)
 	for _, value := range []string{"a", "b"} {
-		produceCopies(t, producer, 1, kgo.Record{Topic: "t", Value: []byte(value)})
+		producer.Send(&kgo.Record{Topic: "t", Value: []byte(value)})
 		member := b.Client(kgo.MaxVersions(versions), kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.FetchMaxWait(50*time.Millisecond))
-		if got := consume(ctx, t, member, 1); !slices.Equal(got, []string{value}) {
+		if got := member.ReadValues(1); !slices.Equal(got, []string{value}) {
 			t.Errorf("consumed %q, want %q", got, value)
 		}
 		must(t, member.CommitUncommittedOffsets(ctx))
@@ -269,7 +271,7 @@ func TestUnsupportedClientsAreLoggedAndCounted(t *testing.T) {
 	served := adminAddresses{slog.NewTextHandler(&log, nil), make(chan string, 1)}
 	b := start(t, t.TempDir(), slog.New(served))
 	admin := <-served.admin
-	b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
 
 	old := bytes.Clone(goodBatch(record.CodecNone, []byte("v")))
 	old[16] = 1

@@ -5,8 +5,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
-
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -34,7 +32,7 @@ func TestANodeOutageLogsOneWarning(t *testing.T) {
 	t.Parallel()
 	c := NewProcesses(t)
 	c.Start(1, 2, 3)
-	CreateTopic(t, kadm.NewClient(c.Client()), "many", 100, 3)
+	c.Client().CreateTopic("many", 100, 3)
 	f := func(reason string, goes func(*Process) error) {
 		t.Helper()
 		var lines [2]int

@@ -67,7 +67,7 @@ func TestAutoCreationKeepsToPoliciesWithTheNodesDefaults(t *testing.T) {
 func TestAMirrorReportsPoliciesAndDeletesNothingForThem(t *testing.T) {
 	t.Parallel()
 	f := newFollowed(t)
-	CreateTopic(t, f.from, "forever", 1, 1, "retention.ms=-1")
+	f.from.CreateTopic("forever", 1, 1, "retention.ms=-1")
 	require.NoError(t, policies.Resources(f.target.Client()).Replace(f.ctx, "*", map[string]string{
 		"retention.ms.max": "2d", "partitions.max": "2", "segment.ms.min": "1h",
 	}))
@@ -77,9 +77,9 @@ func TestAMirrorReportsPoliciesAndDeletesNothingForThem(t *testing.T) {
 	}
 	require.Until(t, "the topic is left out", func() bool { return says("forever", "retention.ms.max=") })
 
-	_, err := f.from.UpdatePartitions(f.ctx, 3, "orders")
+	_, err := f.from.Admin.UpdatePartitions(f.ctx, 3, "orders")
 	require.NoError(t, err)
-	_, err = f.from.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{
+	_, err = f.from.Admin.AlterTopicConfigs(f.ctx, []kadm.AlterConfig{
 		{Name: "retention.ms", Value: new("-1")}, {Name: "segment.ms", Value: new("5")}, {Name: "segment.jitter.ms", Value: new("1")},
 	}, "orders")
 	require.NoError(t, err)

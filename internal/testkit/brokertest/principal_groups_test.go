@@ -13,7 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -30,13 +29,14 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/sasl/oauth/oauthtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // teams is a provider whose scopes are groups, and a super user's client of the nodes that take its tokens.
 type teams struct {
 	*testing.T
 	provider *oauthtest.Server
-	root     *kgo.Client
+	root     *testclient.Client
 }
 
 func newTeams(t *testing.T) (*teams, []string) {
@@ -95,7 +95,7 @@ func TestGroupsApplyToOpenConnectionsAndDelegationTokens(t *testing.T) {
 	b := Start(t, dir, append(secured, "audit.log.destination=file")...)
 	g.root = b.Client(kgo.SASL(saslPlain("bob")))
 	for _, name := range []string{"a", "b", "c"} {
-		CreateTopic(t, kadm.NewClient(g.root), name, 1, 1)
+		g.root.CreateTopic(name, 1, 1)
 	}
 	g.create(ofGroup("listed", acl.Allow, acl.Write, "a"), ofGroup("listed", acl.Allow, acl.Read, "b"),
 		ofGroup("dev", acl.Allow, acl.Read, "c"), ofGroup("guests", acl.Deny, acl.All, "b"))
@@ -107,7 +107,7 @@ func TestGroupsApplyToOpenConnectionsAndDelegationTokens(t *testing.T) {
 	g.sees(byPassword, "a", "b")
 	g.sees(byClaim, "a", "c")
 	idempotent := b.Client(kgo.SASL(saslPlain("alice")))
-	must(t, idempotent.ProduceSync(ctx, &kgo.Record{Topic: "a"}).FirstErr())
+	idempotent.Send(&kgo.Record{Topic: "a"})
 
 	token := byClaim.Ask(&kmsg.CreateDelegationTokenRequest{Version: 3}).(*kmsg.CreateDelegationTokenResponse)
 	must(t, kerr.ErrorForCode(token.ErrorCode))
@@ -141,7 +141,7 @@ func TestGroupsWaitForTheirMetadataVersion(t *testing.T) {
 	must(t, os.CopyFS(dir, os.DirFS("testdata/metadata-version-31")))
 	b := Start(t, dir, secured...)
 	g.root = b.Client(kgo.SASL(saslPlain("bob")))
-	CreateTopic(t, kadm.NewClient(g.root), "a", 1, 1)
+	g.root.CreateTopic("a", 1, 1)
 	g.create(ofGroup("dev", acl.Allow, acl.Read, "a"))
 	member, operator := g.logIn(b.Raw(t), g.claiming("dev")), g.logIn(b.Raw(t), g.claiming("ops"))
 	g.sees(member)
@@ -161,7 +161,7 @@ func TestAClaimFollowsItsUserToOtherNodes(t *testing.T) {
 	g, secured := newTeams(t)
 	cluster := StartCluster(t, slog.New(slog.DiscardHandler), []int{1, 2, 3}, append(secured, "http.addr=127.0.0.1:0")...)
 	g.root = cluster.Client(kgo.SASL(saslPlain("bob")))
-	EnsureTopic(t, kadm.NewClient(g.root), "t", 3, 3)
+	g.root.EnsureTopic("t", 3, 3)
 	g.create(ofGroup("dev", acl.Allow, acl.All, "t"), ofGroup("guests", acl.Deny, acl.All, "t"))
 	web := &http.Client{Transport: new(http.Transport)}
 	defer web.CloseIdleConnections()

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
@@ -70,8 +71,8 @@ func (c *Processes) Kill(ids ...int) {
 // Addr is where clients find a node.
 func (c *Processes) Addr(id int) string { return c.specs[id-1].Addr() }
 
-// Client is a franz-go client that knows all nodes; closed with the test.
-func (c *Processes) Client(opts ...kgo.Opt) *kgo.Client {
+// Client is a client that knows all nodes; closed with the test.
+func (c *Processes) Client(opts ...kgo.Opt) *testclient.Client {
 	c.t.Helper()
 	return Client(c.t, "", append(opts, kgo.SeedBrokers(c.Addr(1), c.Addr(2), c.Addr(3)))...)
 }

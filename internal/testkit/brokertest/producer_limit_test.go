@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 func TestOneUsersProducersLeaveRoomForOthers(t *testing.T) {
@@ -20,11 +21,12 @@ func TestOneUsersProducersLeaveRoomForOthers(t *testing.T) {
 	address := "127.0.0.1:" + FreePort(t)
 	b := Start(t, t.TempDir(), "listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://"+address, "sasl.enabled.mechanisms=PLAIN",
 		plainUsers+` user_ann="secret" user_bob="secret";`, "producer.state.max.bytes.per.user=1024")
-	admin := b.CreateTopic(t, "t", 1)
-	producer := func(user string) *kgo.Client {
+	b.Client().CreateTopic("t", 1, 1)
+	admin := b.Client().Admin
+	producer := func(user string) *testclient.Client {
 		return Client(t, address, kgo.SASL(plain.Auth{User: user, Pass: "secret"}.AsMechanism()), kgo.DefaultProduceTopic("t"))
 	}
-	send := func(c *kgo.Client) error { return c.ProduceSync(Context(t), kgo.StringRecord("v")).FirstErr() }
+	send := func(c *testclient.Client) error { return c.ProduceSync(Context(t), kgo.StringRecord("v")).FirstErr() }
 	running := producer("ann")
 	must(t, errors.Join(send(running), send(producer("ann")), send(producer("ann")), send(producer("ann"))))
 	refused := producer("ann")
@@ -53,7 +55,7 @@ func TestLeadersRefuseProducersForWhichAFollowerHasNoRoom(t *testing.T) {
 	c.settings = []string{"producer.state.max.bytes.per.user=1024"}
 	c.Start(3)
 	for topic, replicas := range map[string][]int32{"a": {1, 3}, "b": {2, 3}, "elsewhere": {1, 2}} {
-		createAssigned(t, c.Nodes[0].Client(), kmsg.CreateTopicsRequestTopic{Topic: topic}, replicas)
+		c.Nodes[0].Client().CreateTopicOn(topic, [][]int32{replicas})
 	}
 	send := func(topic string) error {
 		producer := c.Client(kgo.DefaultProduceTopic(topic), kgo.MetadataMinAge(10*time.Millisecond))
@@ -73,7 +75,7 @@ func TestLeadersRefuseProducersForWhichAFollowerHasNoRoom(t *testing.T) {
 	must(t, send("elsewhere"))
 
 	// The follower forgets producers although it refuses none itself.
-	_, err := kadm.NewClient(c.Client()).AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: "producer.id.expiration.ms", Value: new("1")}})
+	_, err := c.Client().Admin.AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: "producer.id.expiration.ms", Value: new("1")}})
 	must(t, err)
 	require.Eventually(t, func() error { return errors.Join(send("a"), send("b")) })
 }
@@ -82,7 +84,7 @@ func TestLeadersRefuseProducersForWhichAFollowerHasNoRoom(t *testing.T) {
 func TestPartitionsOfEmptyTransactionsCountAsProducers(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "producer.state.max.bytes.per.user=1024", "transaction.state.log.num.partitions=1")
-	b.CreateTopic(t, "t", 2)
+	b.Client().CreateTopic("t", 2, 1)
 	client := b.Client()
 	for i, want := range []error{nil, nil, kerr.UnknownServerError} {
 		id := fmt.Sprint("id", i)

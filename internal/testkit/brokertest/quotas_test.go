@@ -1,7 +1,6 @@
 package brokertest
 
 import (
-	"errors"
 	"slices"
 	"testing"
 	"time"
@@ -18,11 +17,9 @@ func startWithQuota(t *testing.T, entity, name, key string, rate float64) *Broke
 	t.Helper()
 	b := Start(t, t.TempDir())
 	client := b.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
-	admin := kadm.NewClient(client)
-	_, err := admin.CreateTopic(Context(t), 1, 1, nil, "t")
-	if err = errors.Join(err, client.ProduceSync(Context(t), &kgo.Record{Topic: "t", Value: make([]byte, 10_000)}).FirstErr()); err != nil {
-		t.Fatal(err)
-	}
+	admin := client.Admin
+	client.CreateTopic("t", 1, 1)
+	client.Send(&kgo.Record{Topic: "t", Value: make([]byte, 10_000)})
 	altered, err := admin.AlterClientQuotas(Context(t), []kadm.AlterClientQuotaEntry{{
 		Entity: kadm.ClientQuotaEntity{{Type: entity, Name: &name}}, Ops: []kadm.AlterClientQuotaOp{{Key: key, Value: rate}},
 	}})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -45,8 +46,7 @@ func TestAcknowledgedRecordsSurviveTheLossOfARack(t *testing.T) {
 		return produceTo(nodes[4].Raw(t), "t", goodBatch(record.CodecNone, []byte(value)))
 	}
 	up(4, 5, 6, 7)
-	configs := []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("2")}}
-	createAssigned(t, nodes[1].Client(), kmsg.CreateTopicsRequestTopic{Topic: "t", Configs: configs}, []int32{4, 5, 6, 7})
+	nodes[1].Client().CreateTopicOn("t", [][]int32{{4, 5, 6, 7}}, "min.insync.replicas=2")
 
 	nodes[6].Stop()
 	awaitISR(4, 4, 5, 7)
@@ -60,14 +60,14 @@ func TestAcknowledgedRecordsSurviveTheLossOfARack(t *testing.T) {
 	nodes[5].Stop()
 	nodes[4].Stop()
 	up(6, 7)
-	admin := kadm.NewClient(nodes[1].Client())
+	admin := nodes[1].Client().Admin
 	require.Eventually(t, func() error { // until node 4 is fenced
 		elected, err := admin.ElectLeaders(Context(t), kadm.ElectLiveReplica, kadm.TopicsSet{"t": {0: {}}})
 		must(t, err)
 		return elected["t"][0].Err
 	})
 	awaitISR(1, 6, 7)
-	if got := consumeAll(t, nodes[1], "t", 1); got[0] != "in two racks" {
+	if got := nodes[1].Client(kgo.ConsumeTopics("t")).ReadSorted(1); got[0] != "in two racks" {
 		t.Errorf("read %q", got)
 	}
 }

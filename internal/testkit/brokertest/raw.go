@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -76,6 +77,16 @@ func (r *Raw) Ask(req kmsg.Request) kmsg.Response {
 		r.t.Fatalf("%T: %v", req, err)
 	}
 	return resp
+}
+
+// CreateTopic creates a topic through this very node, which therefore knows it afterwards. A client would ask the controller.
+func (r *Raw) CreateTopic(name string, partitions int32, replicas int16) {
+	r.t.Helper()
+	topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: partitions, ReplicationFactor: replicas}
+	request := &kmsg.CreateTopicsRequest{Version: 4, TimeoutMillis: 10_000, Topics: []kmsg.CreateTopicsRequestTopic{topic}}
+	if err := kerr.ErrorForCode(r.Ask(request).(*kmsg.CreateTopicsResponse).Topics[0].ErrorCode); err != nil {
+		r.t.Fatalf("create topic %s: %v", name, err)
+	}
 }
 
 // Answer reads the response to a request that has been sent.

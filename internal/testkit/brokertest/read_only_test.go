@@ -20,9 +20,8 @@ func TestAMirroredTopicRefusesWritersAndLetsReadersWait(t *testing.T) {
 	t.Parallel()
 	source, target, ctx := Start(t, t.TempDir()), Start(t, t.TempDir()), Context(t)
 	writer, client := source.Client(kgo.DefaultProduceTopic("t"), kgo.ProducerLinger(0)), target.Client()
-	_, err := kadm.NewClient(writer).CreateTopic(ctx, 1, 1, nil, "t")
-	require.NoError(t, err)
-	_, _, err = client.ProducerID(ctx) // the node has a block of ids from now on
+	writer.CreateTopic("t", 1, 1)
+	_, _, err := client.ProducerID(ctx) // the node has a block of ids from now on
 	require.NoError(t, err)
 	target.Mirror("m", source, model.MirrorSpec{})
 
@@ -30,7 +29,7 @@ func TestAMirroredTopicRefusesWritersAndLetsReadersWait(t *testing.T) {
 	reader := target.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{"t": {0: kgo.NewOffset().At(2).WithEpoch(0)}}),
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()), kgo.FetchMaxWait(20*time.Millisecond), kgo.MetadataMinAge(10*time.Millisecond))
 	for _, v := range []string{"a", "b", "c"} {
-		require.NoError(t, writer.ProduceSync(ctx, kgo.StringRecord(v)).FirstErr())
+		writer.Send(kgo.StringRecord(v))
 	}
 	fetches := reader.PollFetches(ctx)
 	if got := fetches.Records(); fetches.Err() != nil || len(got) != 1 || got[0].Offset != 2 {
@@ -55,7 +54,7 @@ func TestAMirroredTopicRefusesWritersAndLetsReadersWait(t *testing.T) {
 	}
 	var before kadm.Offsets
 	before.AddOffset("t", 0, 1, -1)
-	if deleted, err := kadm.NewClient(client).DeleteRecords(ctx, before); err != nil || !errors.Is(deleted.Error(), kerr.PolicyViolation) {
+	if deleted, err := client.Admin.DeleteRecords(ctx, before); err != nil || !errors.Is(deleted.Error(), kerr.PolicyViolation) {
 		t.Errorf("DeleteRecords: %v, %v", deleted, err)
 	}
 	if id, _, err := target.Client().ProducerID(ctx); err != nil || model.ProducerID(id) < target.Image().Mirrors.Producers().First {

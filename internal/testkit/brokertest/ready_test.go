@@ -15,7 +15,7 @@ func TestReadyNodeIsUnfencedInItsOwnMetadata(t *testing.T) {
 			t.Fatalf("start %d: the node is ready, and its metadata has it fenced", run)
 		}
 		if run == 0 {
-			b.CreateTopic(t, "wide", 100)
+			b.Client().CreateTopic("wide", 100, 1)
 		}
 		b.Stop()
 	}

@@ -11,13 +11,14 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/security/acl"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // Things named "open" and "secret" are changed alike. A report must have just what the rights allow.
 func TestReportHasOnlyWhatTheClientMayDescribe(t *testing.T) {
 	t.Parallel()
 	b, ctx := startACLBroker(t), Context(t)
-	admin, asker := kadm.NewClient(b.root), b.Client()
+	admin, asker := b.root.Admin, b.Client()
 	ok := func(_ any, err error) {
 		t.Helper()
 		must(t, err)
@@ -26,7 +27,7 @@ func TestReportHasOnlyWhatTheClientMayDescribe(t *testing.T) {
 	for _, name := range []string{"open", "secret"} {
 		ok(admin.CreateTopic(ctx, 1, 1, map[string]*string{"cleanup.policy": new("delete")}, name))
 		ok(admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "compression.type", Value: new("zstd")}}, name))
-		must(t, b.root.ProduceSync(ctx, &kgo.Record{Topic: name}).FirstErr())
+		b.root.Send(&kgo.Record{Topic: name})
 		offsets.AddOffset(name, 0, 1, -1)
 	}
 	long := strings.Repeat("secret", 200)
@@ -41,7 +42,7 @@ func TestReportHasOnlyWhatTheClientMayDescribe(t *testing.T) {
 	}}))
 	b.grantOnly("secret", grant{acl.Read, acl.Topic}, grant{acl.Read, acl.Group})
 
-	f := func(client *kgo.Client, has, lacks string) {
+	f := func(client *testclient.Client, has, lacks string) {
 		t.Helper()
 		resp, err := nodeinfo.Request{Layout: true, Logs: true, Machine: true, Traffic: true, Changes: 500}.Encode().RequestWith(ctx,
 			client)

@@ -14,7 +14,7 @@ import (
 func TestIdentityIsChecked(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	metadata, err := kadm.NewClient(b.Client()).Metadata(Context(t))
+	metadata, err := b.Client().Admin.Metadata(Context(t))
 	must(t, err)
 	this, another := metadata.Cluster, "another"
 	raw := b.Raw(t)
@@ -65,7 +65,7 @@ func TestThereAreNoACLs(t *testing.T) {
 func TestThereAreNoQuotasAndNoCredentials(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	ctx, admin := Context(t), kadm.NewClient(b.Client())
+	ctx, admin := Context(t), b.Client().Admin
 	if quotas, err := admin.DescribeClientQuotas(ctx, false, nil); err != nil || len(quotas) > 0 {
 		t.Errorf("quotas: %v, %v", quotas, err)
 	}
@@ -107,8 +107,9 @@ func TestSettingsThatAreOffAreTaken(t *testing.T) {
 	off := []string{"remote.storage.enable=false", "remote.log.copy.disable=false", "remote.log.delete.on.disable=false",
 		"local.retention.ms=-2", "local.retention.bytes=-2", "remote.copy.lag.ms=0", "remote.copy.lag.bytes=-1",
 		"errors.deadletterqueue.group.enable=false", "max.decompressed.message.bytes=2147483639"}
-	admin := b.CreateTopic(t, "t", 1, off...)
-	b.CreateTopic(t, "plain", 1)
+	b.Client().CreateTopic("t", 1, 1, off...)
+	admin := b.Client().Admin
+	b.Client().CreateTopic("plain", 1, 1)
 	ctx := Context(t)
 	var changes []kadm.AlterConfig
 	for _, setting := range off {
@@ -142,7 +143,7 @@ func TestSettingsThatAreOffAreTaken(t *testing.T) {
 func TestSettingsWithoutUseAreTaken(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	ctx, admin, threads := Context(t), kadm.NewClient(b.Client()), "16"
+	ctx, admin, threads := Context(t), b.Client().Admin, "16"
 	got, err := admin.AlterBrokerConfigs(ctx, []kadm.AlterConfig{{Name: "num.io.threads", Value: &threads}}, 1)
 	if err != nil || got[0].Err != nil {
 		t.Fatalf("%v %+v", err, got)
@@ -154,7 +155,7 @@ func TestSettingsWithoutUseAreTaken(t *testing.T) {
 		t.Errorf("%s, read-only %t: %s", *c.Value, c.ReadOnly, *c.Documentation)
 	}
 	class := "com.example.Factory"
-	got, err = kadm.NewClient(b.Client()).AlterBrokerConfigs(ctx,
+	got, err = b.Client().Admin.AlterBrokerConfigs(ctx,
 		[]kadm.AlterConfig{{Name: "ssl.engine.factory.class", Value: &class}}, 1)
 	if err != nil || got[0].Err == nil {
 		t.Errorf("a class that is never run: %v %+v", err, got)

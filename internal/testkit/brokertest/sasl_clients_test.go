@@ -14,7 +14,7 @@ import (
 func TestFranzGoProducesByEveryMechanism(t *testing.T) {
 	t.Parallel()
 	b, ctx := startSASLBroker(t), Context(t)
-	CreateTopic(t, b.admin, "t", 1, 1)
+	b.Client(kgo.SASL(saslPlain("bob"))).CreateTopic("t", 1, 1)
 	var want []string
 	for _, mechanism := range saslMechanisms {
 		p := saslProducer{b.alice(mechanism), b.Addr, mechanism}
@@ -30,7 +30,7 @@ func TestFranzGoProducesByEveryMechanism(t *testing.T) {
 
 	consumer := b.Client(kgo.SASL(b.alice("SCRAM-SHA-512").franz()), kgo.ConsumeTopics("t"),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-	if got := consume(ctx, t, consumer, len(want)); !slices.Equal(got, want) {
+	if got := consumer.ReadValues(len(want)); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -161,7 +161,7 @@ func TestSASLSessionsAreRenewedUnderLoad(t *testing.T) {
 			want = append(want, fmt.Sprint(round, i))
 			c.Produce(ctx, kgo.StringRecord(want[i]), nil)
 		}
-		if got := consume(ctx, t, c, len(want)); !slices.Equal(got, want) {
+		if got := c.ReadValues(len(want)); !slices.Equal(got, want) {
 			t.Fatalf("round %d: read back %d records that are not those produced", round, len(got))
 		}
 	}

@@ -84,7 +84,7 @@ func startSASLBroker(t *testing.T, settings ...string) *saslBroker {
 		"sasl.oauthbearer.expected.issuer=" + provider.Issuer, "sasl.oauthbearer.expected.audience=" + provider.Audience,
 		"delegation.token.secret.key=key-" + saslSecret, "connection.failed.authentication.delay.ms=0",
 	}, settings...)...)
-	b.admin = kadm.NewClient(b.Client(kgo.SASL(saslPlain("bob"))))
+	b.admin = b.Client(kgo.SASL(saslPlain("bob"))).Admin
 	b.setPassword(t, saslSecret)
 	return b
 }
@@ -157,7 +157,7 @@ func TestSASLUsersMakeTokensThatLogInUntilTheyExpire(t *testing.T) {
 	t.Parallel()
 	b, ctx := startSASLBroker(t), Context(t)
 	for _, mechanism := range saslMechanisms {
-		admin := kadm.NewClient(b.Client(kgo.SASL(b.alice(mechanism).franz())))
+		admin := b.Client(kgo.SASL(b.alice(mechanism).franz())).Admin
 		token, err := admin.CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
 		if err != nil || token.Owner.Name != "alice" {
 			t.Fatalf("%s: the owner is %v, %v", mechanism, token.Owner, err)
@@ -165,7 +165,7 @@ func TestSASLUsersMakeTokensThatLogInUntilTheyExpire(t *testing.T) {
 		auth := scram.Auth{User: token.TokenID, Pass: base64.StdEncoding.EncodeToString(token.HMAC), IsToken: true}
 		b.secrets = append(b.secrets, auth.Pass)
 		b.expect(t, auth.AsSha256Mechanism(), nil)
-		_, err = kadm.NewClient(b.Client(kgo.SASL(auth.AsSha512Mechanism()))).CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
+		_, err = b.Client(kgo.SASL(auth.AsSha512Mechanism())).Admin.CreateDelegationToken(ctx, kadm.CreateDelegationToken{})
 		if !errors.Is(err, kerr.DelegationTokenRequestNotAllowed) {
 			t.Errorf("a token asks for a token: %v", err)
 		}
@@ -182,7 +182,7 @@ func TestSASLOverTLSNeedsBothAndNamesTheUserOfThePassword(t *testing.T) {
 	s := startTLSBroker(t, "listeners=SASL_SSL://127.0.0.1:0", "listener.name.sasl_ssl.ssl.client.auth=required",
 		"sasl.enabled.mechanisms=PLAIN", saslUsers("sasl_ssl"), "delegation.token.secret.key="+saslSecret)
 	certified := s.client(t, s.authority)
-	admin := kadm.NewClient(s.Client(kgo.DialTLSConfig(certified), kgo.SASL(saslPlain("bob"))))
+	admin := s.Client(kgo.DialTLSConfig(certified), kgo.SASL(saslPlain("bob"))).Admin
 	if token, err := admin.CreateDelegationToken(Context(t), kadm.CreateDelegationToken{}); err != nil || token.Owner.Name != "bob" {
 		t.Errorf("the owner is %v, %v", token.Owner, err)
 	}

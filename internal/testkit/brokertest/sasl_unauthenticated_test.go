@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 var saslStrangers = flag.Int("sasl.strangers", 200, "how many connections stay unauthenticated beside a client that works")
@@ -79,10 +81,10 @@ func TestSASLStrangersDoNotDisturb(t *testing.T) {
 	StartProcess(t, Build(t), "--data-dir", t.TempDir(), "--admin-addr", admin, "-o", "listeners=SASL_PLAINTEXT://"+b.Addr,
 		"-o", "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256", "-o", saslUsers("sasl_plaintext"),
 		"-o", "queued.max.request.bytes=2097152", "-o", "socket.request.max.bytes=2097152")
-	newClient := func() *kgo.Client {
+	newClient := func() *testclient.Client {
 		return b.Client(kgo.SASL(saslPlain("alice")), kgo.DefaultProduceTopic("t"), kgo.AllowAutoTopicCreation(), kgo.ProducerLinger(0))
 	}
-	work := func(when string, c *kgo.Client) {
+	work := func(when string, c *testclient.Client) {
 		ctx, took := Context(t), make([]time.Duration, max(20, *saslStrangers/10))
 		for i := range took {
 			began := time.Now()

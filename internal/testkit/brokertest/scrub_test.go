@@ -6,18 +6,17 @@ import (
 	"slices"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kmsg"
-
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // No consumer reads until both replicas are whole again, so only the background check can have found the damage.
 func TestTheBackgroundCheckRepairsAFollowerAndALeader(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, logger(t), []int{1, 2, 3}, "log.scrub.interval.ms=50")
-	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
-	produce(t, c, "t", 30)
+	c.Client().CreateTopicOn("t", [][]int32{{1, 2, 3}})
+	c.Client().Write("t", testclient.Numbers(30)...)
 	for _, node := range []*Broker{c.Nodes[1], c.Nodes[0]} {
 		flipFirstBatch(t, node)
 		require.Until(t, "the segment is set aside, and the replica is in sync", func() bool {
@@ -33,8 +32,8 @@ func TestTheBackgroundCheckRepairsAFollowerAndALeader(t *testing.T) {
 func TestOneWholeReplicaRepairsTwoDamagedOnes(t *testing.T) {
 	t.Parallel()
 	c := StartCluster(t, logger(t), []int{1, 2, 3}, "log.scrub.interval.ms=50")
-	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: "t"}, []int32{1, 2, 3})
-	produce(t, c, "t", 30)
+	c.Client().CreateTopicOn("t", [][]int32{{1, 2, 3}})
+	c.Client().Write("t", testclient.Numbers(30)...)
 	flipFirstBatch(t, c.Nodes[0])
 	flipFirstBatch(t, c.Nodes[1])
 	require.Until(t, "both are set aside, and in sync again", func() bool {

@@ -23,7 +23,7 @@ func TestSecretSettingsAreNeitherDescribedNorQuotedInRefusals(t *testing.T) {
 	c := Start(t, t.TempDir(), given...).Client()
 
 	for _, name := range append(names, "super.users", "authorizer.class.name") {
-		altered, err := kadm.NewClient(c).AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: name, Value: kmsg.StringPtr(canary)}}, 1)
+		altered, err := c.Admin.AlterBrokerConfigs(Context(t), []kadm.AlterConfig{{Name: name, Value: kmsg.StringPtr(canary)}}, 1)
 		must(t, err)
 		if a := altered[0]; !errors.Is(a.Err, kerr.InvalidRequest) || !strings.Contains(a.ErrMessage, name) ||
 			strings.Contains(a.ErrMessage, canary) {

@@ -48,8 +48,9 @@ func TestTheIDOfANodeIsDescribedUnderBothNames(t *testing.T) {
 func TestSilentProducersAreForgottenAtTheirOwnInterval(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "producer.id.expiration.check.interval.ms=10")
-	admin := b.CreateTopic(t, "t", 1)
-	produceCopies(t, b.Client(), 1, kgo.Record{Topic: "t"})
+	b.Client().CreateTopic("t", 1, 1)
+	admin := b.Client().Admin
+	b.Client().Send(&kgo.Record{Topic: "t"})
 	knows := func(want int) error {
 		described, err := admin.DescribeProducers(Context(t), kadm.TopicsSet{"t": {0: {}}})
 		if got := described.SortedProducers(); err == nil && len(got) != want {
@@ -65,7 +66,8 @@ func TestSilentProducersAreForgottenAtTheirOwnInterval(t *testing.T) {
 func TestMaxMessageBytesTakesEffectAtOnce(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	admin := b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
+	admin := b.Client().Admin
 	c := b.Raw(t)
 	batch := goodBatch(record.CodecNone, bytes.Repeat([]byte("v"), 10_000))
 	expect := func(when string, want *kerr.Error) {
@@ -91,7 +93,7 @@ func TestMaxMessageBytesTakesEffectAtOnce(t *testing.T) {
 
 	b.Stop()
 	b = Start(t, b.Dir)
-	admin, c = kadm.NewClient(b.Client()), b.Raw(t)
+	admin, c = b.Client().Admin, b.Raw(t)
 	expect("after a restart", kerr.MessageTooLarge)
 	alterBrokers(t, admin, "message.max.bytes", "")
 	expect("with nothing set", nil)
@@ -101,7 +103,8 @@ func TestMaxMessageBytesTakesEffectAtOnce(t *testing.T) {
 func TestMinInsyncReplicasOfATopicWithOneReplica(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	admin := b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
+	admin := b.Client().Admin
 	alterTopic(t, admin, "min.insync.replicas", "2")
 	if got := produceTo(b.Raw(t), "t", goodBatch(record.CodecNone, []byte("v"))).ErrorCode; got != 0 {
 		t.Errorf("acks=-1: %v", kerr.ErrorForCode(got))
@@ -111,7 +114,8 @@ func TestMinInsyncReplicasOfATopicWithOneReplica(t *testing.T) {
 func TestTimestampTypeTakesEffectAtOnce(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir())
-	admin := b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
+	admin := b.Client().Admin
 	c, batch := b.Raw(t), goodBatch(record.CodecNone, []byte("v"))
 	if got := produceTo(c, "t", bytes.Clone(batch)).LogAppendTime; got != -1 {
 		t.Errorf("the producer's time, answered as the broker's: %d", got)
@@ -132,7 +136,8 @@ func TestRetentionTakesEffectOnceItIsChanged(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "log.retention.check.interval.ms=1", "log.retention.ms=-1")
 	ctx := Context(t)
-	admin := b.CreateTopic(t, "t", 1)
+	b.Client().CreateTopic("t", 1, 1)
+	admin := b.Client().Admin
 	produced := int64(0)
 	produce := func() {
 		t.Helper()
@@ -178,7 +183,7 @@ func TestSettingsOfTransactions(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "transaction.state.log.num.partitions=2", "transaction.state.log.segment.bytes=2000000",
 		"transaction.state.log.min.isr=2", "transaction.state.log.replication.factor=1", "transaction.max.timeout.ms=5000")
-	admin, id := kadm.NewClient(b.Client()), "t"
+	admin, id := b.Client().Admin, "t"
 	found := admin.FindTxnCoordinators(Context(t), id)
 	must(t, found.Error())
 	topics, err := admin.ListTopicsWithInternal(Context(t), "__transaction_state")

@@ -15,7 +15,7 @@ import (
 // Three consumers accept most records, release some once, one always, and reject one.
 func (c shareCase) servesFranzGo() {
 	const records, hopeless, rejected, limit = 600, 7, 8, 3
-	c.b.CreateTopic(c.T, "dlq.consumers", 1, "errors.deadletterqueue.group.enable=true")
+	c.b.Client().CreateTopic("dlq.consumers", 1, 1, "errors.deadletterqueue.group.enable=true")
 	configureShareGroup(c.T, c.client, c.name, "share.auto.offset.reset=earliest", "share.delivery.count.limit=3",
 		"share.assignment.interval.ms=0",
 		"errors.deadletterqueue.topic.name=dlq.consumers", "errors.deadletterqueue.copy.record.enable=true")
@@ -70,7 +70,7 @@ func (c shareCase) servesFranzGo() {
 	if !maps.Equal(got, want) {
 		c.Fatalf("deliveries: %v", got)
 	}
-	letters := consume(Context(c), c.T, Client(c, c.b.Addr, kgo.ConsumeTopics("dlq.consumers")), 2)
+	letters := Client(c, c.b.Addr, kgo.ConsumeTopics("dlq.consumers")).ReadValues(2)
 	slices.Sort(letters)
 	if !slices.Equal(letters, []string{"7", "8"}) {
 		c.Errorf("dead letters: %q", letters)

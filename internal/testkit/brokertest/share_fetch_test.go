@@ -12,13 +12,14 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // shareCase is a test with a topic of two partitions, and a group, both with its name.
 type shareCase struct {
 	*testing.T
 	b      *Broker
-	client *kgo.Client
+	client *testclient.Client
 	name   string
 }
 
@@ -26,7 +27,7 @@ func (c shareCase) share(settings ...string) sharedTopic {
 	return shareTopic(c.T, c.client, c.name, c.name, settings...)
 }
 
-func (c shareCase) enqueue(n int) { produceCopies(c.T, c.client, n, kgo.Record{Topic: c.name}) }
+func (c shareCase) enqueue(n int) { c.client.SendCopies(n, kgo.Record{Topic: c.name}) }
 
 func TestShareGroupsOnOneNode(t *testing.T) {
 	t.Parallel()
@@ -34,7 +35,7 @@ func TestShareGroupsOnOneNode(t *testing.T) {
 	client := b.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))
 	f := func(name string, test func(shareCase)) {
 		t.Run(name, func(t *testing.T) {
-			b.CreateTopic(t, name, 2)
+			b.Client().CreateTopic(name, 2, 1)
 			test(shareCase{t, b, client, name})
 		})
 	}
@@ -50,7 +51,7 @@ func TestShareGroupsOnOneNode(t *testing.T) {
 }
 
 func (c shareCase) beginsWhereItsSettingSays() {
-	produceCopies(c.T, c.client, 2, kgo.Record{Topic: c.name, Timestamp: time.Now().Add(-2 * time.Hour)})
+	c.client.SendCopies(2, kgo.Record{Topic: c.name, Timestamp: time.Now().Add(-2 * time.Hour)})
 	c.enqueue(1)
 	for reset, want := range map[string]string{"earliest": "0:0-2×1", "by_duration:PT1H": "0:2-2×1", "latest": ""} {
 		s := shareTopic(c.T, c.client, reset, c.name, "share.auto.offset.reset="+reset).session(c.b, "a")
@@ -75,7 +76,7 @@ func (c shareCase) sendsTheProducersBytes() {
 
 func (c shareCase) partitionsTakeTurns() {
 	c.enqueue(3)
-	produceCopies(c.T, c.client, 3, kgo.Record{Topic: c.name, Partition: 1})
+	c.client.SendCopies(3, kgo.Record{Topic: c.name, Partition: 1})
 	s := c.share().session(c.b, "a")
 	s.MaxBytes = 1
 	s.gets("0:0-0×1")
@@ -89,7 +90,7 @@ func (c shareCase) skipsAbortedRecords() {
 	defer producer.Close()
 	for i := range 4 { // aborted, committed, aborted, open; each two records and a marker
 		err := producer.BeginTransaction()
-		produceCopies(c.T, producer, 2, kgo.Record{Topic: c.name})
+		producer.SendCopies(2, kgo.Record{Topic: c.name})
 		if err == nil && i < 3 {
 			err = producer.EndTransaction(Context(c), i == 1)
 		}
@@ -111,7 +112,7 @@ func (c shareCase) followsTheLogStart() {
 	s := c.share().session(c.b, "a")
 	s.MaxRecords = 1
 	s.gets("0:0-0×1")
-	deleteRecordsBefore(c.T, kadm.NewClient(c.client), c.name, 4)
+	deleteRecordsBefore(c.T, c.client.Admin, c.name, 4)
 	s.gets("0:4-4×1")
 	s.accepting(0, 0).gets("0:5-5×1")
 }
@@ -183,7 +184,7 @@ func TestShareFetchIsThrottledButStillAcknowledges(t *testing.T) {
 	if resp := s.gets("0:0-0×1"); resp.ThrottleMillis == 0 {
 		t.Error("not throttled")
 	}
-	produceCopies(t, b.Client(), 1, kgo.Record{Topic: "t"})
+	b.Client().Send(&kgo.Record{Topic: "t"})
 	s.Raw = b.Raw(t) // the first connection is muted
 	s.accepting(0, 1).gets("INVALID_REQUEST")
 }
@@ -193,7 +194,7 @@ func TestShareFetchIsThrottledButStillAcknowledges(t *testing.T) {
 func TestShareGroupGetsTheRecordsAfterAnUncleanElection(t *testing.T) {
 	t.Parallel()
 	d := startUncleanCluster(t)
-	produce(t, d.c, uncleanTopic, 10)
+	d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...)
 	topic := shareTopic(t, d.c.Client(), "g", uncleanTopic)
 	resp := topic.session(d.c.Nodes[2], "a").getsInTheEnd(t, "NOT_LEADER_FOR_PARTITION")
 	if resp.Topics[0].Partitions[0].CurrentLeader.LeaderID != 1 || len(resp.NodeEndpoints) != 1 || resp.NodeEndpoints[0].NodeID != 1 {
@@ -201,7 +202,7 @@ func TestShareGroupGetsTheRecordsAfterAnUncleanElection(t *testing.T) {
 	}
 	d.awaitLeader(uncleanTopic, 1, 1, 2)
 	d.loseISR(func() {
-		produce(t, d.c, uncleanTopic, 10)
+		d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...)
 		s := topic.session(d.c.Nodes[0], "a")
 		s.getsInTheEnd(t, "0:0-19×1")
 		s.MaxRecords = 0
@@ -209,6 +210,6 @@ func TestShareGroupGetsTheRecordsAfterAnUncleanElection(t *testing.T) {
 	})
 	must(t, d.elect(kadm.ElectLiveReplica, uncleanTopic))
 	d.awaitLeader(uncleanTopic, 2, 2)
-	produce(t, d.c, uncleanTopic, 15)
+	d.c.Client().Write(uncleanTopic, testclient.Numbers(15)...)
 	topic.session(d.c.Nodes[1], "a").getsInTheEnd(t, "0:10-24×1")
 }

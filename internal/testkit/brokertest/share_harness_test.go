@@ -13,10 +13,11 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // configureShareGroup gives a group settings, each name=value.
-func configureShareGroup(t *testing.T, client *kgo.Client, group string, settings ...string) {
+func configureShareGroup(t *testing.T, client *testclient.Client, group string, settings ...string) {
 	t.Helper()
 	resource := kmsg.IncrementalAlterConfigsRequestResource{ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: group}
 	for _, s := range settings {
@@ -38,7 +39,7 @@ type sharedTopic struct {
 }
 
 // shareTopic lets a member join a group, which begins at the start unless the settings say otherwise.
-func shareTopic(t *testing.T, client *kgo.Client, group, topic string, settings ...string) sharedTopic {
+func shareTopic(t *testing.T, client *testclient.Client, group, topic string, settings ...string) sharedTopic {
 	t.Helper()
 	configureShareGroup(t, client, group, "share.auto.offset.reset=earliest")
 	configureShareGroup(t, client, group, settings...)

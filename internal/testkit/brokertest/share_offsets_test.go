@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -18,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // askCoordinator retries a request until the response has no error of a coordinator that is moving or loading.
@@ -80,19 +80,18 @@ func awaitStarts(t *testing.T, b *Broker, want ...string) {
 }
 
 // startWithJobs has the topic "jobs": three partitions of three records.
-func startWithJobs(t *testing.T, settings ...string) (*Cluster, *kgo.Client) {
+func startWithJobs(t *testing.T, settings ...string) (*Cluster, *testclient.Client) {
 	t.Helper()
 	c := startThreeNodes(t, append(settings, "offsets.topic.num.partitions=1")...)
 	client := c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.MetadataMinAge(10*time.Millisecond),
 		kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))
-	if _, err := kadm.NewClient(client).CreateTopics(Context(t), 3, 3, nil, "jobs", "other"); err != nil {
-		t.Fatal(err)
-	}
+	client.CreateTopic("jobs", 3, 3)
+	client.CreateTopic("other", 3, 3)
 	var records []*kgo.Record
 	for i := range int32(9) {
 		records = append(records, &kgo.Record{Topic: "jobs", Partition: i / 3, Value: fmt.Append(nil, "job", i)})
 	}
-	must(t, client.ProduceSync(Context(t), records...).FirstErr())
+	client.Send(records...)
 	return c, client
 }
 
@@ -140,13 +139,13 @@ func TestAShareGroupGetsAllOfAnAddedPartition(t *testing.T) {
 	t.Parallel()
 	c, client := startWithJobs(t, "group.share.heartbeat.interval.ms=100", "group.share.min.heartbeat.interval.ms=100")
 	ctx := Context(t)
-	consume := func() *kgo.Client {
+	consume := func() *testclient.Client {
 		return c.Client(kgo.ShareGroup("q"), kgo.ConsumeTopics("jobs"),
 			kgo.FetchMaxWait(50*time.Millisecond), kgo.MetadataMinAge(10*time.Millisecond))
 	}
 	add := func(partition int32) {
 		t.Helper()
-		if added, err := kadm.NewClient(client).CreatePartitions(ctx, 1, "jobs"); err != nil || added.Error() != nil {
+		if added, err := client.Admin.CreatePartitions(ctx, 1, "jobs"); err != nil || added.Error() != nil {
 			t.Fatal(added, err)
 		}
 		for _, node := range c.Nodes {
@@ -157,9 +156,9 @@ func TestAShareGroupGetsAllOfAnAddedPartition(t *testing.T) {
 				return nil
 			})
 		}
-		produceCopies(t, c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())), 2, kgo.Record{Topic: "jobs", Partition: partition})
+		c.Client(kgo.RecordPartitioner(kgo.ManualPartitioner())).SendCopies(2, kgo.Record{Topic: "jobs", Partition: partition})
 	}
-	gets := func(consumer *kgo.Client, partition int32) {
+	gets := func(consumer *testclient.Client, partition int32) {
 		t.Helper()
 		for missing := map[int64]bool{0: true, 1: true}; len(missing) > 0; {
 			for _, r := range consumer.PollFetches(ctx).Records() {
@@ -265,7 +264,7 @@ func TestShareOffsetChangesAreLogged(t *testing.T) {
 	t.Parallel()
 	var log logtest.Buffer
 	b := start(t, t.TempDir(), slog.New(slog.NewTextHandler(&log, nil)), "offsets.topic.num.partitions=1")
-	b.CreateTopic(t, "jobs", 1)
+	b.Client().CreateTopic("jobs", 1, 1)
 	client := b.Client()
 	wantCodes(t, client, startsAt("jobs", 4))
 	wantCodes(t, client, startsAt("jobs", 2, 9), kerr.UnknownTopicOrPartition)

@@ -6,16 +6,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // franz-go closes the connection of its waiting fetch, and then releases what it holds over another.
 func TestWhatFranzGoReleasesAtItsCloseDoesNotBackOff(t *testing.T) {
 	t.Parallel()
 	b := Start(t, t.TempDir(), "offsets.topic.num.partitions=1", "group.share.assignment.interval.ms=0")
-	b.CreateTopic(t, "jobs", 1)
+	b.Client().CreateTopic("jobs", 1, 1)
 	client := b.Client()
 	configureShareGroup(t, client, "g", "share.auto.offset.reset=earliest", "share.retry.backoff.ms=900000")
-	next := func(offset int64, deliveries int32) (*kgo.Client, *kgo.Record) {
+	next := func(offset int64, deliveries int32) (*testclient.Client, *kgo.Record) {
 		t.Helper()
 		consumer := Client(t, b.Addr, kgo.ShareGroup("g"), kgo.ConsumeTopics("jobs"))
 		fetches := consumer.PollFetches(Context(t))
@@ -26,12 +27,12 @@ func TestWhatFranzGoReleasesAtItsCloseDoesNotBackOff(t *testing.T) {
 		}
 		return consumer, got[0]
 	}
-	produceCopies(t, client, 1, kgo.Record{Topic: "jobs"})
+	client.Send(&kgo.Record{Topic: "jobs"})
 	failing, failed := next(0, 1)
 	failed.Ack(kgo.AckRelease)
 	require.NoError(t, failing.FlushAcks(Context(t)))
 	failing.Close()
-	produceCopies(t, client, 1, kgo.Record{Topic: "jobs"})
+	client.Send(&kgo.Record{Topic: "jobs"})
 	for deliveries := range int32(4) {
 		consumer, _ := next(1, deliveries+1)
 		require.NoError(t, consumer.Ping(Context(t))) // its next fetch is sent meanwhile

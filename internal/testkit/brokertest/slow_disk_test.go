@@ -1,7 +1,6 @@
 package brokertest
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"log/slog"
@@ -14,9 +13,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -24,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // These tests run in real time: a goroutine that waits for a lock behind a hung disk would stop virtual time.
@@ -113,7 +111,7 @@ func (n *sickNode) awaitReadyz(t *testing.T, status int, fault string) {
 type sickCluster struct {
 	t      *testing.T
 	nodes  []*sickNode
-	client *kgo.Client
+	client *testclient.Client
 	sent   int
 }
 
@@ -152,7 +150,7 @@ func startSickCluster(t *testing.T, size int) *sickCluster {
 	// The client must be sent elsewhere, and not give up on a node by itself.
 	c.client = Client(t, "", kgo.SeedBrokers(seeds...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.ProduceRequestTimeout(time.Hour), kgo.ProducerLinger(0))
-	createAssigned(t, c.client, kmsg.CreateTopicsRequestTopic{Topic: "t"}, assignment...)
+	c.client.CreateTopicOn("t", assignment)
 	c.write()
 	return c
 }
@@ -160,36 +158,20 @@ func startSickCluster(t *testing.T, size int) *sickCluster {
 // write returns when each partition of t has acknowledged one more record.
 func (c *sickCluster) write() {
 	c.t.Helper()
-	acknowledged := make(chan error, len(c.nodes))
-	for i := range c.nodes {
-		r := &kgo.Record{Topic: "t", Partition: int32(i), Value: []byte(strconv.Itoa(c.sent))}
-		c.client.Produce(context.Background(), r, func(_ *kgo.Record, err error) { acknowledged <- err })
-	}
+	c.client.WriteToEach("t", int32(len(c.nodes)), strconv.Itoa(c.sent))
 	c.sent++
-	for range c.nodes {
-		select {
-		case err := <-acknowledged:
-			must(c.t, err)
-		case <-Context(c.t).Done():
-			c.t.Fatal("a record is not acknowledged")
-		}
-	}
 }
 
 // readBack checks that each partition has each record once, in order.
 func (c *sickCluster) readBack() {
 	c.t.Helper()
 	consumer, next := Client(c.t, c.nodes[0].Addr, kgo.ConsumeTopics("t")), make([]int, len(c.nodes))
-	for ctx := Context(c.t); slices.Min(next) < c.sent; {
-		fetches := consumer.PollFetches(ctx)
-		must(c.t, fetches.Err0())
-		for _, r := range fetches.Records() {
-			if string(r.Value) != strconv.Itoa(next[r.Partition]) {
-				c.t.Fatalf("partition %d has %s in place of %d", r.Partition, r.Value, next[r.Partition])
-			}
-			next[r.Partition]++
+	consumer.ReadUntil(func() bool { return slices.Min(next) >= c.sent }, func(r *kgo.Record) {
+		if string(r.Value) != strconv.Itoa(next[r.Partition]) {
+			c.t.Fatalf("partition %d has %s in place of %d", r.Partition, r.Value, next[r.Partition])
 		}
-	}
+		next[r.Partition]++
+	})
 }
 
 // controller returns the node that has become the active controller last.
@@ -264,12 +246,12 @@ func testSickDisk(t *testing.T, controller bool, fault diskFault) {
 		id = id%clusterSize + 1
 	}
 	sick, other := c.nodes[id-1], c.nodes[id%clusterSize]
-	createAssigned(t, c.client, kmsg.CreateTopicsRequestTopic{Topic: "alone"}, []int32{int32(id)})
+	c.client.CreateTopicOn("alone", [][]int32{{int32(id)}})
 	sick.awaitReadyz(t, http.StatusOK, "")
 	began := time.Now()
 	sick.inflict(fault)
 	if fault.below == "data" { // which is written only when the metadata changes
-		go kadm.NewClient(c.client).CreateTopic(t.Context(), 1, 1, nil, "unnoticed")
+		go c.client.Admin.CreateTopic(t.Context(), 1, 1, nil, "unnoticed")
 	}
 	require.Until(t, "others lead", func() bool {
 		c.write()
@@ -280,7 +262,7 @@ func testSickDisk(t *testing.T, controller bool, fault diskFault) {
 		sick.awaitReadyz(t, http.StatusServiceUnavailable, " hangs.")
 	} else {
 		sick.awaitReadyz(t, http.StatusServiceUnavailable, " is slow. The node leads no partition")
-		createAssigned(t, c.client, kmsg.CreateTopicsRequestTopic{Topic: "new"}, []int32{int32(id), int32(id%clusterSize + 1)})
+		c.client.CreateTopicOn("new", [][]int32{{int32(id), int32(id%clusterSize + 1)}})
 		require.Until(t, "another node leads the new topic", func() bool { return ledByOthers(other.partitions("new"), id) })
 		if p := other.partitions("new")[0]; p.LeaderEpoch != 0 {
 			t.Errorf("the slow node has led a new topic: %+v", p)

@@ -18,7 +18,7 @@ func TestEveryNodeRefusesASpellingThatOneDiskCannotKeep(t *testing.T) {
 	c.layout.dirs = [...]string{"/data", "/data", "/data"}
 	c.Start(1, 2, 3)
 	cl := c.Client()
-	id := filledTopic(t, cl, "orders", 1, 3, "a")
+	id := filledTopic(cl, "orders", 1, 3, "a")
 	for _, node := range c.Nodes {
 		seed := node.Client().SeedBrokers()[0]
 		create := kmsg.NewPtrCreateTopicsRequest()
@@ -37,7 +37,7 @@ func TestEveryNodeRefusesASpellingThatOneDiskCannotKeep(t *testing.T) {
 	}
 
 	mustDelete(t, cl, "orders")
-	filledTopic(t, cl, "Orders", 1, 3, "b")
+	filledTopic(cl, "Orders", 1, 3, "b")
 	expectUndelete(t, cl, "orders", id, "collides with existing topic: Orders")
 	mustDelete(t, cl, "Orders")
 	expectUndelete(t, cl, "orders", id, "")

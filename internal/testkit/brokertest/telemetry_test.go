@@ -44,7 +44,7 @@ func TestPushedMetricsAreShownWhileThereIsASubscription(t *testing.T) {
 	client := b.Client(kgo.ClientID("shop"), kgo.AllowAutoTopicCreation(), kgo.UserMetricsFn(func() iter.Seq[kgo.Metric] {
 		return slices.Values([]kgo.Metric{{Name: "app.orders", Type: kgo.MetricTypeSum, ValueInt: 7}})
 	}))
-	must(t, client.ProduceSync(Context(t), &kgo.Record{Topic: "t"}).FirstErr())
+	client.Send(&kgo.Record{Topic: "t"})
 	shown := regexp.MustCompile(`\nchronik_client_counted_total\{[^}]*user="User:ANONYMOUS",client_id="shop",name="app.orders"\} 7\n`)
 	require.Eventually(t, func() error {
 		if !shown.MatchString(page(t, admin+"/metrics")) {

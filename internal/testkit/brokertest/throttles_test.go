@@ -46,7 +46,7 @@ func (m *mover) fill(batches int) int {
 	value := bytes.Repeat([]byte("v"), 50_000)
 	for range batches {
 		for p := range int32(movedPartitions) {
-			must(m, client.ProduceSync(Context(m), &kgo.Record{Topic: movedTopic, Partition: p, Value: value}).FirstErr())
+			client.Send(&kgo.Record{Topic: movedTopic, Partition: p, Value: value})
 		}
 	}
 	return batches * movedPartitions * len(value)
@@ -66,7 +66,7 @@ func TestAMoveWithAThrottle(t *testing.T) {
 	m.reassign(sameReplicas(1, 3))
 	client, began := m.c.Client(kgo.DefaultProduceTopic(movedTopic)), time.Now()
 	for i := range 50 {
-		must(t, client.ProduceSync(Context(t), kgo.StringRecord(fmt.Sprint(i))).FirstErr())
+		client.Send(kgo.StringRecord(fmt.Sprint(i)))
 	}
 	took := time.Since(began)
 	if took > 8*time.Second { // each would have waited for as long

@@ -23,12 +23,13 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // twin is partition 0 of topic t. What it answers before it is tiered is what it has to answer afterwards.
 type twin struct {
 	t      *testing.T
-	client *kgo.Client
+	client *testclient.Client
 	admin  *kadm.Client
 	// since is before all records' timestamps. They lie in the future, so that no marker has the greatest.
 	since   time.Time
@@ -41,29 +42,27 @@ func twinSettings() []string {
 		"transaction.state.log.num.partitions=1", "offsets.topic.num.partitions=1", "share.coordinator.state.topic.num.partitions=1"}
 }
 
-func newTwin(t *testing.T, cl *kgo.Client, replicas ...int32) *twin {
-	createAssigned(t, cl, kmsg.CreateTopicsRequestTopic{Topic: "t", Configs: []kmsg.CreateTopicsRequestTopicConfig{
-		{Name: "segment.ms", Value: new("1")}, {Name: "min.insync.replicas", Value: new("1")},
-	}}, replicas)
-	return &twin{t: t, client: cl, admin: kadm.NewClient(cl), since: time.Now().Add(30 * time.Minute)}
+func newTwin(t *testing.T, cl *testclient.Client, replicas ...int32) *twin {
+	cl.CreateTopicOn("t", [][]int32{replicas}, "segment.ms=1", "min.insync.replicas=1")
+	return &twin{t: t, client: cl, admin: cl.Admin, since: time.Now().Add(30 * time.Minute)}
 }
 
 // fill has two producers write overlapping transactions, of which every third is aborted. Timestamps go up and down.
-func (w *twin) fill(newClient func(...kgo.Opt) *kgo.Client, transactions int) {
+func (w *twin) fill(newClient func(...kgo.Opt) *testclient.Client, transactions int) {
 	ctx := Context(w.t)
-	var producers [2]*kgo.Client
+	var producers [2]*testclient.Client
 	for i := range producers {
 		producers[i] = newClient(kgo.TransactionalID(fmt.Sprint("twin", i)), kgo.DefaultProduceTopic("t"),
 			kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.MetadataMinAge(10*time.Millisecond))
 	}
-	write := func(p *kgo.Client) {
+	write := func(p *testclient.Client) {
 		var records []*kgo.Record
 		for range 2 {
 			at := w.since.Add(time.Duration(w.written*7%23) * time.Second)
 			records = append(records, &kgo.Record{Value: fmt.Appendf(nil, "%0100d", w.written), Timestamp: at})
 			w.written++
 		}
-		must(w.t, p.ProduceSync(ctx, records...).FirstErr())
+		p.Send(records...)
 	}
 	for i := range transactions + 1 {
 		if next := producers[i%2]; i < transactions {
@@ -335,7 +334,7 @@ func TestOtherReadersOfATieredPartition(t *testing.T) {
 		t.Errorf("a share group got %v, want %v", shared, want)
 	}
 	require.Until(t, "there are dead letters", func() bool { return b.Image().Topics.ByName("dlq.t") != nil })
-	if letters := consumeAll(t, b, "dlq.t", 1); letters[0] != fmt.Sprintf("%0100d", 1) {
+	if letters := b.Client(kgo.ConsumeTopics("dlq.t")).ReadSorted(1); letters[0] != fmt.Sprintf("%0100d", 1) {
 		t.Errorf("dead letters %q", letters)
 	}
 }
@@ -351,7 +350,7 @@ func TestReadsWhileTheStoreDoesNotDeliver(t *testing.T) {
 	want, err := w.scanned(b, end)
 	must(t, err)
 	w.keepLocally(0)
-	filledTopic(t, w.client, "local", 1, 1, "value")
+	filledTopic(w.client, "local", 1, 1, "value")
 	var fault, met atomic.Int64
 	delivers := make(chan struct{})
 	store.SetHook(func(ctx context.Context, call memstore.Call) memstore.Fault {

@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
@@ -17,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // Goal: a drain plans with, and copies, only what is on the leader's disk, and the new replica serves the rest from the store.
@@ -26,14 +26,10 @@ func TestADrainMovesOnlyTheLocalPart(t *testing.T) {
 	ready := adminAddresses{logger(t).Handler(), make(chan string, clusterSize)}
 	c := StartTieredCluster(t, slog.New(ready), memstore.New(), "remote.log.copy.interval.ms=20", "log.retention.check.interval.ms=20")
 	ctx := Context(t)
-	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: topic, Configs: []kmsg.CreateTopicsRequestTopicConfig{
-		{Name: "remote.storage.enable", Value: new("true")},
-		{Name: "segment.bytes", Value: new("1048576")},
-		{Name: "local.retention.bytes", Value: new("500000")},
-	}}, []int32{1})
+	c.Client().CreateTopicOn(topic, [][]int32{{1}}, "remote.storage.enable=true", "segment.bytes=1048576", "local.retention.bytes=500000")
 	producer := c.Client(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	for range records {
-		must(t, producer.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: make([]byte, recordBytes)}).FirstErr())
+		producer.Send(&kgo.Record{Topic: topic, Value: make([]byte, recordBytes)})
 	}
 	require.Eventually(t, func() error {
 		r := nodeinfo.Request{Logs: true, Topic: topic}.Report(ctx, producer.Broker(1))
@@ -69,12 +65,7 @@ func TestADrainMovesOnlyTheLocalPart(t *testing.T) {
 	if received == 0 || received > 2*localMax { // a batch may be sent again
 		t.Errorf("%.0f bytes were replicated", received)
 	}
-	consumer := c.Client(kgo.ConsumeTopics(topic))
-	for read := 0; read < records; {
-		fetches := consumer.PollFetches(ctx)
-		must(t, fetches.Err())
-		read += fetches.NumRecords()
-	}
+	c.Client(kgo.ConsumeTopics(topic)).Read(records)
 }
 
 // Goal: the store's state needs DESCRIBE on the cluster, and its errors, which may name partitions, on all topics too.
@@ -84,7 +75,7 @@ func TestReportOfAFailingStoreKeepsToTheRights(t *testing.T) {
 	store.SetHook(func(context.Context, memstore.Call) memstore.Fault { return memstore.Fail })
 	b, ctx := startTieredACLBroker(t, store), Context(t)
 	asker, q := b.Client(), nodeinfo.Request{Store: true}
-	f := func(client *kgo.Client, want string) {
+	f := func(client *testclient.Client, want string) {
 		t.Helper()
 		require.Eventually(t, func() error {
 			r := q.Report(ctx, client)

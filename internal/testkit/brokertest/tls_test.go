@@ -12,13 +12,13 @@ import (
 	"testing"
 
 	"github.com/spf13/pflag"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // tlsBroker is a broker whose listener speaks SSL, and what its clients need.
@@ -78,16 +78,14 @@ func TestFranzGoProducesAndConsumesOverTLS(t *testing.T) {
 }
 
 func (s tlsBroker) franz(t *testing.T, config *tls.Config) {
-	ctx := Context(t)
-	c := s.Client(kgo.DialTLSConfig(config), kgo.DefaultProduceTopic("franz"), kgo.ConsumeTopics("franz"), kgo.AllowAutoTopicCreation(),
+	c := s.Client(kgo.DialTLSConfig(config), kgo.ConsumeTopics("franz"), kgo.AllowAutoTopicCreation(),
 		kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
 	var want []string
 	for i := range 500 {
 		want = append(want, fmt.Sprintf("%d %s", i, strings.Repeat("x", 1000)))
-		c.Produce(ctx, kgo.StringRecord(want[i]), nil)
 	}
-	must(t, c.Flush(ctx))
-	if got := consume(ctx, t, c, len(want)); !slices.Equal(got, want) {
+	c.Send(testclient.Records("franz", want...)...)
+	if got := c.ReadValues(len(want)); !slices.Equal(got, want) {
 		t.Errorf("read back %d records that are not the %d produced", len(got), len(want))
 	}
 }
@@ -142,7 +140,7 @@ func TestKeysAreNotDescribed(t *testing.T) {
 		"ssl.keystore.key="+pair.Key,
 		"ssl.client.auth=requested", "ssl.truststore.certificates="+authority.PEM)
 	c := b.Client(kgo.DialTLSConfig(&tls.Config{RootCAs: authority.Pool()}))
-	described, err := kadm.NewClient(c).DescribeBrokerConfigs(Context(t), 1)
+	described, err := c.Admin.DescribeBrokerConfigs(Context(t), 1)
 	must(t, err)
 	shown := 0
 	for _, config := range described[0].Configs {
@@ -176,7 +174,7 @@ func TestListenersWithTLSAndWithout(t *testing.T) {
 		if err := c.ProduceSync(ctx, kgo.StringRecord("x")).FirstErr(); err != nil {
 			t.Errorf("%s: %v", addr, err)
 		}
-		told, err := kadm.NewClient(c).BrokerMetadata(ctx)
+		told, err := c.Admin.BrokerMetadata(ctx)
 		must(t, err)
 		if got := net.JoinHostPort(told.Brokers[0].Host, fmt.Sprint(told.Brokers[0].Port)); got != addr {
 			t.Errorf("at %s clients are told %s", addr, got)

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -13,13 +12,14 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // manualProducer sends a producer's requests one by one, to partition 0 of topics.
 type manualProducer struct {
 	t      *testing.T
 	c      *Cluster
-	client *kgo.Client
+	client *testclient.Client
 	id     string // "": it is only idempotent
 	kip890 bool   // it speaks KIP-890
 	record.Producer
@@ -86,13 +86,9 @@ func (p *manualProducer) retry(request func() int16) (code int16) {
 // create creates a topic with one replica, and returns its id.
 func (p *manualProducer) create(topic string, node int) string {
 	p.t.Helper()
-	got := p.ask(&kmsg.CreateTopicsRequest{TimeoutMillis: 30_000, Topics: []kmsg.CreateTopicsRequestTopic{{
-		Topic: topic, NumPartitions: -1, ReplicationFactor: -1,
-		ReplicaAssignment: []kmsg.CreateTopicsRequestTopicReplicaAssignment{{Replicas: []int32{int32(node)}}},
-	}}}).(*kmsg.CreateTopicsResponse).Topics[0]
-	p.expectCode(got.ErrorCode, nil)
+	id := p.c.Client().CreateTopicOn(topic, [][]int32{{int32(node)}})
 	p.c.awaitTopic(p.t, topic, true)
-	return model.UUID(got.TopicID).String()
+	return id.String()
 }
 
 // add adds a topic to the transaction, unless producing does.
@@ -151,7 +147,7 @@ func (p *manualProducer) end(commit bool) int16 {
 func (p *manualProducer) awaitState(state string) (node int) {
 	p.t.Helper()
 	require.Until(p.t, "the id is "+state, func() bool {
-		described, _ := kadm.NewClient(p.client).DescribeTransactions(Context(p.t), p.id)
+		described, _ := p.client.Admin.DescribeTransactions(Context(p.t), p.id)
 		node = int(described[p.id].Coordinator)
 		return described[p.id].State == state
 	})

@@ -3,7 +3,6 @@ package brokertest
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
@@ -15,8 +14,8 @@ func TestDelayedOffsetsTouchNoLaterTransaction(t *testing.T) {
 	const id, group, topic = "job", "readers", "in"
 	b, ctx := Start(t, t.TempDir()), Context(t)
 	client := b.Client()
-	admin := kadm.NewClient(client)
-	CreateTopic(t, admin, topic, 1, 1)
+	admin := client.Admin
+	client.CreateTopic(topic, 1, 1)
 	if _, err := admin.FetchOffsets(ctx, group); err != nil { // waits for the group's coordinator
 		t.Fatal(err)
 	}

@@ -3,7 +3,6 @@ package brokertest
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
@@ -39,7 +38,7 @@ func TestOperatorsMarkersAreValidated(t *testing.T) {
 		p.expectCode(mark(p, node, a, func(m *marker) { m.TransactionVersion = 2 }), kerr.InvalidProducerEpoch)
 		p.expectCode(mark(p, node, a, func(m *marker) { m.CoordinatorEpoch = -2 }), kerr.TransactionCoordinatorFenced)
 		p.expectCode(mark(p, node, a, func(m *marker) { m.Committed = true }), kerr.InvalidTxnState)
-		state := leaderOf(Context(t), t, kadm.NewClient(p.client), "__transaction_state", 0)
+		state := leaderOf(Context(t), t, p.client.Admin, "__transaction_state", 0)
 		p.expectCode(mark(p, state, "__transaction_state", func(*marker) {}), kerr.InvalidTopicException)
 		p.awaitState("Ongoing")
 

@@ -7,7 +7,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kversion"
 )
@@ -24,7 +23,7 @@ func TestTransactionsAreWholeOrNothing(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
 	topics := []string{"a", "b"}
-	if _, err := kadm.NewClient(c.Client()).CreateTopics(Context(t), 3, -1, nil, topics...); err != nil {
+	if _, err := c.Client().Admin.CreateTopics(Context(t), 3, -1, nil, topics...); err != nil {
 		t.Fatal(err)
 	}
 	const transactions = 20
@@ -41,7 +40,7 @@ func TestTransactionsAreWholeOrNothing(t *testing.T) {
 						records = append(records, &kgo.Record{Topic: topic, Partition: p, Value: fmt.Appendf(nil, "%s %d", name, i)})
 					}
 				}
-				must(t, producer.ProduceSync(ctx, records...).FirstErr())
+				producer.Send(records...)
 				commit := kgo.TransactionEndTry(i%3 != 1)
 				must(t, producer.EndTransaction(ctx, commit))
 				if commit {
@@ -58,11 +57,11 @@ func TestTransactionsAreWholeOrNothing(t *testing.T) {
 				t.Errorf("%d partitions have records", len(read))
 			}
 		})
-		if _, err := kadm.NewClient(c.Client()).DeleteTopics(Context(t), topics...); err != nil {
+		if _, err := c.Client().Admin.DeleteTopics(Context(t), topics...); err != nil {
 			t.Fatal(err)
 		}
 		topics = []string{"c", "d"}
-		if _, err := kadm.NewClient(c.Client()).CreateTopics(Context(t), 3, -1, nil, topics...); err != nil {
+		if _, err := c.Client().Admin.CreateTopics(Context(t), 3, -1, nil, topics...); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -95,7 +94,7 @@ func TestOffsetsInTransactions(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
 	ctx := Context(t)
-	if _, err := kadm.NewClient(c.Client()).CreateTopics(ctx, 2, -1, nil, "in", "out"); err != nil {
+	if _, err := c.Client().Admin.CreateTopics(ctx, 2, -1, nil, "in", "out"); err != nil {
 		t.Fatal(err)
 	}
 	const records = 200
@@ -104,12 +103,12 @@ func TestOffsetsInTransactions(t *testing.T) {
 	for i := range records {
 		value := fmt.Sprintf("%03d", i)
 		want = append(want, value)
-		must(t, feed.ProduceSync(ctx, &kgo.Record{Topic: "in", Value: []byte(value)}).FirstErr())
+		feed.Write("in", value)
 	}
 	for name, generation := range protocols() {
 		t.Run(name, func(t *testing.T) {
 			copied := "out-" + name
-			if _, err := kadm.NewClient(c.Client()).CreateTopics(ctx, 2, -1, nil, copied); err != nil {
+			if _, err := c.Client().Admin.CreateTopics(ctx, 2, -1, nil, copied); err != nil {
 				t.Fatal(err)
 			}
 			session, err := kgo.NewGroupTransactSession(kgo.SeedBrokers(c.Nodes[0].Addr), generation, kgo.TransactionalID(name),

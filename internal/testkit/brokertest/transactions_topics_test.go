@@ -4,7 +4,6 @@ import (
 	"errors"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 )
@@ -15,7 +14,7 @@ func TestTransactionsOutliveTopics(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
 	ctx := Context(t)
-	admin := kadm.NewClient(c.Client())
+	admin := c.Client().Admin
 	create := func(topics ...string) {
 		t.Helper()
 		if _, err := admin.CreateTopics(ctx, 1, -1, nil, topics...); err != nil {
@@ -38,7 +37,7 @@ func TestTransactionsOutliveTopics(t *testing.T) {
 				defer producer.Close()
 				must(t, producer.BeginTransaction())
 				records := []*kgo.Record{{Topic: stays, Value: []byte(value)}, {Topic: goes, Value: []byte(value)}}
-				must(t, producer.ProduceSync(ctx, records...).FirstErr())
+				producer.Send(records...)
 				meanwhile()
 				if err := producer.EndTransaction(ctx, kgo.TryCommit); !errors.Is(err, want) {
 					t.Fatalf("the commit of %s: %v, want %v", value, err, want)

@@ -3,7 +3,6 @@ package brokertest
 import (
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -58,7 +57,7 @@ func TestDeletionSplitsNoTransaction(t *testing.T) {
 		p.expectCommitted(node, goes)
 	})
 	withBothProtocols(t, c, "input", func(t *testing.T, p *manualProducer) {
-		admin := kadm.NewClient(p.client)
+		admin := p.client.Admin
 		id := p.create(p.id, 1)
 		if !p.kip890 {
 			add := &kmsg.AddOffsetsToTxnRequest{TransactionalID: p.id, ProducerID: int64(p.ID), ProducerEpoch: int16(p.Epoch), Group: p.id}

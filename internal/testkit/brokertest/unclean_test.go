@@ -11,10 +11,10 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 const uncleanTopic = "unclean"
@@ -36,9 +36,8 @@ func startUncleanCluster(t *testing.T) uncleanCluster {
 		fmt.Fprint(seen, line)
 	})
 	c := StartCluster(t, log, []int{1, 2, 3}, "offsets.topic.num.partitions=1", "offsets.topic.replication.factor=2")
-	d := uncleanCluster{t, c, kadm.NewClient(c.Client()), seen}
-	configs := []kmsg.CreateTopicsRequestTopicConfig{{Name: "min.insync.replicas", Value: new("1")}}
-	createAssigned(t, c.Client(), kmsg.CreateTopicsRequestTopic{Topic: uncleanTopic, Configs: configs}, []int32{1, 2})
+	d := uncleanCluster{t, c, c.Client().Admin, seen}
+	c.Client().CreateTopicOn(uncleanTopic, [][]int32{{1, 2}}, "min.insync.replicas=1")
 	return d
 }
 
@@ -93,16 +92,16 @@ func (d *uncleanCluster) lines() (unclean []string) {
 func TestAnUncleanElectionLosesWhatTheLeaderLacksAndSaysSo(t *testing.T) {
 	t.Parallel()
 	d := startUncleanCluster(t)
-	produce(t, d.c, uncleanTopic, 10)
+	d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...)
 	d.awaitLeader(uncleanTopic, 1, 1, 2)
 	if err := d.elect(kadm.ElectLiveReplica, uncleanTopic); !errors.Is(err, kerr.ElectionNotNeeded) {
 		t.Errorf("while there is a leader: %v", err)
 	}
-	var reader *kgo.Client
+	var reader *testclient.Client
 	d.loseISR(func() {
-		produce(t, d.c, uncleanTopic, 10)
+		d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...)
 		reader = d.c.Client(kgo.ConsumeTopics(uncleanTopic), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart()))
-		consume(Context(t), t, reader, 20)
+		reader.ReadValues(20)
 	})
 	if err := d.elect(kadm.ElectPreferredReplica, uncleanTopic); !errors.Is(err, kerr.PreferredLeaderNotAvailable) {
 		t.Errorf("a preferred election: %v", err)
@@ -117,7 +116,7 @@ func TestAnUncleanElectionLosesWhatTheLeaderLacksAndSaysSo(t *testing.T) {
 		!strings.Contains(lines[1], uncleanTopic+"-0") || !strings.Contains(lines[1], "leader=2") {
 		t.Errorf("the log says %q", lines)
 	}
-	produce(t, d.c, uncleanTopic, 15)
+	d.c.Client().Write(uncleanTopic, testclient.Numbers(15)...)
 	// It had read to 20, and is told of that; it goes on from where the logs agree (KIP-320).
 	lost, next := false, int64(10)
 	for ctx := Context(t); next < 25 && ctx.Err() == nil; {
@@ -143,7 +142,7 @@ func TestAnUncleanElectionLosesWhatTheLeaderLacksAndSaysSo(t *testing.T) {
 	d.awaitLeader(uncleanTopic, 2, 1, 2)
 	must(t, d.elect(kadm.ElectPreferredReplica, uncleanTopic))
 	d.awaitLeader(uncleanTopic, 1, 1, 2)
-	produce(t, d.c, uncleanTopic, 1)
+	d.c.Client().Write(uncleanTopic, testclient.Numbers(1)...)
 	want := make([]string, 0, 26)
 	for _, n := range []int{10, 15, 1} {
 		for i := range n {
@@ -151,7 +150,7 @@ func TestAnUncleanElectionLosesWhatTheLeaderLacksAndSaysSo(t *testing.T) {
 		}
 	}
 	slices.Sort(want)
-	if got := consumeAll(t, d.c.Nodes[0], uncleanTopic, len(want)); !slices.Equal(got, want) {
+	if got := d.c.Nodes[0].Client(kgo.ConsumeTopics(uncleanTopic)).ReadSorted(len(want)); !slices.Equal(got, want) {
 		t.Errorf("after it there is %q, want %q", got, want)
 	}
 	if lines := d.lines(); len(lines) != 2 {
@@ -164,15 +163,15 @@ func TestAnUncleanElectionLosesWhatTheLeaderLacksAndSaysSo(t *testing.T) {
 func TestASettingHasAPartitionElectUncleanly(t *testing.T) {
 	t.Parallel()
 	d := startUncleanCluster(t)
-	produce(t, d.c, uncleanTopic, 10)
+	d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...)
 	d.awaitLeader(uncleanTopic, 1, 1, 2)
-	d.loseISR(func() { produce(t, d.c, uncleanTopic, 10) })
+	d.loseISR(func() { d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...) })
 	set := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "unclean.leader.election.enable", Value: kadm.StringPtr("true")}}
 	if _, err := d.admin.AlterTopicConfigs(Context(t), set, uncleanTopic); err != nil {
 		t.Fatal(err)
 	}
 	d.awaitLeader(uncleanTopic, 2, 2)
-	if got := consumeAll(t, d.c.Nodes[1], uncleanTopic, 10); len(got) != 10 {
+	if got := d.c.Nodes[1].Client(kgo.ConsumeTopics(uncleanTopic)).ReadSorted(10); len(got) != 10 {
 		t.Errorf("%d records", len(got))
 	}
 	if lines := d.lines(); len(lines) != 2 {
@@ -184,10 +183,10 @@ func TestASettingHasAPartitionElectUncleanly(t *testing.T) {
 func TestASettingOfSingleNodesHasAPartitionElectUncleanly(t *testing.T) {
 	t.Parallel()
 	d := startUncleanCluster(t)
-	produce(t, d.c, uncleanTopic, 10)
+	d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...)
 	d.awaitLeader(uncleanTopic, 1, 1, 2)
 	alterBrokers(t, d.admin, "unclean.leader.election.enable", "true", 2, 3)
-	d.loseISR(func() { produce(t, d.c, uncleanTopic, 10) })
+	d.loseISR(func() { d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...) })
 	d.awaitLeader(uncleanTopic, 2, 2)
 }
 
@@ -223,7 +222,7 @@ func TestGroupsOutliveAnUncleanElectionOfTheirTopic(t *testing.T) {
 	}
 	commit(2)
 	d.loseISR(func() {
-		produce(t, d.c, uncleanTopic, 1)
+		d.c.Client().Write(uncleanTopic, testclient.Numbers(1)...)
 		commit(3)
 	})
 	elected, err := d.admin.ElectLeaders(Context(t), kadm.ElectLiveReplica, nil)

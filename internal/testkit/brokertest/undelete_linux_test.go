@@ -19,12 +19,12 @@ func TestUndeleteGivesWayToProducers(t *testing.T) {
 	b := Start(t, filepath.Join(disk, "data"), "log.dir.reserve.bytes=25000000")
 	cl := b.Client(kgo.MaxVersions(kversion.V3_9_0()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0))
 	megabyte := strings.Repeat("x", 990_000)
-	old := filledTopic(t, cl, "old", 1, 1, slices.Repeat([]string{megabyte}, 24)...)
+	old := filledTopic(cl, "old", 1, 1, slices.Repeat([]string{megabyte}, 24)...)
 	mustDelete(t, cl, "old")
-	young := filledTopic(t, cl, "young", 1, 1, slices.Repeat([]string{megabyte}, 2)...)
+	young := filledTopic(cl, "young", 1, 1, slices.Repeat([]string{megabyte}, 2)...)
 	mustDelete(t, cl, "young")
 	awaitPaths(t, 2, b.Dir, "*-kept")
-	filledTopic(t, cl, "live", 1, 1, slices.Repeat([]string{megabyte}, 16)...)
+	filledTopic(cl, "live", 1, 1, slices.Repeat([]string{megabyte}, 16)...)
 	for kept, ctx := []string{""}, Context(t); len(kept) > 0 && ctx.Err() == nil; { // a disk is looked at after writes
 		if code, text := produceOnce(t, cl, 1, 0, "live", batchOf("v")); code != nil {
 			t.Fatal(code, text)

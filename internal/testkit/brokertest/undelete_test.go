@@ -16,29 +16,25 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // filledTopic creates a topic with these records, and returns its id.
-func filledTopic(t *testing.T, cl *kgo.Client, name string, partitions int32, factor int16, values ...string) string {
-	t.Helper()
-	created, err := kadm.NewClient(cl).CreateTopic(Context(t), partitions, factor, map[string]*string{"retention.ms": new("7654321")}, name)
-	for _, value := range values {
-		err = errors.Join(err, cl.ProduceSync(Context(t),
-			&kgo.Record{Topic: name, Key: []byte(value[:1]), Value: []byte(value)}).FirstErr())
-	}
-	must(t, err)
-	return model.UUID(created.ID).String()
+func filledTopic(cl *testclient.Client, name string, partitions int32, factor int16, values ...string) string {
+	id := cl.CreateTopic(name, partitions, factor, "retention.ms=7654321")
+	cl.WriteKeyed(name, values...)
+	return id.String()
 }
 
-func mustDelete(t *testing.T, cl *kgo.Client, topics ...string) {
+func mustDelete(t *testing.T, cl *testclient.Client, topics ...string) {
 	t.Helper()
-	if deleted, err := kadm.NewClient(cl).DeleteTopics(Context(t), topics...); err != nil || deleted.Error() != nil {
+	if deleted, err := cl.Admin.DeleteTopics(Context(t), topics...); err != nil || deleted.Error() != nil {
 		t.Fatal(err, deleted.Error())
 	}
 }
 
 // expectUndelete undeletes a topic, and expects an error that contains refusal, or success if that is empty.
-func expectUndelete(t *testing.T, cl *kgo.Client, name, id, refusal string) {
+func expectUndelete(t *testing.T, cl *testclient.Client, name, id, refusal string) {
 	t.Helper()
 	err := client.Undelete(Context(t), cl, name, id)
 	if (err == nil) != (refusal == "") || err != nil && !strings.Contains(err.Error(), refusal) {
@@ -64,14 +60,14 @@ func TestUndeleteWithNodesThatWereDown(t *testing.T) {
 	c := startThreeNodes(t)
 	values, ids := strings.Split("abcdefghi", ""), make(map[string]string)
 	for name, factor := range map[string]int16{"missed-delete": 1, "missed-undelete": 1, "missed-both": 1, "replicated": 3} {
-		ids[name] = filledTopic(t, c.Client(), name, 3, factor, values...)
+		ids[name] = filledTopic(c.Client(), name, 3, factor, values...)
 	}
 	back := func(name, refusal string) {
 		t.Helper()
 		expectUndelete(t, c.Nodes[0].Client(), name, ids[name], refusal)
 	}
 	mustDelete(t, c.Client(), "missed-undelete", "replicated")
-	filledTopic(t, c.Client(), "replicated", 3, 3, "newer")
+	filledTopic(c.Client(), "replicated", 3, 3, "newer")
 	back("replicated", "another topic has the name")
 	awaitPaths(t, 4, c.Nodes[2].Dir, "*-kept")
 
@@ -84,7 +80,7 @@ func TestUndeleteWithNodesThatWereDown(t *testing.T) {
 	c.Start(1, 2, 3)
 	back("missed-delete", "")
 	for name := range ids {
-		if got := consumeAll(t, c.Nodes[2], name, len(values)); !slices.Equal(got, values) {
+		if got := c.Nodes[2].Client(kgo.ConsumeTopics(name)).ReadSorted(len(values)); !slices.Equal(got, values) {
 			t.Errorf("%s has %v", name, got)
 		}
 	}
@@ -93,7 +89,7 @@ func TestUndeleteWithNodesThatWereDown(t *testing.T) {
 	}
 
 	awaitPaths(t, 9, c.Nodes[0].Dir, "..", "*", "*-kept") // the newer topic of the same name
-	if _, err := kadm.NewClient(c.Client()).AlterBrokerConfigs(Context(t),
+	if _, err := c.Client().Admin.AlterBrokerConfigs(Context(t),
 		[]kadm.AlterConfig{{Name: "delete.topic.grace.ms", Value: new("0")}}); err != nil {
 		t.Fatal(err)
 	}
@@ -106,11 +102,11 @@ func TestUndeleteAfterANodeHasLostData(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t)
 	values := strings.Split("abcdef", "")
-	single, replicated := filledTopic(t, c.Client(), "single", 3, 1, values...), filledTopic(t, c.Client(), "replicated", 3, 3, values...)
+	single, replicated := filledTopic(c.Client(), "single", 3, 1, values...), filledTopic(c.Client(), "replicated", 3, 3, values...)
 	mustDelete(t, c.Client(), "single", "replicated")
 	awaitPaths(t, 4, c.Nodes[2].Dir, "*-kept")
 	copies, err := filepath.Glob(filepath.Join(c.Nodes[2].Dir, "*-kept"))
-	spared := filledTopic(t, c.Client(), "spared", 3, 1, values...)
+	spared := filledTopic(c.Client(), "spared", 3, 1, values...)
 	mustDelete(t, c.Client(), "spared")
 	c.Stop(3)
 	for _, dir := range copies {
@@ -122,7 +118,7 @@ func TestUndeleteAfterANodeHasLostData(t *testing.T) {
 	expectUndelete(t, c.Client(), "replicated", replicated, "")
 	expectUndelete(t, c.Client(), "spared", spared, "")
 	for _, topic := range []string{"replicated", "spared"} {
-		if got := consumeAll(t, c.Nodes[2], topic, len(values)); !slices.Equal(got, values) {
+		if got := c.Nodes[2].Client(kgo.ConsumeTopics(topic)).ReadSorted(len(values)); !slices.Equal(got, values) {
 			t.Errorf("%s has %v", topic, got)
 		}
 	}
@@ -133,12 +129,12 @@ func TestUndeleteAfterANodeHasLostData(t *testing.T) {
 func TestUndeleteAbortsOnlyTransactionsFromBefore(t *testing.T) {
 	t.Parallel()
 	c := startThreeNodes(t, "transaction.state.log.num.partitions=1")
-	id := filledTopic(t, c.Client(), "t", 1, 3, "plain")
+	id := filledTopic(c.Client(), "t", 1, 3, "plain")
 	openTransaction(t, c, "before", "before")
 	mustDelete(t, c.Client(), "t")
 	expectUndelete(t, c.Client(), "t", id, "")
 	after := openTransaction(t, c, "after", "after")
-	leader := leaderOf(Context(t), t, kadm.NewClient(after), "t", 0)
+	leader := leaderOf(Context(t), t, after.Admin, "t", 0)
 	c.Stop(leader)
 	c.Start(leader)
 	must(t, after.EndTransaction(Context(t), kgo.TryCommit))
@@ -152,13 +148,13 @@ func TestUndeleteInSeveralLogDirectoriesUntilTheTimeHasPassed(t *testing.T) {
 	data, logs, name, values := t.TempDir(), t.TempDir(), strings.Repeat("x.", 124), strings.Split("abcdef", "")
 	dirs := "log.dirs=" + filepath.Join(logs, "a") + "," + filepath.Join(logs, "b")
 	b := Start(t, data, dirs)
-	id := filledTopic(t, b.Client(), name, 2, 1, values...)
+	id := filledTopic(b.Client(), name, 2, 1, values...)
 	mustDelete(t, b.Client(), name)
 	awaitPaths(t, 1, logs, "b", "*-kept")
 	b.Stop()
 	b = Start(t, data, dirs, "delete.topic.grace.ms=100")
 	expectUndelete(t, b.Client(), name, id, "")
-	if got := consumeAll(t, b, name, len(values)); !slices.Equal(got, values) {
+	if got := b.Client(kgo.ConsumeTopics(name)).ReadSorted(len(values)); !slices.Equal(got, values) {
 		t.Errorf("it has %v", got)
 	}
 	mustDelete(t, b.Client(), name)

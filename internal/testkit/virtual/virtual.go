@@ -27,6 +27,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 const (
@@ -43,6 +44,8 @@ const (
 	clientMachine = inprocess.Machines - 1
 	// startMax bounds how long a node may take to start or to stop.
 	startMax = 30 * time.Second
+	// clientTimeout bounds how long a client waits for a result.
+	clientTimeout = time.Minute
 	// metadataAge is how long clients cache metadata. It is short because tests poll for changes.
 	metadataAge = 50 * time.Millisecond
 )
@@ -157,20 +160,19 @@ func (n *Node) Dial(ctx context.Context, address string) (net.Conn, error) {
 // Options returns those of a client.Cluster that reaches the node.
 func (n *Node) Options() client.Options {
 	return client.Options{
-		Servers: []string{n.Addr}, Timeout: time.Minute,
+		Servers: []string{n.Addr}, Timeout: clientTimeout,
 		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return n.Dial(ctx, address) },
 	}
 }
 
-// Client is a franz-go client of the node, closed with the test.
-func (n *Node) Client(opts ...kgo.Opt) *kgo.Client {
+// Client is a client of the node, closed with the test.
+func (n *Node) Client(opts ...kgo.Opt) *testclient.Client {
 	n.t.Helper()
-	c, err := kgo.NewClient(append([]kgo.Opt{
+	c := testclient.New(n.t, append([]kgo.Opt{
 		kgo.SeedBrokers(n.Addr), kgo.MetadataMinAge(metadataAge), kgo.DisableClientMetrics(), kgo.Dialer(n.Options().Dial),
 		kgo.WithHooks(&idLoader{t: n.t, turn: make(chan struct{}, 1)}),
 	}, opts...)...)
-	require.NoError(n.t, err)
-	n.t.Cleanup(c.Close)
+	c.Timeout = clientTimeout
 	return c
 }
 
@@ -252,8 +254,8 @@ func (c *Cluster) SetCut(a, b int, cut bool) {
 	c.network.SetCut(b, a, cut)
 }
 
-// Client is a franz-go client that knows all nodes, closed with the test.
-func (c *Cluster) Client(opts ...kgo.Opt) *kgo.Client {
+// Client is a client that knows all nodes, closed with the test.
+func (c *Cluster) Client(opts ...kgo.Opt) *testclient.Client {
 	c.t.Helper()
 	return c.Nodes[0].Client(append(opts, kgo.SeedBrokers(c.Nodes[0].Addr, c.Nodes[1].Addr, c.Nodes[2].Addr))...)
 }

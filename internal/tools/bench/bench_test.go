@@ -192,13 +192,13 @@ func sabotage(t *testing.T, b *brokertest.Broker, topic string) int64 {
 	ctx := brokertest.Context(t)
 	const lost = 3
 	c := b.Client(kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().At(lost)}}))
-	first := c.PollFetches(ctx).Records()[0]
+	first := c.Read(1)[0]
 	flipped := slices.Clone(first.Value)
 	flipped[50] ^= 1
 	for _, value := range [][]byte{first.Value, flipped} {
-		require.NoError(t, c.ProduceSync(ctx, &kgo.Record{Topic: topic, Value: value}).FirstErr())
+		c.Send(&kgo.Record{Topic: topic, Value: value})
 	}
-	_, err := kadm.NewClient(c).DeleteRecords(ctx, kadm.Offsets{topic: {0: {Topic: topic, Partition: 0, At: lost}}})
+	_, err := c.Admin.DeleteRecords(ctx, kadm.Offsets{topic: {0: {Topic: topic, Partition: 0, At: lost}}})
 	require.NoError(t, err)
 	return lost
 }
@@ -213,7 +213,7 @@ func TestOnlyACreatedTopicIsDeleted(t *testing.T) {
 		there           bool
 	}{{"kept", false, false, true}, {"another's", true, true, true}, {"ours", false, true, false}} {
 		o := options(b, strings.ReplaceAll(c.topic, "'", "-"))
-		admin := kadm.NewClient(b.Client())
+		admin := b.Client().Admin
 		if c.before {
 			_, err := admin.CreateTopic(t.Context(), 3, 1, nil, o.Topic)
 			require.NoError(t, err)

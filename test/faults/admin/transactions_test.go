@@ -21,7 +21,7 @@ func TestAnOpenTransactionIsFound(t *testing.T) {
 	defer a.Close()
 	client := b.Client(kgo.TransactionalID("open"), kgo.AllowAutoTopicCreation())
 	require.NoError(t, client.BeginTransaction())
-	require.NoError(t, client.ProduceSync(ctx, &kgo.Record{Topic: "a", Value: []byte("a")}).FirstErr())
+	client.Write("a", "a")
 	short, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	found := a.AwaitNoTransactions(short)

@@ -24,7 +24,7 @@ func TestReadBackFindsWhatWasLostSinceALoad(t *testing.T) {
 		_, err := c.Run(ctx, comparison.Shape{Topic: topic, Partitions: 1, RecordBytes: 100, Records: 10, Verify: true})
 		require.NoError(t, err)
 	}
-	_, err := kadm.NewClient(b.Client()).DeleteRecords(ctx, kadm.Offsets{"cut": {0: {Topic: "cut", At: 3}}})
+	_, err := b.Client().Admin.DeleteRecords(ctx, kadm.Offsets{"cut": {0: {Topic: "cut", At: 3}}})
 	require.NoError(t, err)
 	if v, err := c.ReadBack(ctx); v.Acknowledged != 20 || v.Read != 17 || fmt.Sprint(err) != "cut: 3 acknowledged records are missing" {
 		t.Errorf("%+v, %v", v, err)

@@ -21,11 +21,11 @@ import (
 // Kafka 2.1 answers OffsetFetch for one group at a time, and has no ListTransactions.
 func TestAnIdleClusterWithTheVersionsOfKafka21CostsNoFetch(t *testing.T) {
 	ctx, node := brokertest.Context(t), brokertest.Start(t, t.TempDir(), "offsets.topic.num.partitions=2")
-	admin, name := kadm.NewClient(node.Client()), model.TopicPartition{Topic: "t"}
+	admin, name := node.Client().Admin, model.TopicPartition{Topic: "t"}
 	_, err := admin.CreateTopic(ctx, 2, 1, nil, "t")
 	require.NoError(t, err)
 	producer := node.Client(kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	require.NoError(t, producer.ProduceSync(ctx, &kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"}).FirstErr())
+	producer.Send(&kgo.Record{Topic: "t"}, &kgo.Record{Topic: "t"})
 	for g := range int64(3) {
 		require.NoError(t, admin.CommitAllOffsets(ctx, fmt.Sprint(g), kadm.Offsets{"t": {0: {Topic: "t", At: g, LeaderEpoch: -1}}}))
 	}

@@ -35,19 +35,10 @@ func newWorld(t *testing.T) world {
 	require.NoError(w.t, err)
 	t.Cleanup(cluster.Close)
 	w.call = endpoint.Call{Cluster: cluster, Options: options, Node: 1}
-	_, err = cluster.CreateTopic(w.ctx, 1, 1, nil, "t")
-	require.NoError(w.t, err)
-	w.produce(10)
+	w.Client().CreateTopic("t", 1, 1)
+	w.Client().SendCopies(10, kgo.Record{Topic: "t"})
 	w.commit(2)
 	return w
-}
-
-func (w world) produce(n int) {
-	var records []*kgo.Record
-	for range n {
-		records = append(records, &kgo.Record{Topic: "t"})
-	}
-	require.NoError(w.t, w.Client().ProduceSync(w.ctx, records...).FirstErr())
 }
 
 func at(offset int64) kadm.Offsets {
@@ -95,7 +86,7 @@ func (w world) apply(order object, status int, offset int64) string {
 func TestAResetDoesWhatWasShownOrNothing(t *testing.T) {
 	w := newWorld(t)
 	shown := w.preview("to", "end")
-	w.produce(1)
+	w.Client().Send(&kgo.Record{Topic: "t"})
 	w.apply(shown, 0, 10)
 
 	shown = w.preview("to", "start")

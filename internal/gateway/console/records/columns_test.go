@@ -9,14 +9,13 @@ import (
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/gateway/console/records"
-	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func TestColumnsComeFromTheWholeRecord(t *testing.T) {
 	s := newFixture(t, 1)
 	write := func() {
 		value := `{"pad":"` + strings.Repeat("x", records.RowValueBytes) + `","order":{"id":9007199254740993}}`
-		require.NoError(t, s.writer.ProduceSync(s.ctx, kgo.StringRecord(value)).FirstErr())
+		s.writer.Send(kgo.StringRecord(value))
 	}
 	var answers strings.Builder
 	encoder := json.NewEncoder(&answers)

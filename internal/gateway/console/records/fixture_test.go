@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // fixture is a broker with the topic t.
@@ -25,7 +26,7 @@ type fixture struct {
 	ctx     context.Context
 	broker  *brokertest.Broker
 	cluster *client.Cluster
-	writer  *kgo.Client
+	writer  *testclient.Client
 }
 
 func newFixture(t *testing.T, partitions int32, settings ...string) *fixture {
@@ -35,19 +36,18 @@ func newFixture(t *testing.T, partitions int32, settings ...string) *fixture {
 	s.cluster, err = client.Open(s.ctx, s.call("").Options)
 	require.NoError(s, err)
 	t.Cleanup(s.cluster.Close)
-	_, err = s.cluster.CreateTopic(s.ctx, partitions, 1, nil, "t")
-	require.NoError(s, err)
 	s.writer = s.producer()
+	s.writer.CreateTopic("t", partitions, 1)
 	require.Until(s, "all partitions", func() bool { return len(s.page("").Gaps.Unavailable) == 0 })
 	return s
 }
 
-func (s *fixture) producer(opts ...kgo.Opt) *kgo.Client {
+func (s *fixture) producer(opts ...kgo.Opt) *testclient.Client {
 	return s.broker.Client(append(opts, kgo.DefaultProduceTopic("t"), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 }
 
 // write produces n records of the key k. place gives each its partition and its timestamp.
-func (s *fixture) write(by *kgo.Client, n int, place func(i int) (partition, ms int)) (written []string) {
+func (s *fixture) write(by *testclient.Client, n int, place func(i int) (partition, ms int)) (written []string) {
 	s.Helper()
 	var batch []*kgo.Record
 	for i := range n {
@@ -56,7 +56,7 @@ func (s *fixture) write(by *kgo.Client, n int, place func(i int) (partition, ms 
 			Partition: int32(partition), Timestamp: time.UnixMilli(int64(ms)), Key: []byte("k"), Value: fmt.Append(nil, "v", i),
 		})
 	}
-	require.NoError(s, by.ProduceSync(s.ctx, batch...).FirstErr())
+	by.Send(batch...)
 	for _, r := range batch {
 		written = append(written, fmt.Sprint(r.Partition, "/", r.Offset))
 	}

@@ -91,9 +91,9 @@ func TestAbortedAndDeletedRecordsAreSkipped(t *testing.T) {
 func TestCompactedRecordsAreSkipped(t *testing.T) {
 	s := newFixture(t, 1, "log.cleanup.policy=compact", "log.cleaner.backoff.ms=10", "log.roll.ms=1000",
 		"log.cleaner.min.cleanable.ratio=0")
-	require.NoError(s, s.writer.ProduceSync(s.ctx, &kgo.Record{Key: []byte("first"), Timestamp: time.UnixMilli(1000)}).FirstErr())
+	s.writer.Send(&kgo.Record{Key: []byte("first"), Timestamp: time.UnixMilli(1000)})
 	s.write(s.writer, 900, func(int) (int, int) { return 0, 1000 })
-	require.NoError(s, s.writer.ProduceSync(s.ctx, &kgo.Record{Key: []byte("last")}).FirstErr())
+	s.writer.Send(&kgo.Record{Key: []byte("last")})
 	require.Until(s, "compaction", func() bool { return s.lookUp(899).Missing == "compacted" })
 	s.equal(s.pages("", ""), []string{"0/901", "0/900", "0/0"})
 	if got := s.produceError(`{"topic": "t"}`); !strings.Contains(got, "without a key") {
@@ -118,7 +118,7 @@ func TestLargeRecordsAreTruncatedOrSkipped(t *testing.T) {
 	s := newFixture(t, 1)
 	writer := s.producer(kgo.ProducerBatchMaxBytes(2*records.BatchBytesMax), kgo.ProducerBatchCompression(kgo.Lz4Compression()))
 	for _, size := range []int{records.PartBytesMax + 1, records.BatchBytesMax + 1} {
-		require.NoError(s, writer.ProduceSync(s.ctx, &kgo.Record{Value: make([]byte, size)}).FirstErr())
+		writer.Send(&kgo.Record{Value: make([]byte, size)})
 	}
 	if p := s.page(""); p.Gaps.Oversized != 1 || len(p.Records) != 1 || len(p.Records[0].Value) != records.RowValueBytes {
 		t.Errorf("%+v, %d records", p.Gaps, len(p.Records))
@@ -159,7 +159,7 @@ func TestARoundOfATailFetchesTwoMiB(t *testing.T) {
 	writer := s.producer(kgo.ProducerBatchCompression(kgo.NoCompression()))
 	line := s.tail("", func() {
 		for range 5 {
-			require.NoError(s, writer.ProduceSync(s.ctx, &kgo.Record{Value: make([]byte, 800<<10)}).FirstErr())
+			writer.Send(&kgo.Record{Value: make([]byte, 800<<10)})
 		}
 	})
 	s.equal(positionsOf(line.Records), []string{"0/2", "0/1", "0/0"})
@@ -230,7 +230,7 @@ func TestAnExportHasWholeRecords(t *testing.T) {
 	s.write(s.writer, 300, func(int) (int, int) { return 0, 1 })
 	large := &kgo.Record{Partition: 1, Value: make([]byte, records.BatchBytesMax+1), Headers: []kgo.RecordHeader{{Key: "h"}}}
 	large.Value[len(large.Value)-1] = 0xff
-	require.NoError(s, s.producer(kgo.ProducerBatchMaxBytes(30_000_000)).ProduceSync(s.ctx, large).FirstErr())
+	s.producer(kgo.ProducerBatchMaxBytes(30_000_000)).Send(large)
 	got, at := map[string][]byte{}, ""
 	require.NoError(s, s.serve(s.ctx, "records/export", "places=0-299,1-0,0-3,0-5,0-300,7-0", func(line any) error {
 		p := line.(records.Piece)
@@ -250,7 +250,7 @@ func TestAnExportHasWholeRecords(t *testing.T) {
 
 func TestAnExportRefusesEndlessHeaders(t *testing.T) {
 	s := newFixture(t, 1)
-	require.NoError(s, s.producer().ProduceSync(s.ctx, &kgo.Record{Headers: make([]kgo.RecordHeader, 10_001)}).FirstErr())
+	s.producer().Send(&kgo.Record{Headers: make([]kgo.RecordHeader, 10_001)})
 	err := s.serve(s.ctx, "records/export", "places=0-0", func(any) error { return nil })
 	if endpoint.Status(err) != http.StatusBadRequest || !strings.Contains(err.Error(), "0-0 has more than 10000 headers") {
 		t.Error(err)

@@ -17,7 +17,7 @@ import (
 
 func TestATopicsPoliciesAreListed(t *testing.T) {
 	b, ctx := brokertest.Start(t, t.TempDir(), "auto.create.topics.enable=true"), brokertest.Context(t)
-	b.CreateTopic(t, "a1", 2)
+	b.Client().CreateTopic("a1", 2, 1)
 	cluster, err := client.New(client.Options{Servers: []string{b.Addr}})
 	require.NoError(t, err)
 	t.Cleanup(cluster.Close)

@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // trimmed is a node with the topic "a".
@@ -31,23 +32,24 @@ type trimmed struct {
 }
 
 func newTrimmed(t *testing.T, node *brokertest.Broker, partitions int32, settings ...string) *trimmed {
-	w := &trimmed{T: t, node: node, admin: node.CreateTopic(t, "a", partitions, settings...), call: callerOf(t, node)}
+	node.Client().CreateTopic("a", partitions, 1, settings...)
+	w := &trimmed{T: t, node: node, admin: node.Client().Admin, call: callerOf(t, node)}
 	w.id = w.call("topic?topic=a", "", `"id":"([^"]+)"`)
 	return w
 }
 
-func (w *trimmed) producer(opts ...kgo.Opt) *kgo.Client {
+func (w *trimmed) producer(opts ...kgo.Opt) *testclient.Client {
 	return w.node.Client(append(opts, kgo.DefaultProduceTopic("a"), kgo.RecordPartitioner(kgo.ManualPartitioner()))...)
 }
 
 // write writes a record to each of some partitions. Their times are the hours of 2020-01-01.
-func (w *trimmed) write(by *kgo.Client, partitions ...int32) {
+func (w *trimmed) write(by *testclient.Client, partitions ...int32) {
 	w.Helper()
 	var all []*kgo.Record
 	for hour, p := range partitions {
 		all = append(all, &kgo.Record{Partition: p, Key: []byte("k"), Timestamp: time.Date(2020, 1, 1, hour, 0, 0, 0, time.UTC)})
 	}
-	require.NoError(w, by.ProduceSync(brokertest.Context(w), all...).FirstErr())
+	by.Send(all...)
 }
 
 func (w *trimmed) preview(query, want string) {

@@ -22,6 +22,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // pair is a promoted cluster, and a second chronik that stands in for Kafka.
@@ -35,12 +36,11 @@ type pair struct {
 func start(t *testing.T) *pair {
 	t.Parallel()
 	p := &pair{T: t, ctx: brokertest.Context(t), ours: brokertest.Start(t, t.TempDir()), kafka: brokertest.Start(t, t.TempDir())}
-	_, err := kadm.NewClient(p.ours.Client()).CreateTopic(p.ctx, 2, 1, map[string]*string{"retention.ms": new("-1")}, "t")
-	require.NoError(t, err)
+	p.ours.Client().CreateTopic("t", 2, 1, "retention.ms=-1")
 	return p
 }
 
-func (p *pair) write(c *kgo.Client, n int) {
+func (p *pair) write(c *testclient.Client, n int) {
 	p.Helper()
 	var records []*kgo.Record
 	for i := range n {
@@ -52,10 +52,10 @@ func (p *pair) write(c *kgo.Client, n int) {
 		r.Headers = []kgo.RecordHeader{{Key: "n", Value: fmt.Append(nil, p.written)}, {Key: "null"}}
 		records = append(records, r)
 	}
-	require.NoError(p, c.ProduceSync(p.ctx, records...).FirstErr())
+	c.Send(records...)
 }
 
-func writer(b *brokertest.Broker, opts ...kgo.Opt) *kgo.Client {
+func writer(b *brokertest.Broker, opts ...kgo.Opt) *testclient.Client {
 	return b.Client(append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0))...)
 }
 
@@ -71,7 +71,7 @@ func (p *pair) writeMixed() {
 		require.NoError(p, a.EndTransaction(p.ctx, kgo.TryCommit))
 		require.NoError(p, b.EndTransaction(p.ctx, round == 1))
 	}
-	for admin := kadm.NewClient(plain); ; { // markers are written after the answer
+	for admin := plain.Admin; ; { // markers are written after the answer
 		stable, err := holdings.ListOffsets(p.ctx, admin.ListCommittedOffsets, "t")
 		require.NoError(p, err)
 		if stable["t"][0].Offset+stable["t"][1].Offset == int64(p.written)+8 {
@@ -108,7 +108,7 @@ func (p *pair) step(ctx context.Context, step mirrorjob.CopyBackStep, _ []mirror
 	if step != mirrorjob.CopyBackGroups {
 		return new(mirrorjob.CopyBackResult), nil
 	}
-	listed, err := kadm.NewClient(p.ours.Client()).ListGroups(ctx)
+	listed, err := p.ours.Client().Admin.ListGroups(ctx)
 	r := new(mirrorjob.CopyBackResult)
 	for id := range listed {
 		r.Commits = append(r.Commits, mirrorjob.LocalCommits{Group: id, Topic: "t", Partitions: []model.Partition{0, 1}})
@@ -148,7 +148,7 @@ func (p *pair) copy(ctx context.Context, translate bool, dial func(context.Conte
 func (p *pair) commit(b *brokertest.Broker, group string, offset int64) {
 	offsets := kadm.Offsets{}
 	offsets.Add(kadm.Offset{Topic: "t", At: offset, LeaderEpoch: 0, Metadata: "note"})
-	require.NoError(p, kadm.NewClient(b.Client()).CommitAllOffsets(p.ctx, group, offsets))
+	require.NoError(p, b.Client().Admin.CommitAllOffsets(p.ctx, group, offsets))
 }
 
 func (p *pair) committed(admin *kadm.Client, group string) kadm.Offset {
@@ -173,7 +173,7 @@ func TestTransactionsKeepTheirOffsets(t *testing.T) {
 	require.NoError(t, err)
 	equal(t, fmt.Sprintf("%d %d %q", plan.Topics[0].Records, plan.Topics[0].NewPartitions, plan.Topics[0].Translated), `58 2 ""`)
 	p.requireEqualLogs()
-	admin := kadm.NewClient(p.kafka.Client())
+	admin := p.kafka.Client().Admin
 	equal(t, p.committed(admin, "g"), kadm.Offset{Topic: "t", At: 10, LeaderEpoch: -1, Metadata: "note"})
 
 	p.commit(p.kafka, "g", 12)
@@ -185,8 +185,7 @@ func TestTransactionsKeepTheirOffsets(t *testing.T) {
 
 func TestGroupsAreTranslatedExactly(t *testing.T) {
 	p := start(t)
-	_, err := kadm.NewClient(p.kafka.Client()).CreateTopic(p.ctx, 1, 1, map[string]*string{"retention.ms": new("-1")}, "t")
-	require.NoError(t, err)
+	p.kafka.Client().CreateTopic("t", 1, 1, "retention.ms=-1")
 	p.writeMixed()
 	want, ends := p.read(p.ours)
 	positions := []int64{1, 4, 10, 25, 27, 40, ends[0]}
@@ -209,7 +208,7 @@ func TestGroupsAreTranslatedExactly(t *testing.T) {
 		return rest
 	}
 	equal(t, fmt.Sprint(from(got[0], 1), from(got[1], 0)), fmt.Sprint(from(want[0], 0), from(want[1], 0)))
-	admin := kadm.NewClient(p.kafka.Client())
+	admin := p.kafka.Client().Admin
 	for _, at := range positions {
 		equal(t, fmt.Sprint(from(got[0], p.committed(admin, fmt.Sprint(at)).At)), fmt.Sprint(from(want[0], at)))
 	}

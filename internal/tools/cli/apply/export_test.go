@@ -32,6 +32,7 @@ import (
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/apply/manifest/manifesttest"
 )
@@ -44,13 +45,13 @@ var withACLs = []string{"authorizer.class.name=" + settings.StandardAuthorizer, 
 type site struct {
 	t      *testing.T
 	addr   string
-	client *kgo.Client
+	client *testclient.Client
 	admin  *kadm.Client
 }
 
 func siteAt(t *testing.T, addr string, options ...kgo.Opt) site {
 	c := brokertest.Client(t, addr, options...)
-	return site{t, addr, c, kadm.NewClient(c)}
+	return site{t, addr, c, c.Admin}
 }
 
 func newSite(t *testing.T, more ...string) site {
@@ -92,13 +93,6 @@ func (s site) set(of kmsg.ConfigResourceType, name string, pairs ...string) {
 		values[pair[0]] = &pair[1]
 	}
 	require.NoError(s.t, client.ConfigResources{Node: s.client, Type: of}.Alter(s.t.Context(), name, values))
-}
-
-func (s site) createTopic(t kmsg.CreateTopicsRequestTopic) {
-	s.t.Helper()
-	r, err := (&kmsg.CreateTopicsRequest{TimeoutMillis: 60_000, Topics: []kmsg.CreateTopicsRequestTopic{t}}).RequestWith(s.t.Context(), s.client)
-	require.NoError(s.t, err)
-	require.NoError(s.t, client.ResponseError(r.Topics[0].ErrorCode, r.Topics[0].ErrorMessage))
 }
 
 func (s site) createUser(name string, mechanism kadm.ScramMechanism, iterations int32) {
@@ -157,11 +151,11 @@ func oddNames() []string {
 
 func (s site) addOddObjects() {
 	for _, name := range []string{"null", "no", "true", "010", "1e3", "0x1F", "2027-01-02", "---", "1_0", ".inf"} {
-		brokertest.CreateTopic(s.t, s.admin, name, 2, 1)
+		s.client.CreateTopic(name, 2, 1)
 	}
 	s.set(kmsg.ConfigResourceTypeTopic, "no", "cleanup.policy", "compact,delete", "min.cleanable.dirty.ratio", "1e-1", "retention.ms", "-1")
 	s.set(kmsg.ConfigResourceTypeTopic, "010", "remote.storage.enable", "true", "local.retention.ms", "86400000")
-	brokertest.CreateTopic(s.t, s.admin, "dlq.jobs", 1, 1, "errors.deadletterqueue.group.enable=true")
+	s.client.CreateTopic("dlq.jobs", 1, 1, "errors.deadletterqueue.group.enable=true")
 	s.set(kmsg.ConfigResourceTypeGroupConfig, "jobs", "errors.deadletterqueue.topic.name", "dlq.jobs")
 	for i, name := range append(oddNames(), " a ", "a\nb", "\ta", "a\r\n") {
 		s.set(kmsg.ConfigResourceTypeGroupConfig, name, "share.auto.offset.reset", "earliest", "consumer.session.timeout.ms", "50000",
@@ -259,11 +253,7 @@ func TestEveryDifferenceOfACopyIsNamed(t *testing.T) {
 	}
 	node, source := start()
 	for name, replicas := range map[string][][]int32{"uneven": {{1, 2}, {2, 3}}, "by-hand": {{2}, {2}, {2}}} {
-		topic := kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: -1, ReplicationFactor: -1}
-		for i, nodes := range replicas {
-			topic.ReplicaAssignment = append(topic.ReplicaAssignment, kmsg.CreateTopicsRequestTopicReplicaAssignment{Partition: int32(i), Replicas: nodes})
-		}
-		source.createTopic(topic)
+		source.client.CreateTopicOn(name, replicas)
 	}
 	moves := kadm.AlterPartitionAssignmentsReq{"uneven": {1: {2}}}
 	require.Until(t, "a partition has lost a replica", func() bool {
@@ -272,7 +262,7 @@ func TestEveryDifferenceOfACopyIsNamed(t *testing.T) {
 		return topic != nil && len(topic.Partitions[1].Replicas) == 1
 	})
 	for _, name := range []string{"ordinary", "throttled", "undeletable"} {
-		source.createTopic(kmsg.CreateTopicsRequestTopic{Topic: name, NumPartitions: 4, ReplicationFactor: 2})
+		source.client.CreateTopic(name, 4, 2)
 	}
 	source.set(kmsg.ConfigResourceTypeTopic, "throttled", "leader.replication.throttled.replicas", "*")
 	_, err := source.admin.DeleteTopic(t.Context(), "undeletable")
@@ -299,7 +289,7 @@ func TestEveryDifferenceOfACopyIsNamed(t *testing.T) {
 	source.registry("PUT", "/mode", map[string]string{"mode": "READONLY"})
 	source.set(kmsg.ConfigResourceTypeTopic, meta.SchemasTopic, "segment.ms", "3600000")
 	upstream := brokertest.Start(t, t.TempDir())
-	upstream.CreateTopic(t, "followed", 1)
+	upstream.Client().CreateTopic("followed", 1, 1)
 	node.Mirror("standby", upstream, model.MirrorSpec{NoSchemas: true, NoACLs: true})
 
 	require.Until(t, "the mirror has its topic", func() bool { return node.Image().Topics.ByName("followed") != nil })
@@ -356,8 +346,8 @@ func TestExportNamesTokensPoliciesAndWhatAUserMayNotSee(t *testing.T) {
 	}
 	token, err := s.admin.CreateDelegationToken(t.Context(), kadm.CreateDelegationToken{})
 	require.NoError(t, err)
-	brokertest.CreateTopic(t, s.admin, "orders", 3, 1)
-	brokertest.CreateTopic(t, s.admin, "secret", 1, 1)
+	s.client.CreateTopic("orders", 3, 1)
+	s.client.CreateTopic("secret", 1, 1)
 	s.addOrders()
 	s.register("secret-value", "Secret", "a")
 	s.set(extension.TopicPolicyResource, "ord", "partitions.max", "2")
@@ -379,7 +369,7 @@ func TestGroupsWithSettingsThatDoNotWorkApplyOrAreNamed(t *testing.T) {
 	t.Parallel()
 	source, target := newSite(t), newSite(t)
 	for _, topic := range []string{"sound", "deleted", "disabled", "dlq.compacted"} {
-		brokertest.CreateTopic(t, source.admin, topic, 1, 1, "errors.deadletterqueue.group.enable=true")
+		source.client.CreateTopic(topic, 1, 1, "errors.deadletterqueue.group.enable=true")
 	}
 	for _, topic := range []string{"sound", "deleted", "disabled", "dlq.compacted", "dlq.later"} {
 		source.set(kmsg.ConfigResourceTypeGroupConfig, "of-"+topic, settings.DeadLetterTopic, topic)

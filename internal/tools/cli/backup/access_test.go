@@ -21,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
 
@@ -28,7 +29,7 @@ import (
 type secured struct {
 	*brokertest.Broker
 	t       *testing.T
-	root    *kgo.Client
+	root    *testclient.Client
 	command []string // the flags with which a command logs in as root
 }
 
@@ -51,7 +52,7 @@ func (s secured) run(code int, want string, args ...string) {
 
 func (s secured) setPassword(user, password string, m kadm.ScramMechanism) {
 	s.t.Helper()
-	done, err := kadm.NewClient(s.root).AlterUserSCRAMs(s.t.Context(), nil,
+	done, err := s.root.Admin.AlterUserSCRAMs(s.t.Context(), nil,
 		[]kadm.UpsertSCRAM{{User: user, Mechanism: m, Iterations: 4096, Password: password}})
 	require.NoError(s.t, errors.Join(err, done.Error()))
 }

@@ -110,8 +110,8 @@ func TestAScriptNeedsConsentOnlyForWhatGoesAtTheNextCheck(t *testing.T) {
 		return brokertest.Start(t, t.TempDir(), "offsets.topic.num.partitions=1", setting).Addr
 	}
 	s, to, dir := newSource(t, start("log.cleaner.min.compaction.lag.ms=86400000")), start("offsets.retention.minutes=60"), t.TempDir()
-	s.create("k", 1, map[string]*string{"cleanup.policy": new("compact")})
-	require.NoError(t, s.client().ProduceSync(s.ctx, &kgo.Record{Topic: "k", Key: []byte("a")}).FirstErr())
+	s.create("k", 1, "cleanup.policy=compact")
+	s.client().Send(&kgo.Record{Topic: "k", Key: []byte("a")})
 	require.NoError(t, s.admin.CommitAllOffsets(s.ctx, "g", kadm.Offsets{"k": {0: {Topic: "k", At: 1}}}))
 	runCommand(t, s.addr, 0, "", "backup", dir)
 

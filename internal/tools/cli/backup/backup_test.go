@@ -116,7 +116,7 @@ func TestOnlyCommittedRecordsComeBack(t *testing.T) {
 		}
 	}
 
-	must(nil, broker.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("u")).PollFetches(ctx).Err())
+	broker.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("u")).Read(1)
 	runCommand(t, broker.Addr, 1, `group "g" is in use`, "restore", dir, "--rename", "t=v")
 	runCommand(t, broker.Addr, 0, "is restored", "restore", dir, "--rename", "t=v", "--no-groups")
 }

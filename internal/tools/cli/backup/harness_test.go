@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -58,13 +59,14 @@ func (s *source) must(_ any, err error) {
 	}
 }
 
-func (s *source) client(opts ...kgo.Opt) *kgo.Client {
+func (s *source) client(opts ...kgo.Opt) *testclient.Client {
 	return brokertest.Client(s.t, s.addr, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(10*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))...)
 }
 
-func (s *source) create(topic string, partitions int32, settings map[string]*string) {
-	s.must(s.admin.CreateTopic(s.ctx, partitions, -1, settings, topic))
+// create creates a topic, and waits until the client of the backups sees its partitions.
+func (s *source) create(topic string, partitions int32, settings ...string) {
+	s.client().CreateTopic(topic, partitions, -1, settings...)
 	s.admin.AwaitPartitions(s.ctx, map[string]int32{topic: partitions})
 }
 

@@ -17,7 +17,7 @@ import (
 // No coordinator of the cluster that is backed up knows the transactions.
 func TestAMirroredTopicIsSavedWithItsCommittedRecords(t *testing.T) {
 	origin := startSource(t)
-	origin.create("t", 1, nil)
+	origin.create("t", 1)
 	writer := origin.client(kgo.TransactionalID("x"), kgo.DefaultProduceTopic("t"))
 	for _, value := range []string{"committed", "aborted"} {
 		require.NoError(t, errors.Join(writer.BeginTransaction(), writer.ProduceSync(origin.ctx, kgo.StringRecord(value)).FirstErr()))

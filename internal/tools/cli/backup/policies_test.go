@@ -4,13 +4,11 @@ import (
 	"reflect"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension"
-	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -29,7 +27,7 @@ func (s secured) all(of kmsg.ConfigResourceType) map[string]map[string]string {
 func TestGroupsPoliciesAndGroupSettingsComeBack(t *testing.T) {
 	t.Parallel()
 	from, to, dir := startSecured(t), startSecured(t), t.TempDir()
-	brokertest.CreateTopic(t, kadm.NewClient(from.root), "older", 2, 1)
+	from.root.CreateTopic("older", 2, 1)
 	from.put(extension.TopicPolicyResource, "*", map[string]string{"partitions.max": "1"})
 	from.put(kmsg.ConfigResourceTypeGroupConfig, "jobs", map[string]string{"share.auto.offset.reset": "earliest"})
 	from.put(extension.PrincipalGroupResource, "a", map[string]string{"User:alice": "true"})
@@ -52,8 +50,8 @@ func TestARestoreKeepsToPolicies(t *testing.T) {
 	t.Parallel()
 	from, to, dir := startSecured(t), startSecured(t), t.TempDir()
 	for _, name := range []string{"a1", "a2"} {
-		brokertest.CreateTopic(t, kadm.NewClient(from.root), name, 2, 1)
-		require.NoError(t, from.root.ProduceSync(t.Context(), &kgo.Record{Topic: name}).FirstErr())
+		from.root.CreateTopic(name, 2, 1)
+		from.root.Send(&kgo.Record{Topic: name})
 	}
 	from.run(0, "", "backup", dir)
 

@@ -39,10 +39,10 @@ func TestAQueueGoesOnWithItsWaitingJobs(t *testing.T) {
 		return newSource(t, brokertest.Start(t, t.TempDir(), more...).Addr)
 	}
 	from, to, dir := start(), start("group.share.max.delivery.count.limit=6"), t.TempDir()
-	from.create("jobs", 2, nil)
-	from.create("dead", 1, map[string]*string{"errors.deadletterqueue.group.enable": new("true")})
+	from.create("jobs", 2)
+	from.create("dead", 1, "errors.deadletterqueue.group.enable=true")
 	for _, job := range []string{"deleted", "finished", "waiting"} {
-		require.NoError(t, from.client().ProduceSync(from.ctx, &kgo.Record{Topic: "jobs", Value: []byte(job)}).FirstErr())
+		from.client().Write("jobs", job)
 	}
 	from.must(from.admin.DeleteRecords(from.ctx, kadm.Offsets{"jobs": {0: {Topic: "jobs", At: 1}}}))
 	require.Eventually(t, func() error {
@@ -78,7 +78,7 @@ func TestWhatABackupLacksIsNamed(t *testing.T) {
 	t.Parallel()
 	from, to, whole, named := startSecured(t), startSecured(t), t.TempDir(), t.TempDir()
 	for _, topic := range []string{"orders", "other"} {
-		brokertest.CreateTopic(t, kadm.NewClient(from.root), topic, 1, 1)
+		from.root.CreateTopic(topic, 1, 1)
 	}
 	from.setPassword("alice", "a", kadm.ScramSha256)
 	from.setPassword("bob", "b", kadm.ScramSha256)
@@ -105,7 +105,7 @@ The`
 func TestADenialThatMissesARenamedTopicIsNamed(t *testing.T) {
 	t.Parallel()
 	c, dir := startSecured(t), t.TempDir()
-	brokertest.CreateTopic(t, kadm.NewClient(c.root), "orders", 1, 1)
+	c.root.CreateTopic("orders", 1, 1)
 	c.run(0, "", "backup", dir)
 	deny := func(prefix string) {
 		_, err := access.CreateACLs(t.Context(), c.root, []access.Binding{{

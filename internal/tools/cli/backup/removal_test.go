@@ -14,19 +14,17 @@ import (
 
 	"github.com/chronik/chronik/internal/client/position"
 	"github.com/chronik/chronik/internal/client/scan"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // table is a compacted topic "t". Its cleaner never reaches the last record, so that one has the key "~".
 type table struct {
 	*source
-	producer *kgo.Client
+	producer *testclient.Client
 }
 
 func (s *source) newTable(deleteRetention string) table {
-	s.create("t", 1, map[string]*string{
-		"cleanup.policy": new("compact"), "segment.ms": new("1"), "min.cleanable.dirty.ratio": new("0"),
-		"delete.retention.ms": &deleteRetention,
-	})
+	s.create("t", 1, "cleanup.policy=compact", "segment.ms=1", "min.cleanable.dirty.ratio=0", "delete.retention.ms="+deleteRetention)
 	return table{s, s.client(kgo.DefaultProduceTopic("t"))}
 }
 
@@ -37,7 +35,7 @@ func (t table) put(values ...string) {
 		if len(v) == 1 {
 			r.Value = nil
 		}
-		t.must(t.producer.ProduceSync(t.ctx, r).First())
+		t.producer.Send(r)
 	}
 }
 
@@ -110,7 +108,7 @@ func TestAnExpiredTombstoneLeavesNoKeyInABackup(t *testing.T) {
 
 func TestDeletionLeavesNoHoleInABackup(t *testing.T) {
 	s := startSource(t)
-	s.create("t", 1, nil)
+	s.create("t", 1)
 	table{s, s.client(kgo.DefaultProduceTopic("t"))}.put("a0", large("b"), "c2", "d3")
 	s.beforeRequest(2, kmsg.Fetch, func() { s.must(s.admin.DeleteRecords(s.ctx, kadm.Offsets{"t": {0: {Topic: "t", At: 3}}})) })
 	b := s.mustSave()

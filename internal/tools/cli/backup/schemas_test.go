@@ -36,9 +36,9 @@ func TestSchemasComeBackWithTheirTopics(t *testing.T) {
 	s.register("orders-value", `"int"`)
 	s.register("named", `"long"`)
 	s.register("unused", `"string"`)
-	s.create("orders", 1, nil)
-	s.must(nil, s.client().ProduceSync(s.ctx, &kgo.Record{Topic: "orders", Value: []byte("old")},
-		&kgo.Record{Topic: "orders", Value: []byte{0, 0, 0, 0, 2, 0}}).FirstErr())
+	s.create("orders", 1)
+	s.client().Send(&kgo.Record{Topic: "orders", Value: []byte("old")},
+		&kgo.Record{Topic: "orders", Value: []byte{0, 0, 0, 0, 2, 0}})
 	s.must(s.admin.AlterTopicConfigs(s.ctx, []kadm.AlterConfig{{Name: "value.schema.validation", Value: new("payload")}}, "orders"))
 	runCommand(t, s.addr, 0, "Schemas: 3", "backup", dir)
 
@@ -70,8 +70,8 @@ func TestSchemasComeBackWithTheirTopics(t *testing.T) {
 
 func TestASchemaThatIsRegisteredDuringTheBackupIsInIt(t *testing.T) {
 	s := startSource(t)
-	s.create("orders", 1, nil)
-	s.must(nil, s.client().ProduceSync(s.ctx, &kgo.Record{Topic: "orders"}).FirstErr())
+	s.create("orders", 1)
+	s.client().Send(&kgo.Record{Topic: "orders"})
 	s.beforeRequest(1, kmsg.Fetch, func() { s.register("orders-value", `"int"`) })
 	if s.mustSave().schemas != 1 {
 		t.Error("the schema is missing")

@@ -23,13 +23,14 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
 // counter is an application whose n-th transaction writes "name n" to each partition of the topic "out", and commits the offset
 // n + 1 of in-0 for the group of its name.
 type counter struct {
 	name      string
-	client    *kgo.Client
+	client    *testclient.Client
 	input     [16]byte
 	old       bool // its protocol is from before KIP-890
 	committed atomic.Int64
@@ -38,8 +39,8 @@ type counter struct {
 const outPartitions = 3
 
 func (s *source) createCounterTopics() {
-	s.create("in", 1, nil)
-	s.create("out", outPartitions, nil)
+	s.create("in", 1)
+	s.create("out", outPartitions)
 }
 
 func (s *source) newCounter(name string, old bool, opts ...kgo.Opt) *counter {
@@ -113,7 +114,7 @@ func (c *counter) check(t *testing.T, b saved) int64 {
 // function that makes a backup and checks it.
 func (s *source) load(counters int) (saveAndCheck func()) {
 	s.createCounterTopics()
-	s.create("copy", 1, nil)
+	s.create("copy", 1)
 	ctx, stop := context.WithCancel(s.ctx)
 	var running sync.WaitGroup
 	run := func(step func(i int) error) {
@@ -210,8 +211,8 @@ func TestACommittedTransactionBehindAnOpenOneIsSaved(t *testing.T) {
 
 func TestATransactionInANewPartitionIsWhole(t *testing.T) {
 	s := startSource(t)
-	s.create("in", 1, nil)
-	s.create("out", 1, nil)
+	s.create("in", 1)
+	s.create("out", 1)
 	app := s.newCounter("app", false)
 	s.beforeRequest(1, kmsg.ListGroups, func() {
 		s.must(s.admin.UpdatePartitions(s.ctx, outPartitions, "out"))

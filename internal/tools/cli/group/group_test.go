@@ -39,13 +39,14 @@ func newWorld(t *testing.T, settings ...string) world {
 	for i := range 5 {
 		records = append(records, &kgo.Record{Topic: "t", Timestamp: time.Now().Add(time.Duration(i-5) * time.Hour)})
 	}
-	_, err := kadm.NewClient(producer).CreateTopic(ctx, 1, 1, nil, "t")
-	require.NoError(t, errors.Join(err, producer.BeginTransaction(), producer.ProduceSync(ctx, records...).FirstErr(),
-		producer.EndTransaction(ctx, kgo.TryCommit)))
+	producer.CreateTopic("t", 1, 1)
+	require.NoError(t, producer.BeginTransaction())
+	producer.Send(records...)
+	require.NoError(t, producer.EndTransaction(ctx, kgo.TryCommit))
 	// Wait for the commit marker.
-	require.NoError(t, w.Client(kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted())).PollFetches(ctx).Err())
+	w.Client(kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted())).Read(1)
 	// The coordinator has loaded: raw requests are not repeated.
-	_, err = kadm.NewClient(producer).FetchOffsets(ctx, "none")
+	_, err := producer.Admin.FetchOffsets(ctx, "none")
 	require.NoError(t, err)
 	return w
 }
@@ -84,13 +85,13 @@ func TestLagIsTrueBehindMarkersAndRetention(t *testing.T) {
 
 func TestPartitionsWithoutACommitHaveLag(t *testing.T) {
 	w, ctx := newWorld(t), brokertest.Context(t)
-	_, err := kadm.NewClient(w.Client()).UpdatePartitions(ctx, 2, "t")
+	_, err := w.Client().Admin.UpdatePartitions(ctx, 2, "t")
 	require.NoError(t, err)
 	// Consumers that choose their own partitions are not expected to commit the others.
 	w.run("seek g --topic t:1 --to end", "exit 0")
 	w.run("list", `g classic Empty \d+ 0 0s - `)
 	stuck := w.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit(), kgo.FetchMaxWait(20*time.Millisecond))
-	require.NoError(t, stuck.PollFetches(ctx).Err())
+	stuck.Read(1)
 	w.run("describe g", "lag 5 .* t 0 - 6 5 5h.* t 1 0 0 0 0s .* In t-0 the group has committed no offset")
 	require.NoError(t, stuck.LeaveGroupContext(ctx))
 	w.run("list --topic t", `g classic Empty \d+ 5 5h\S* uncommitted`)
@@ -101,10 +102,10 @@ func TestPartitionsWithoutACommitHaveLag(t *testing.T) {
 func TestAChangelogIsNoLagOnceTheGroupCommits(t *testing.T) {
 	w, ctx := newWorld(t), brokertest.Context(t)
 	const changelog = "changelog__g--t--default"
-	_, err := kadm.NewClient(w.Client()).CreateTopic(ctx, 1, 1, map[string]*string{"cleanup.policy": new("compact")}, changelog)
-	require.NoError(t, errors.Join(err, w.Client().ProduceSync(ctx, &kgo.Record{Topic: changelog, Key: []byte("k")}).FirstErr()))
+	w.Client().CreateTopic(changelog, 1, 1, "cleanup.policy=compact")
+	w.Client().Send(&kgo.Record{Topic: changelog, Key: []byte("k")})
 	app := w.Client(kgo.ConsumerGroup("g"), kgo.ConsumeTopics("t", changelog), kgo.DisableAutoCommit())
-	require.NoError(t, app.PollFetches(ctx).Err())
+	app.Read(1)
 	w.run("list", `g classic Stable \d+ 6 5h\S* uncommitted `)
 	require.NoError(t, app.CommitRecords(ctx, &kgo.Record{Topic: "t", Offset: 4, LeaderEpoch: -1}))
 	w.run("list", `g classic Stable \d+ 0 0s changelog `)
@@ -143,8 +144,7 @@ func TestAShareGroupIsMovedAndBroughtBack(t *testing.T) {
 
 func TestMembersOfEachTypeAreShownAndKeepOffsetsInPlace(t *testing.T) {
 	w := newWorld(t)
-	require.NoError(t, w.Client(kgo.ConsumerGroup(groups.Classic), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit()).
-		PollFetches(brokertest.Context(t)).Err())
+	w.Client(kgo.ConsumerGroup(groups.Classic), kgo.ConsumeTopics("t"), kgo.DisableAutoCommit()).Read(1)
 	raw, topics, none := w.Raw(t), []string{"t"}, []kmsg.TaskIDs{}
 	raw.Ask(&kmsg.ConsumerGroupHeartbeatRequest{Version: 1, Group: groups.Consumer, MemberID: "m", RebalanceTimeoutMillis: 60_000,
 		SubscribedTopicNames: topics, Topics: []kmsg.ConsumerGroupHeartbeatRequestTopic{}})

@@ -63,7 +63,7 @@ func (w world) populate(groups, topics, ids int) {
 	for i := range names {
 		names[i] = fmt.Sprintf("topic-%05d", i)
 	}
-	admin := kadm.NewClient(w.Client())
+	admin := w.Client().Admin
 	admin.SetTimeoutMillis(int32((5 * time.Minute).Milliseconds()))
 	created, err := admin.CreateTopics(ctx, 1, 1, nil, names...)
 	require.NoError(w.t, err)
@@ -74,7 +74,7 @@ func (w world) populate(groups, topics, ids int) {
 		all.Go(func() error {
 			for i := first; i < groups; i += connections {
 				offsets := kadm.Offsets{"t": {0: {Topic: "t", LeaderEpoch: -1}}}
-				if err := kadm.NewClient(c).CommitAllOffsets(ctx, fmt.Sprintf("billing-service-%05d", i), offsets); err != nil {
+				if err := c.Admin.CommitAllOffsets(ctx, fmt.Sprintf("billing-service-%05d", i), offsets); err != nil {
 					return err
 				}
 			}
