@@ -158,7 +158,7 @@ func TestWhatCannotBeUndoneStaysBelowTheCheckpoint(t *testing.T) {
 		n.mirror(p, sourceBatch(base, 1, nil))
 	}
 	n.apply(&meta.MirrorCheckpointRecord{Mirror: "m", Checkpoint: &model.MirrorCheckpoint{
-		Topics: map[model.TopicID]model.CheckpointTopic{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{3}}},
+		Topics: map[model.TopicID]model.MirrorCheckpointTopic{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{3}}},
 	}})
 	f := func(copied, retained model.Offset) {
 		t.Helper()
@@ -193,7 +193,7 @@ func TestATransactionThatIsOpenAtTheCheckpointIsNeitherCompactedNorCopied(t *tes
 	f := func(checkpoint, final model.Offset, kept bool) {
 		t.Helper()
 		n.apply(&meta.MirrorCheckpointRecord{Mirror: "m", Checkpoint: &model.MirrorCheckpoint{
-			Topics: map[model.TopicID]model.CheckpointTopic{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{checkpoint}}},
+			Topics: map[model.TopicID]model.MirrorCheckpointTopic{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{checkpoint}}},
 		}})
 		if l, err := p.Source().CopyState(1000, 1); err != nil || l.Stable != final {
 			t.Errorf("the copier gets %+v, %v", l, err)

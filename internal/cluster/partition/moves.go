@@ -121,7 +121,7 @@ func (v *Mover) beginMove(p *Partition, to *directory) error {
 		return err
 	}
 	if p.State().Mirror != nil {
-		p.Mirror().markIncarnation(future.Dir())
+		p.Mirror().markCopyIndex(future.Dir())
 	}
 	m := &move{partition: p, to: to, future: future}
 	m.ctx, m.cancel = context.WithCancel(context.Background())

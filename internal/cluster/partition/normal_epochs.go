@@ -48,7 +48,7 @@ type partitionID struct {
 type normalEpochs struct {
 	*host
 	waiting    *workQueue[normalWaiter]
-	checkpoint replicaCheckpoint
+	checkpoint replicaPoints
 
 	write sync.Mutex // held while the file is written; before mu
 	mu    struct {

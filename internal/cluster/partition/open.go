@@ -25,7 +25,7 @@ func (r *reconciler) serve(s *subject) {
 	}
 	before := p.State()
 	if before.Mirror == nil && to.mirror != nil {
-		p.Mirror().markIncarnation(p.path())
+		p.Mirror().markCopyIndex(p.path())
 	}
 	s.err = p.applyRole(to)
 	if s.err != nil {
@@ -60,7 +60,7 @@ func (r *reconciler) notifyRoleChange(change RoleChange) {
 func (r *reconciler) open(s *subject) (*Partition, error) {
 	at, to := s.at, s.to
 	p := newPartition(r.Set, to.name, to.topic)
-	p.incarnation = to.incarnation
+	p.copyIndex = to.copyIndex
 	if r.options.StoredTails != nil {
 		holes, err := storage.ReadHoles(r.options.FS, at.dir(to.name))
 		if err != nil {

@@ -20,8 +20,8 @@ type Partition struct {
 	name  model.TopicPartition
 	topic model.TopicID
 	set   *Set
-	// incarnation is the topic's when the log was opened; see incarnation.go.
-	incarnation uint64
+	// copyIndex is the topic's when the log was opened; see copy_index.go.
+	copyIndex uint64
 	// current is the log, in the log directory dir. Both change with role held exclusively, when the log has moved to
 	// another directory. A reader may find the old log closed then (onLog).
 	current atomic.Pointer[storage.Log]

@@ -53,8 +53,8 @@ type placement struct {
 	activeISR []model.NodeID
 	// brokerEpoch is of this run's registration.
 	brokerEpoch model.BrokerEpoch
-	// incarnation is the topic's; see incarnation.go.
-	incarnation uint64
+	// copyIndex is the topic's; see copy_index.go.
+	copyIndex uint64
 	// undeleted is the leader epoch in which the partition was last undeleted, or 0.
 	undeleted model.LeaderEpoch
 	// tiered is set if restore points may have its records. Only addStoredTails sets tail, or else tailUnknown.
@@ -108,11 +108,11 @@ func (h *host) appendPlacements(all []placement, image *meta.Image, topic *meta.
 	if self := image.Brokers.ByID(h.node); self != nil {
 		brokerEpoch = self.Epoch
 	}
-	incarnation := image.IncarnationOf(topic)
+	copyIndex := image.CopyIndexOf(topic)
 	for _, number := range partitions {
 		if slices.Contains(topic.Partitions[number].Replicas, h.node) {
 			placed := placementOf(image, topic, number, &values)
-			placed.brokerEpoch, placed.incarnation, placed.err = brokerEpoch, incarnation, err
+			placed.brokerEpoch, placed.copyIndex, placed.err = brokerEpoch, copyIndex, err
 			all = append(all, placed)
 		}
 	}

@@ -102,9 +102,9 @@ func (p *Partition) Read(r Read) (ReadResult, error) {
 	return result, nil
 }
 
-// ReadTail is Read for a consumer that has caught up, without a system call. It returns all that the consumer may read, in the memory
+// ReadBuffered is Read for a consumer that has caught up, without a system call. It returns all that the consumer may read, in the memory
 // that buffer gives for so many bytes. If it returns false, as it does if buffer returns nil, the caller uses Read.
-func (p *Partition) ReadTail(r Read, buffer func(bytes int) []byte) (ReadResult, bool) {
+func (p *Partition) ReadBuffered(r Read, buffer func(bytes int) []byte) (ReadResult, bool) {
 	result, bound, err := p.prepareRead(r)
 	if err != nil || bound == r.From {
 		return result, err == nil // there is nothing to read, and Read would say the same
@@ -113,7 +113,7 @@ func (p *Partition) ReadTail(r Read, buffer func(bytes int) []byte) (ReadResult,
 		return result, false
 	}
 	asked := storage.Read{From: r.From, To: bound, MaxBytes: r.MaxBytes, Committed: r.Isolation == ReadCommitted}
-	read, found := p.log().ReadTail(asked, func(bytes int, end model.Offset) []byte {
+	read, found := p.log().ReadBuffered(asked, func(bytes int, end model.Offset) []byte {
 		if end < bound {
 			return nil
 		}

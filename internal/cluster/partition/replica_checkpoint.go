@@ -32,8 +32,8 @@ type replicaPoint struct {
 	committed model.Offset
 }
 
-// replicaCheckpoint is the content of checkpointFile.
-type replicaCheckpoint struct {
+// replicaPoints is the content of checkpointFile.
+type replicaPoints struct {
 	wake chan struct{} // capacity 1
 
 	mu      sync.Mutex // held while the file is written; after normalEpochs.write, and before the table's lock and Partition.mu

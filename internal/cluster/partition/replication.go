@@ -190,11 +190,11 @@ func (s *Streams) Next(n NextFor) (o Outgoing, ok bool) {
 	return Outgoing{}, false
 }
 
-// fillLocked fills o with the batches from o.End on: from the log's tail if they are there, and otherwise from its file, with
+// fillLocked fills o with the batches from o.End on: from the log's write buffer if they are there, and otherwise from its file, with
 // mu released meanwhile.
 func (s *Streams) fillLocked(o *Outgoing, n NextFor, end model.Offset) error {
 	l, asked := s.p.log(), storage.Read{From: o.End, To: end, MaxBytes: n.BytesMax, MinOneBatch: true, Verify: true}
-	if read, found := l.ReadTail(asked, func(bytes int, _ model.Offset) []byte { return slices.Grow(n.Buffer[:0], bytes) }); found {
+	if read, found := l.ReadBuffered(asked, func(bytes int, _ model.Offset) []byte { return slices.Grow(n.Buffer[:0], bytes) }); found {
 		o.Batches, o.End = l.MarkEpochs(o.End, read.Batches), read.NextOffset
 		return nil
 	}

@@ -6,7 +6,7 @@
 //	  followerEnd ── Position, Ack ─────────────────▶ leaderEnd ──▶ Partition.Receive
 //	  followerEnd ◀─ Diverged, Agreed, Data ───────── leaderEnd ◀── Partition.Next, round robin
 //
-// The producer's bytes go from the leader's file, or its tail in memory, into the frame, and from the frame
+// The producer's bytes go from the leader's file, or its write buffer, into the frame, and from the frame
 // into the follower's file. Nothing is encoded again. Only the follower's acknowledgement waits for the disk.
 //
 // # Fairness

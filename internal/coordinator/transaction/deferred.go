@@ -23,12 +23,12 @@ type deferred struct {
 	sending bool
 }
 
-func (d *deferred) topic() incarnation { return d.topics[0] }
+func (d *deferred) topic() topicLifetime { return d.topics[0] }
 
 // in returns the part of a transaction that is in one of its topics.
-func (t *txn) in(topic incarnation) *txn {
+func (t *txn) in(topic topicLifetime) *txn {
 	part := *t
-	part.topics = []incarnation{topic}
+	part.topics = []topicLifetime{topic}
 	part.partitions = slices.DeleteFunc(slices.Clone(t.partitions), func(p model.TopicPartition) bool { return p.Topic != topic.name })
 	return &part
 }
@@ -54,7 +54,7 @@ func (s *Transactions) allDeferred() (all []*deferred) {
 }
 
 // deferMarkers completes a transaction that has its markers everywhere but in the deleted topics.
-func (s *Transactions) deferMarkers(now time.Time, t *txn, deleted []incarnation) outcome {
+func (s *Transactions) deferMarkers(now time.Time, t *txn, deleted []topicLifetime) outcome {
 	var out outcome
 	var parts []*txn
 	image := s.image()

@@ -41,9 +41,9 @@ type Markers struct {
 	// Decided is when commit or abort was chosen.
 	Decided time.Time
 
-	topics []incarnation
+	topics []topicLifetime
 	// deleted are the topics that the delivery has found deleted (SkipDeletedTopics).
-	deleted []incarnation
+	deleted []topicLifetime
 	// Deferred means that these are the deferred markers of one topic, which has been undeleted.
 	Deferred bool
 	// RefusedFor names the deleted topic for which a commit was refused, if any.

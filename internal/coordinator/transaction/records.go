@@ -260,7 +260,7 @@ func readValue(id string, b []byte) (*txn, error) {
 	}
 	for _, topic := range v.Topics {
 		if hasIDs {
-			t.topics = append(t.topics, incarnation{topic.Topic, model.TopicID(ids), model.LeaderEpoch(binary.BigEndian.Uint32(ids[16:]))})
+			t.topics = append(t.topics, topicLifetime{topic.Topic, model.TopicID(ids), model.LeaderEpoch(binary.BigEndian.Uint32(ids[16:]))})
 			ids = ids[topicBytes:]
 		}
 		for _, number := range topic.Partitions {

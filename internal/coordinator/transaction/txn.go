@@ -57,7 +57,7 @@ type txn struct {
 	// partitions are those of the transaction, sorted.
 	partitions []model.TopicPartition
 	// topics are those of partitions, sorted. The log has them from meta.Version4 on.
-	topics  []incarnation
+	topics  []topicLifetime
 	started time.Time // zero: no transaction yet
 	updated time.Time
 

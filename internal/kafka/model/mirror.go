@@ -131,53 +131,53 @@ func (l *MirroredLog) SourceEpochAt(offset Offset) LeaderEpoch {
 type MirrorCheckpoint struct {
 	// Time is when the source had this state.
 	Time   Timestamp
-	Topics CheckpointTopics
+	Topics MirrorCheckpointTopics
 	// Detail has the transactions and the group offsets, in the encoding of package failover.
 	Detail []byte
 }
 
-// CheckpointTopics has the topics of a checkpoint. It is encoded as a JSON list, because a TopicID cannot be an object
+// MirrorCheckpointTopics has the topics of a checkpoint. It is encoded as a JSON list, because a TopicID cannot be an object
 // key.
-type CheckpointTopics map[TopicID]CheckpointTopic
+type MirrorCheckpointTopics map[TopicID]MirrorCheckpointTopic
 
-type checkpointEntry struct {
+type mirrorCheckpointEntry struct {
 	ID TopicID
-	CheckpointTopic
+	MirrorCheckpointTopic
 }
 
 // IDs returns the topics' ids, sorted.
-func (c CheckpointTopics) IDs() []TopicID {
+func (c MirrorCheckpointTopics) IDs() []TopicID {
 	return slices.SortedFunc(maps.Keys(c), func(x, y TopicID) int { return bytes.Compare(x[:], y[:]) })
 }
 
 // MarshalJSON implements json.Marshaler.
-func (c CheckpointTopics) MarshalJSON() ([]byte, error) {
+func (c MirrorCheckpointTopics) MarshalJSON() ([]byte, error) {
 	if c == nil {
 		return []byte("null"), nil
 	}
-	entries := make([]checkpointEntry, 0, len(c))
+	entries := make([]mirrorCheckpointEntry, 0, len(c))
 	for _, id := range c.IDs() {
-		entries = append(entries, checkpointEntry{id, c[id]})
+		entries = append(entries, mirrorCheckpointEntry{id, c[id]})
 	}
 	return json.Marshal(entries)
 }
 
 // UnmarshalJSON implements json.Unmarshaler.
-func (c *CheckpointTopics) UnmarshalJSON(b []byte) error {
-	var entries []checkpointEntry
+func (c *MirrorCheckpointTopics) UnmarshalJSON(b []byte) error {
+	var entries []mirrorCheckpointEntry
 	if err := json.Unmarshal(b, &entries); err != nil || entries == nil {
 		return err
 	}
-	*c = make(CheckpointTopics, len(entries))
+	*c = make(MirrorCheckpointTopics, len(entries))
 	for _, e := range entries {
-		(*c)[e.ID] = e.CheckpointTopic
+		(*c)[e.ID] = e.MirrorCheckpointTopic
 	}
 	return nil
 }
 
-// CheckpointTopic has the source's log start and the checkpoint's end for each partition. Both lists have the same length,
+// MirrorCheckpointTopic has the source's log start and the checkpoint's end for each partition. Both lists have the same length,
 // and NoOffset for a partition that the checkpoint leaves out.
-type CheckpointTopic struct{ Starts, Ends []Offset }
+type MirrorCheckpointTopic struct{ Starts, Ends []Offset }
 
 // Bounds returns a partition's start and end offsets in the checkpoint. ok is false if c is nil or does not cover the
 // partition.

@@ -18,16 +18,16 @@ type Index struct {
 	Base    model.Offset // the segment's base offset
 	File    io.ReaderAt
 	Entries int // number of entries in File
-	// Tail has further entries that follow those in File. Only a segment that is still written has any. A search
-	// that ends in Tail does not read File.
-	Tail []byte
+	// Unwritten has further entries that follow those in File. Only a segment that is still written has any. A search
+	// that ends in Unwritten does not read File.
+	Unwritten []byte
 }
 
 // search returns the last entry for which match is true, and the number of entries up to and including it; 0 if
 // there is none. match must be true for a prefix of the entries.
 func (x Index) search(size int, match func(entry []byte) bool) (entry []byte, n int, err error) {
-	if n = sort.Search(len(x.Tail)/size, func(i int) bool { return !match(x.Tail[i*size:]) }); n > 0 {
-		return x.Tail[(n-1)*size:], x.Entries + n, nil
+	if n = sort.Search(len(x.Unwritten)/size, func(i int) bool { return !match(x.Unwritten[i*size:]) }); n > 0 {
+		return x.Unwritten[(n-1)*size:], x.Entries + n, nil
 	}
 	if x.Entries == 0 {
 		return nil, 0, nil
@@ -161,8 +161,8 @@ func (x TimeIndex) search(match func(TimeEntry) bool) (TimeEntry, int, error) {
 
 // Last returns the last entry.
 func (x TimeIndex) Last() (TimeEntry, error) {
-	if len(x.Tail) > 0 {
-		return DecodeTimeEntry(x.Tail[len(x.Tail)-TimeEntrySize:], x.Base), nil
+	if len(x.Unwritten) > 0 {
+		return DecodeTimeEntry(x.Unwritten[len(x.Unwritten)-TimeEntrySize:], x.Base), nil
 	}
 	if x.Entries == 0 {
 		return NoTimeEntry(x.Base), nil

@@ -53,11 +53,11 @@ func newTestSegment() *testSegment {
 	return s
 }
 
-// reader has the last tail entries of each index in Index.Tail.
-func (s *testSegment) reader(tail int) *Reader {
+// reader has the last unwritten entries of each index in Index.Unwritten.
+func (s *testSegment) reader(unwritten int) *Reader {
 	index := func(data []byte, size int) Index {
-		n := max(0, len(data)/size-tail)
-		return Index{Name: "index", Base: testBase, File: bytes.NewReader(data[:n*size]), Entries: n, Tail: data[n*size:]}
+		n := max(0, len(data)/size-unwritten)
+		return Index{Name: "index", Base: testBase, File: bytes.NewReader(data[:n*size]), Entries: n, Unwritten: data[n*size:]}
 	}
 	return &Reader{
 		Log:     Log{Name: "log", File: bytes.NewReader(s.log), Size: int64(len(s.log))},

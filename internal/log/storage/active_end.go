@@ -17,7 +17,7 @@ import (
 //   - Only the active segment has a file for writing. Without one (write_files.go), all that the log has written is synced.
 //   - Behind the segment's batches the file has only zeros, up to ahead.filledTo, and has disk space up to reservedTo. A segment is
 //     trimmed of both before it is sealed.
-//   - An append is deferred in the file's tail only below reservedTo, and never while the settings relax syncing.
+//   - An append is deferred in the file's write buffer only below reservedTo, and never while the settings relax syncing.
 //   - No append is taken while the segment's name is known not to lead to its file (in_place.go).
 type activeEnd struct {
 	log *Log
@@ -41,7 +41,7 @@ func (ae *activeEnd) write(s *logSegment, r batchRun, position int64, path write
 		return err
 	}
 	if path == deferred && reserved {
-		if taken, err := s.file.tail.deferWrite(r, position); taken || err != nil {
+		if taken, err := s.file.writeBuffer.deferWrite(r, position); taken || err != nil {
 			return err
 		}
 	}
@@ -53,7 +53,7 @@ func (ae *activeEnd) write(s *logSegment, r batchRun, position int64, path write
 			return err
 		}
 	}
-	return s.file.tail.keep(r, position)
+	return s.file.writeBuffer.keep(r, position)
 }
 
 // takeBack handles a failed append at a position. If the disk is full, it rolls the write back and refuses the
@@ -100,13 +100,13 @@ func reserveAhead(end int64, path writePath, c *Config) int64 {
 func (ae *activeEnd) reserve(s *logSegment, position, end int64, path writePath) (bool, error) {
 	c := ae.log.config()
 	ahead := reserveAhead(end, path, c)
-	if end <= ae.reservedTo || ahead == 0 || ae.log.disk.tails.unreservable.Load() {
+	if end <= ae.reservedTo || ahead == 0 || ae.log.disk.writeBuffers.unreservable.Load() {
 		return end <= ae.reservedTo, nil
 	}
 	to := max(end, min(end+ahead, c.SegmentBytes))
 	switch err := s.file.Preallocate(position, to-position); {
 	case errors.Is(err, errors.ErrUnsupported):
-		ae.log.disk.tails.unreservable.Store(true)
+		ae.log.disk.writeBuffers.unreservable.Store(true)
 		return false, nil
 	case vfs.ShortageOf(err) != vfs.NoShortage:
 		ae.noteTrimmed(true)

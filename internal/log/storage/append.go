@@ -13,7 +13,7 @@ import (
 
 // Append adds batches as the partition's leader. It validates them. For a retry of an idempotent producer (proveRetry) it
 // returns the original offsets. It writes offsets and the leader epoch into the headers in place (the CRC does not
-// cover them), writes the bytes to the file or its tail, and queues the log for a sync. Batches are encoded again only if
+// cover them), writes the bytes to the file or its write buffer, and queues the log for a sync. Batches are encoded again only if
 // compression.type or the timestamp type requires it.
 //
 // Several batches are appended all or none. They can be read when Append returns, and are durable

@@ -187,7 +187,7 @@ func (l *Log) buildIndexes(s *logSegment, read func(int64)) (offsets, times []by
 	built, interval := newSegment(l.dir, s.base), l.config().IndexIntervalBytes
 	err = l.eachBatch(s, read, func(b record.Batch, position int64) { built.index(b, position, interval) })
 	built.times.maybeAdd(built.newest)
-	return built.offsets.mu.tail, built.times.mu.tail, err
+	return built.offsets.mu.unwritten, built.times.mu.unwritten, err
 }
 
 // buildTxnIndex returns the content of the last segment's transaction index. It replays the log from the newest snapshot before

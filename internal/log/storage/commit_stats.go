@@ -20,7 +20,7 @@ type commitHistograms struct {
 	took, appends, bytes           *histogram.Histogram
 	delays                         *delayCounter
 	journalBytes, journalOverflows *atomic.Int64
-	tailBytes                      *atomic.Int64
+	writeBufferBytes               *atomic.Int64
 	lastOverflow                   *atomic.Int64 // Unix nanoseconds
 }
 
@@ -32,7 +32,7 @@ func newCommits() commitHistograms {
 		delays:  new(delayCounter),
 
 		journalBytes: new(atomic.Int64), journalOverflows: new(atomic.Int64), lastOverflow: new(atomic.Int64),
-		tailBytes: new(atomic.Int64),
+		writeBufferBytes: new(atomic.Int64),
 	}
 }
 
@@ -61,8 +61,8 @@ type CommitStats struct {
 	JournalBytes, JournalOverflows int64
 	// LastOverflow is the time of the latest overflow, if there was one.
 	LastOverflow time.Time
-	// TailBytes is how much memory the tails of the logs have now.
-	TailBytes int64
+	// WriteBufferBytes is how much memory the write buffers of the logs have now.
+	WriteBufferBytes int64
 }
 
 // CommitStats returns a snapshot of the statistics. It may be called at any time.
@@ -71,6 +71,6 @@ func (d *Disk) CommitStats() CommitStats {
 		Took: d.commits.took.Snapshot(), Appends: d.commits.appends.Snapshot(), Bytes: d.commits.bytes.Snapshot(),
 		Delays: d.commits.delays.snapshot(), Journaling: d.journal.enabled.Load(),
 		JournalBytes: d.commits.journalBytes.Load(), JournalOverflows: d.commits.journalOverflows.Load(),
-		LastOverflow: time.Unix(0, d.commits.lastOverflow.Load()), TailBytes: d.commits.tailBytes.Load(),
+		LastOverflow: time.Unix(0, d.commits.lastOverflow.Load()), WriteBufferBytes: d.commits.writeBufferBytes.Load(),
 	}
 }

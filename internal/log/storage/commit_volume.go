@@ -99,7 +99,7 @@ func (d *Disk) syncVolume(logs int) error {
 	if err := d.Err(); err != nil { // an earlier sync may have had the error
 		return err
 	}
-	if err := d.tails.flush(); err != nil {
+	if err := d.writeBuffers.flush(); err != nil {
 		return err
 	}
 	if err := v.Sync(); err != nil {

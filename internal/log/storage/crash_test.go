@@ -63,7 +63,7 @@ func newWorld(t *rapid.T, crashOneIn int) *world {
 func (w *world) open(mem *vfs.Mem, clean bool) {
 	w.mem = mem
 	fs := vfs.NewFaulty(mem, func(op vfs.Op) error {
-		// A commit may wait for the journal's checkpoint file, and an append for a flush of the tail. The hook's own goroutine may be
+		// A commit may wait for the journal's checkpoint file, and an append for a flush of the write buffer. The hook's own goroutine may be
 		// writing either.
 		blocksCommits := filepath.Base(op.Name) == journal.CheckpointFile || op.Kind == vfs.OpWrite && filepath.Ext(op.Name) == logSuffix
 		if w.inMaintenance && !w.checking && !blocksCommits && op.Kind.Changes() && w.rng.IntN(4) == 0 {

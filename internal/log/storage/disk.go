@@ -28,8 +28,8 @@ type DiskOptions struct {
 	// FollowerCacheBytes is how much page cache the logs of follower replicas may use together; 0 leaves that to the
 	// kernel.
 	FollowerCacheBytes int64
-	// TailBytes is how much memory the newest bytes of the logs may take together (tail.go); 0 is 16 MiB.
-	TailBytes int64
+	// WriteBufferBytes is how much memory the newest bytes of the logs may take together (write_buffer.go); 0 is 16 MiB.
+	WriteBufferBytes int64
 	// ReadFilesMax is how many files for reading are kept open; 0 is 256.
 	ReadFilesMax int
 	// SendFilesMax is how many FileRecords may be in use at a time; 0 is 1,024.
@@ -100,7 +100,7 @@ type Disk struct {
 	remover            remover
 	damaged            *damagedLogs
 	asides             asideRegister
-	points             checkpoints
+	points             checkpointFiles
 	space              freeSpace
 	zeros              []byte // what logs write ahead of their end; never changed
 
@@ -108,13 +108,13 @@ type Disk struct {
 
 	reserving sync.Mutex // held by ReserveDir
 
-	journal     diskJournal
-	tails       tails
-	placeChecks placeChecks
-	commits     commitHistograms
-	progress    commitProgress
-	cold        coldReads
-	fileRecords atomic.Int64 // number of FileRecords that are not released
+	journal      diskJournal
+	writeBuffers writeBuffers
+	placeChecks  placeChecks
+	commits      commitHistograms
+	progress     commitProgress
+	cold         coldReads
+	fileRecords  atomic.Int64 // number of FileRecords that are not released
 
 	fileRecordsMax   int64
 	smallSegments    atomic.Int64 // of all open logs
@@ -151,7 +151,7 @@ func NewDisk(o DiskOptions) *Disk {
 	d.producers, d.damaged = o.Producers, newDamagedLogs()
 	d.placeChecks.dataDir = o.CheckDataDir
 	d.journal.init(d)
-	d.tails.init(d, cmp.Or(o.TailBytes, tailsBytesDefault))
+	d.writeBuffers.init(d, cmp.Or(o.WriteBufferBytes, writeBuffersBytesDefault))
 	d.handles.fs, d.handles.max = o.FS, cmp.Or(o.ReadFilesMax, readFilesMax)
 	d.space.setting, d.space.filled = o.Reserve, make(chan struct{}, 1)
 	d.space.onLowSpace = o.OnLowSpace
@@ -177,7 +177,7 @@ func (d *Disk) Run(ctx context.Context) error {
 	})
 	g.Go(func() error { d.serveJournal(ctx.Done()); return nil })
 	g.Go(func() error { d.serveJournalCheckpoints(ctx); return nil })
-	g.Go(func() error { d.tails.serve(ctx); return nil })
+	g.Go(func() error { d.writeBuffers.serve(ctx); return nil })
 	g.Go(func() error { d.pollWhileFull(ctx); return nil })
 	g.Go(func() error { d.serveCheckpoints(ctx); return nil })
 	g.Go(func() error { d.remover.serve(ctx, d); return nil })

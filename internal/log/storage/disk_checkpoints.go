@@ -12,10 +12,10 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// checkpoints has a record of each log in a log directory. Four files are derived from the records: the ledger, and Kafka's files of
+// checkpointFiles has a record of each log in a log directory. Four files are derived from the records: the ledger, and Kafka's files of
 // recovery points, log start offsets and cleaner offsets. Open logs update theirs whenever a file is written; the others stay as they
 // were read.
-type checkpoints struct {
+type checkpointFiles struct {
 	// write is held while the files are written, so that an older state cannot
 	// overwrite a newer one.
 	write sync.Mutex
@@ -65,7 +65,7 @@ func cleanerFile() kafkaFile {
 }
 
 // formatLocked returns the content of the file.
-func (f kafkaFile) formatLocked(p *checkpoints) []byte {
+func (f kafkaFile) formatLocked(p *checkpointFiles) []byte {
 	offsets := make(map[model.TopicPartition]model.Offset)
 	for tp, r := range p.records {
 		if point := *f.point(&r.kafka); point > 0 || r.listed && f.name == RecoveryPointCheckpoint {
@@ -114,7 +114,7 @@ func (d *Disk) loadRecordsLocked() error {
 }
 
 // recordLocked returns a log's record, which it adds if there is none.
-func (p *checkpoints) recordLocked(tp model.TopicPartition) *logRecord {
+func (p *checkpointFiles) recordLocked(tp model.TopicPartition) *logRecord {
 	r := p.records[tp]
 	if r == nil {
 		r = new(logRecord)
@@ -160,7 +160,7 @@ func (d *Disk) unregister(l *Log, deleted bool) {
 }
 
 // dropLocked removes a partition's points from memory. The files still have them.
-func (p *checkpoints) dropLocked(tp model.TopicPartition) {
+func (p *checkpointFiles) dropLocked(tp model.TopicPartition) {
 	delete(p.records, tp)
 	p.deletions++
 	p.deleted[tp] = p.deletions
@@ -263,7 +263,7 @@ func (d *Disk) Checkpoint() error {
 func (d *Disk) lowerRecoveryPoint(tp model.TopicPartition, to model.Offset) error {
 	f, lowered := recoveryPointFile(), make(map[*Log]model.Offset)
 	d.lowerPoint(f, tp, to)
-	return d.writeCheckpointFile(f.name, func(p *checkpoints) []byte {
+	return d.writeCheckpointFile(f.name, func(p *checkpointFiles) []byte {
 		for tp, l := range p.open {
 			if start, small := l.saved.isQuickToCheck(); small && start < p.records[tp].kafka.Recovery {
 				p.records[tp].kafka.Recovery, lowered[l] = start, start
@@ -307,7 +307,7 @@ func (d *Disk) writePoints(f kafkaFile) error {
 
 // writeCheckpointFile updates the records of the open logs, and writes one of the files. written, if not nil, is called when that is
 // durable, and before any of them is written again.
-func (d *Disk) writeCheckpointFile(name string, content func(*checkpoints) []byte, written func()) error {
+func (d *Disk) writeCheckpointFile(name string, content func(*checkpointFiles) []byte, written func()) error {
 	p := &d.points
 	p.write.Lock()
 	defer p.write.Unlock()

@@ -11,7 +11,7 @@
 // truncated, replaced or removed.
 //
 // Three parts of a Log own a state each, and list its invariants: activeEnd what is written to, savedState the recovery point and the
-// manifest, and Compactor how far the log is compacted. The active segment's file has a tail in memory.
+// manifest, and Compactor how far the log is compacted. The active segment's file has a write buffer.
 //
 // Package partition has a log's high watermark and passes it to the methods that need it
 // (RetentionStart, Clean, LastStableOffset). Options.Durable reports what is durable.
@@ -24,7 +24,7 @@
 //   - commit, syncsAtOnce of them: each takes the log that has waited for longest, and
 //     syncs it (Log.commit). Two of them never have the same log
 //   - serveJournal commits the journal, and serveJournalCheckpoints syncs the logs that have writes in a full or old file of it
-//   - tails.serve writes what is deferred once a second, while any tail has memory
+//   - writeBuffers.serve writes what is deferred once a second, while any write buffer has memory
 //   - report calls Options.Durable if no commit does: for logs that flush.messages or
 //     flush.ms relax, and after other syncs
 //   - checkpointing makes checkpoints of logs that have many bytes above their recovery point, one interval after the
@@ -46,10 +46,10 @@
 //	    Log.write               to change the log; keeps appends in order
 //	      Log.syncing           while the segments' .log files are synced
 //	        diskJournal.writing during a commit of the journal; then Log.mu of any log
-//	        checkpoints.write   while the checkpoint files are written
-//	          checkpoints.mu    for the points in memory
+//	        checkpointFiles.write   while the checkpoint files are written
+//	          checkpointFiles.mu    for the points in memory
 //	            Log.mu          for what readers see, and what is durable
-//	              leaves: tail.writing and then tail.mu, tails.mu, diskJournal.mu, queue, remover, handleCache, WriteFiles.mu,
+//	              leaves: writeBuffer.writing and then writeBuffer.mu, writeBuffers.mu, diskJournal.mu, queue, remover, handleCache, WriteFiles.mu,
 //	                      indexFile, cursors, removal.file, coldReads, appendRate
 //
 // An append holds write while it writes to the file, but never during a sync. Its
@@ -83,7 +83,7 @@
 //     Durable called.
 //
 // An append that goes to the journal (journal.go) is durable instead when its frame is synced, and all before it is durable.
-// It may then still be in the tail alone (tail.go). Crash, also of the process only: ReplayJournal writes it to its segment, before
+// It may then still be in the write buffer alone (write_buffer.go). Crash, also of the process only: ReplayJournal writes it to its segment, before
 // Open. Truncation, Clean, Move, Close and soft deletion begin by cancelling such writes, once their segments are synced;
 // Delete ends with it.
 //

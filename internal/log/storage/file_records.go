@@ -93,8 +93,8 @@ func (l *Log) fileRecords(v *view, i int, r Read) (*FileRecords, error) {
 	if err != nil || size-position < sendfileBytesMin || position < s.fromDisk.Load() {
 		return nil, err
 	}
-	if h.tail != nil {
-		if err := h.tail.flush(); err != nil {
+	if h.writeBuffer != nil {
+		if err := h.writeBuffer.flush(); err != nil {
 			return nil, err
 		}
 	}

@@ -8,7 +8,7 @@ import (
 
 // Consumers normally fetch from the leader, so nobody reads what a follower writes. With three replicas that would
 // waste two thirds of the page cache, and a node that catches up would evict what consumers are about to read. So a
-// follower keeps only the tail of its log cached, for lagging consumers in case it becomes leader, and evicts the
+// follower keeps only the end of its log cached, for lagging consumers in case it becomes leader, and evicts the
 // rest once it is synced (docs/adr/0015).
 const (
 	// A log's pages are dropped in steps of a quarter of what it keeps, within these bounds. Pages that are freed early are used again

@@ -17,9 +17,9 @@ const readFilesMax = 256
 // being read.
 type handle struct {
 	vfs.File
-	tail  *tail // is File, if that is a segment that was opened for writing; otherwise nil
-	refs  atomic.Int32
-	count *atomic.Int64 // if not nil, it counts the file while that is open
+	writeBuffer *writeBuffer // is File, if that is a segment that was opened for writing; otherwise nil
+	refs        atomic.Int32
+	count       *atomic.Int64 // if not nil, it counts the file while that is open
 }
 
 // newHandle wraps a file, with one reference for the caller.

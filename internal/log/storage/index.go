@@ -12,9 +12,9 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// tailEntriesMax is how many entries an index buffers before it writes them. That is one write for every 256 KiB of
+// unwrittenEntriesMax is how many entries an index buffers before it writes them. That is one write for every 256 KiB of
 // records at the default interval, and at most 1.25 KiB of memory for both indexes of a partition.
-const tailEntriesMax = 64
+const unwrittenEntriesMax = 64
 
 // indexFile writes an offset or time index: an append-only file of fixed-size entries, the newest of which are
 // buffered in memory. It keeps no file descriptor: the file is opened for each write, and searched through the disk's
@@ -31,31 +31,31 @@ type indexFile struct {
 
 	mu struct {
 		sync.Mutex
-		written int    // entries in the file
-		tail    []byte // entries that are not in the file yet; never overwritten, since snapshots share them
+		written   int    // entries in the file
+		unwritten []byte // entries that are not in the file yet; never overwritten, since snapshots share them
 	}
 }
 
 func (x *indexFile) count() int {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return x.mu.written + len(x.mu.tail)/x.entrySize
+	return x.mu.written + len(x.mu.unwritten)/x.entrySize
 }
 
 // append buffers an entry, and reports whether it is time to flush.
 func (x *indexFile) append(entry []byte) (full bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.mu.tail = append(x.mu.tail, entry...)
-	return len(x.mu.tail) >= tailEntriesMax*x.entrySize
+	x.mu.unwritten = append(x.mu.unwritten, entry...)
+	return len(x.mu.unwritten) >= unwrittenEntriesMax*x.entrySize
 }
 
 // flush writes the entries that are in memory.
 func (x *indexFile) flush(fs vfs.FS) (err error) {
 	x.mu.Lock()
-	tail, at := x.mu.tail, int64(x.mu.written)*int64(x.entrySize)
+	unwritten, at := x.mu.unwritten, int64(x.mu.written)*int64(x.entrySize)
 	x.mu.Unlock()
-	if len(tail) == 0 {
+	if len(unwritten) == 0 {
 		return nil
 	}
 	f, err := fs.OpenReadWrite(x.path)
@@ -63,12 +63,12 @@ func (x *indexFile) flush(fs vfs.FS) (err error) {
 		return fmt.Errorf("open index: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	if _, err := f.WriteAt(tail, at); err != nil {
+	if _, err := f.WriteAt(unwritten, at); err != nil {
 		return fmt.Errorf("write %s: %w", x.path, err)
 	}
 	x.mu.Lock()
-	x.mu.written += len(tail) / x.entrySize
-	x.mu.tail = nil // not reused: it is small, and most partitions are idle
+	x.mu.written += len(unwritten) / x.entrySize
+	x.mu.unwritten = nil // not reused: it is small, and most partitions are idle
 	x.mu.Unlock()
 	return nil
 }
@@ -92,11 +92,11 @@ func (x *indexFile) truncate(fs vfs.FS, n int, sync bool) error {
 	x.mu.Lock()
 	written := x.mu.written
 	if n >= written {
-		x.mu.tail = slices.Clip(x.mu.tail[:min(len(x.mu.tail), (n-written)*x.entrySize)])
+		x.mu.unwritten = slices.Clip(x.mu.unwritten[:min(len(x.mu.unwritten), (n-written)*x.entrySize)])
 		x.mu.Unlock()
 		return nil
 	}
-	x.mu.written, x.mu.tail = n, nil
+	x.mu.written, x.mu.unwritten = n, nil
 	x.mu.Unlock()
 	return setFileSize(fs, x.path, int64(n)*int64(x.entrySize), sync)
 }
@@ -123,7 +123,7 @@ func setFileSize(fs vfs.FS, path string, size int64, sync bool) (err error) {
 // reset sets the number of entries in the file, when it is opened.
 func (x *indexFile) reset(written int) {
 	x.mu.Lock()
-	x.mu.written, x.mu.tail = written, nil
+	x.mu.written, x.mu.unwritten = written, nil
 	x.mu.Unlock()
 }
 
@@ -132,7 +132,7 @@ func (x *indexFile) snapshot(f *lazyFile) segment.Index {
 	f.path = x.path
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	return segment.Index{Name: x.path, Base: x.base, File: f, Entries: x.mu.written, Tail: x.mu.tail}
+	return segment.Index{Name: x.path, Base: x.base, File: f, Entries: x.mu.written, Unwritten: x.mu.unwritten}
 }
 
 // timeIndex writes a .timeindex file.

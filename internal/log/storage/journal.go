@@ -23,7 +23,7 @@ const (
 )
 
 // diskJournal makes the small appends of all logs of a disk durable together, with one write and one sync (ADR 33). An append
-// is written to its segment or its tail, and copied to the journal's next commit. Checkpoints sync the segments later
+// is written to its segment or its write buffer, and copied to the journal's next commit. Checkpoints sync the segments later
 // (journal_checkpoint.go), and after a crash the journal is written to them again (journal_replay.go).
 //
 // Invariants:

@@ -49,7 +49,7 @@ type writePath int
 const (
 	bypassing writePath = iota // it is written to its segment, which is synced
 	journaled                  // it is written to its segment, and copied to the journal
-	deferred                   // it is copied to the journal, and waits in the tail for more appends
+	deferred                   // it is copied to the journal, and waits in the write buffer for more appends
 )
 
 // choosePath returns the path that suits an append. The caller holds write.
@@ -73,7 +73,7 @@ func (ae *activeEnd) choosePath(bytes int, now model.Timestamp) writePath {
 	switch {
 	case busy || bytes >= journalAppendBytesMax || l.disk.space.full.Load() != nil:
 		return bypassing
-	case recent == bytes || bytes > tailAppendBytesMax: // few appends would share its write
+	case recent == bytes || bytes > bufferAppendBytesMax: // few appends would share its write
 		return journaled
 	}
 	return deferred

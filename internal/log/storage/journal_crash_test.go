@@ -117,7 +117,7 @@ func (w *journalWorld) checkAfterPowerLoss(when string) {
 	}
 }
 
-// checkAfterKill is checkAfterPowerLoss for the end of the process, which takes the tails with it.
+// checkAfterKill is checkAfterPowerLoss for the end of the process, which takes the write buffers with it.
 func (w *journalWorld) checkAfterKill() {
 	_, logs := w.recoverLogs(w.mem.Clone(), func(*journaledLog) func(model.Offset) { return nil })
 	for i, l := range w.logs {
@@ -166,7 +166,7 @@ func (w *journalWorld) commitJournal(l *journaledLog) {
 	if l.durable > l.log.SyncedEnd() {
 		w.seen["durable in the journal alone"]++
 	}
-	if f := l.log.active().file; f != nil && f.tail.written < f.tail.end && l.durable == l.log.EndOffset() {
+	if f := l.log.active().file; f != nil && f.writeBuffer.written < f.writeBuffer.end && l.durable == l.log.EndOffset() {
 		w.seen["durable, and not written to the segment"]++
 	}
 }
@@ -280,7 +280,7 @@ func (w *journalWorld) run(steps int) {
 	}{
 		{"append", 40, w.append}, {"bypass", 5, w.appendBypassing}, {"journal", 20, w.commitJournal}, {"commit", 12, w.commitLogs},
 		{"recycle", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(true, nil)) }},
-		{"sweep", 2, func(l *journaledLog) { w.must(l.log.disk.tails.sweep()) }},
+		{"sweep", 2, func(l *journaledLog) { w.must(l.log.disk.writeBuffers.sweep()) }},
 		{"remove", 1, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(false, nil)) }},
 		{"checkpoint", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointLogs(context.Background(), []*Log{l.log})) }},
 		{"truncate", 3, w.truncate}, {"start over", 1, w.startOver}, {"delete", 1, w.delete}, {"soft delete", 2, w.softDelete},

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// tailEntries is how many index entries restoreWindows goes back: at least as many batches, and by default at least 256 KiB.
-	tailEntries = 64
+	// newestEntries is how many index entries restoreWindows goes back: at least as many batches, and by default at least 256 KiB.
+	newestEntries = 64
 	// answeredAfter is a time in which Kafka has answered or failed every batch that it has appended.
 	answeredAfter = 10 * time.Minute
 )
@@ -57,7 +57,7 @@ func (k *KafkaLog) readProducers() error {
 // Producers lists the producers as of the log's end.
 func (k *KafkaLog) Producers() []ProducerState { return k.producers.describe() }
 
-// restoreWindows finds the producers' latest batches in the log's tail. Kafka's snapshot has only the last of each, but a
+// restoreWindows finds the producers' latest batches in the log's end. Kafka's snapshot has only the last of each, but a
 // stop can leave five without an answer. A client whose retry is called out of order sends it again in a new epoch, and
 // so doubles its records.
 func (k *KafkaLog) restoreWindows() error {
@@ -68,16 +68,16 @@ func (k *KafkaLog) restoreWindows() error {
 	if idle, err := k.wasIdle(segments[len(segments)-1]); idle || err != nil {
 		return err
 	}
-	first, position, err := k.findTail(segments)
+	first, position, err := k.findNewest(segments)
 	if err != nil {
 		return err
 	}
-	tail := newProducerTable()
+	end := newProducerTable()
 	for _, base := range segments[first:] {
 		err := k.withFile(base, logSuffix, func(f vfs.File, path string, size int64) error {
 			return segment.Log{Name: path, File: f, Size: size}.Headers(position, func(b record.Batch, _ segment.Span) bool {
 				if !b.Attributes().Control() {
-					tail.addData(b, 0)
+					end.addData(b, 0)
 				}
 				return true
 			})
@@ -87,7 +87,7 @@ func (k *KafkaLog) restoreWindows() error {
 		}
 		position = 0
 	}
-	for id, seen := range tail.byID {
+	for id, seen := range end.byID {
 		if p, ok := k.producers.get(id); ok && p.epoch == seen.epoch && p.lastSequence() == seen.lastSequence() && seen.contiguous > p.contiguous {
 			p.window, p.windowLen, p.contiguous = seen.window, seen.windowLen, seen.contiguous
 		}
@@ -95,7 +95,7 @@ func (k *KafkaLog) restoreWindows() error {
 	return nil
 }
 
-// wasIdle reports whether the last segment was written long before the log was closed. Its tail is then not worth a disk's seeks.
+// wasIdle reports whether the last segment was written long before the log was closed. Its end is then not worth a disk's seeks.
 func (k *KafkaLog) wasIdle(last model.Offset) (bool, error) {
 	written, err := k.fs.Stat(segmentPath(k.dir, last) + logSuffix)
 	if err != nil {
@@ -105,10 +105,10 @@ func (k *KafkaLog) wasIdle(last model.Offset) (bool, error) {
 	return closed.ModTime.Sub(written.ModTime) > answeredAfter, err
 }
 
-// findTail returns the segment and the position that are tailEntries before the end. A segment's start counts as an
-// entry. The tail begins after a segment whose index is missing, since that may be of any size.
-func (k *KafkaLog) findTail(segments []model.Offset) (first int, position int64, err error) {
-	left := int64(tailEntries)
+// findNewest returns the segment and the position that are newestEntries before the end. A segment's start counts as an
+// entry. The end begins after a segment whose index is missing, since that may be of any size.
+func (k *KafkaLog) findNewest(segments []model.Offset) (first int, position int64, err error) {
+	left := int64(newestEntries)
 	for first = len(segments) - 1; ; first-- {
 		base, entries := segments[first], int64(0)
 		if _, indexed := k.files.sizes[baseName(base)+indexSuffix]; !indexed {

@@ -94,10 +94,10 @@ func (d *Disk) recordReplayed(ends map[string]model.Offset) error {
 }
 
 func (d *Disk) writeLedger() error {
-	return d.writeCheckpointFile(LedgerCheckpoint, func(p *checkpoints) []byte { return p.ledgerLocked().encode() }, nil)
+	return d.writeCheckpointFile(LedgerCheckpoint, func(p *checkpointFiles) []byte { return p.ledgerLocked().encode() }, nil)
 }
 
-func (p *checkpoints) ledgerLocked() ledger {
+func (p *checkpointFiles) ledgerLocked() ledger {
 	g := make(ledger, len(p.records))
 	for tp, r := range p.records {
 		if r.ledger != (ledgerEntry{}) {

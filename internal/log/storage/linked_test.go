@@ -143,7 +143,7 @@ func TestKafkasLogsOpenAsTheyWere(t *testing.T) {
 
 // A stop can leave five batches of a producer without an answer, and Kafka's snapshot has only the last.
 func TestRetriesOfKafkasLastBatchesAreRecognized(t *testing.T) {
-	const batches = 3 * tailEntries
+	const batches = 3 * newestEntries
 	batch := func(sequence int) record.Batch {
 		return keyed(&record.Producer{ID: 7, BaseSequence: model.Sequence(sequence)}, false, "a", "1")
 	}
@@ -165,7 +165,7 @@ func TestRetriesOfKafkasLastBatchesAreRecognized(t *testing.T) {
 		if first, known := p.duplicate(batch(batches - windowBatches)); !known || first.lastOffset != batches-windowBatches {
 			t.Errorf("segments of %d bytes: the window is %v", segmentBytes, p.window[:p.windowLen])
 		}
-		if !p.repeated(batch(batches-tailEntries)) || p.repeated(batch(batches-2*tailEntries)) {
+		if !p.repeated(batch(batches-newestEntries)) || p.repeated(batch(batches-2*newestEntries)) {
 			t.Errorf("segments of %d bytes: the last %d batches were read", segmentBytes, p.contiguous)
 		}
 	}

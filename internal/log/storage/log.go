@@ -95,7 +95,7 @@ func (l *Log) SetConfig(c Config) {
 	if before := l.config(); before != nil && !before.Relaxed() && c.Relaxed() { // from now on what is written counts as durable
 		l.write.Lock()
 		defer l.write.Unlock()
-		_ = l.flushTail() // a failure fences the disk
+		_ = l.flushBuffer() // a failure fences the disk
 	}
 	if before := l.settings.Swap(&c); before != nil && before.Relaxed() && !c.Relaxed() {
 		l.requestSync()

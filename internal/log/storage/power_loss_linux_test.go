@@ -82,7 +82,7 @@ func (e *ext4Image) fill() error {
 	return nil
 }
 
-// Goal: on a real file system, what was acknowledged from the tails and the journal survives a power loss after each step that relies
+// Goal: on a real file system, what was acknowledged from the write buffers and the journal survives a power loss after each step that relies
 // on a flush, and within the closing of many logs.
 func TestAcknowledgedRecordsSurviveAPowerLossOnExt4(t *testing.T) {
 	require.NotShort(t)
@@ -113,7 +113,7 @@ func TestAcknowledgedRecordsSurviveAPowerLossOnExt4(t *testing.T) {
 			return errors.Join(m.disk.syncVolume(len(logs)), old.Recycle())
 		}},
 		"a disk that another file has filled": {do: func(e *ext4Image, m *logSet) error {
-			return errors.Join(e.fill(), m.disk.tails.flush(), os.Remove(filepath.Join(e.dir, "others")), m.disk.checkpointJournal(true, nil))
+			return errors.Join(e.fill(), m.disk.writeBuffers.flush(), os.Remove(filepath.Join(e.dir, "others")), m.disk.checkpointJournal(true, nil))
 		}},
 		"closing, step 1": {closeAll, 1}, "closing, step 2": {closeAll, 2}, "closing, step 3": {closeAll, 3}, "a clean stop": {do: closeAll},
 	} {

@@ -19,7 +19,7 @@ import (
 //
 //   - a batch fails, or the log ends, below the recovery point;
 //   - either happens below expectation.durable, an offset that the log is known to have made durable;
-//   - an invalid batch was written whole and has changed since (segment.Tail.Damaged);
+//   - an invalid batch was written whole and has changed since (segment.TornEnd.Damaged);
 //   - the segments are not as the manifest lists them.
 //
 // What remains is synced before it is reported as durable: after a kill (rather than a power

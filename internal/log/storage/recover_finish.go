@@ -10,9 +10,9 @@ import (
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
-// truncateTail truncates a segment after its last valid batch. torn is set if that removes more than zeros, which were
+// truncateTornEnd truncates a segment after its last valid batch. torn is set if that removes more than zeros, which were
 // only written ahead or preallocated.
-func (r *recovery) truncateTail(s *logSegment, scan *segment.Scanner, stopped error) (torn bool, err error) {
+func (r *recovery) truncateTornEnd(s *logSegment, scan *segment.Scanner, stopped error) (torn bool, err error) {
 	end, err := scan.DataEnd()
 	if err != nil {
 		return false, scanError(s, scan, err)
@@ -22,15 +22,15 @@ func (r *recovery) truncateTail(s *logSegment, scan *segment.Scanner, stopped er
 		return true, scanError(s, scan, stopped)
 	}
 	if torn {
-		tail, err := scan.ExamineTail()
-		if err == nil && tail.Damaged {
+		invalid, err := scan.ExamineTornEnd()
+		if err == nil && invalid.Damaged {
 			err = stopped
 		}
 		if err != nil {
 			return true, scanError(s, scan, err)
 		}
-		if tail.BatchesFollow {
-			if err := r.keepTail(s, scan, scan.Size); err != nil {
+		if invalid.BatchesFollow {
+			if err := r.keepTornEnd(s, scan, scan.Size); err != nil {
 				return true, err
 			}
 		}
@@ -47,7 +47,7 @@ func (r *recovery) truncateTail(s *logSegment, scan *segment.Scanner, stopped er
 	if !torn {
 		return false, nil
 	}
-	// The shorter length has to be durable. Otherwise the torn tail could come back behind batches that the journal restores.
+	// The shorter length has to be durable. Otherwise the torn end could come back behind batches that the journal restores.
 	if err := s.file.Sync(); err != nil {
 		return true, r.failed("sync "+s.logPath, err)
 	}

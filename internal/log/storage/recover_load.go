@@ -133,7 +133,7 @@ func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 	s.size.Store(scan.Position)
 	r.dropOverlapping(i)
 	if stopped != nil {
-		torn, err = r.truncateTail(s, &scan, stopped)
+		torn, err = r.truncateTornEnd(s, &scan, stopped)
 	}
 	if err == nil {
 		err = r.finishSegment(i, trusted)

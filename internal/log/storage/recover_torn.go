@@ -17,8 +17,8 @@ func (l *Log) registerTorn(path string, written time.Time) {
 	l.disk.addAside(Aside{Path: path, Kind: AsideTorn, Of: l.tp, Expires: written.Add(asideKeptFor)})
 }
 
-// keepTail copies what is about to be cut off a segment, from the scan's position up to end. A full disk has to start without that.
-func (r *recovery) keepTail(s *logSegment, scan *segment.Scanner, end int64) error {
+// keepTornEnd copies what is about to be cut off a segment, from the scan's position up to end. A full disk has to start without that.
+func (r *recovery) keepTornEnd(s *logSegment, scan *segment.Scanner, end int64) error {
 	l := r.log
 	path := segmentPath(l.dir, scan.NextOffset) + tornSuffix
 	err := writeSynced(l.fs, path, io.NewSectionReader(s.file, scan.Position, end-scan.Position))

@@ -175,7 +175,7 @@ func (s *segmentScrub) open(from model.Offset) (err error) {
 		Gaps: segment.GapRules{Check: true, End: s.end, AllowAtEnd: true, Synced: cleanShutdownPoint},
 	}
 	l.mu.RUnlock()
-	s.stopped = l.flushTail()
+	s.stopped = l.flushBuffer()
 	if s.stopped != nil {
 		return nil
 	}

@@ -103,7 +103,7 @@ func (w *txnWorld) check(t *rapid.T) {
 func (w *txnWorld) checkAborted(from, to model.Offset) {
 	got, err := w.b.aborted(from, to)
 	w.b.must(err)
-	tail, found := w.b.log.ReadTail(Read{From: from, To: to, MaxBytes: 1 << 20, Committed: true}, exactBuffer)
+	tail, found := w.b.log.ReadBuffered(Read{From: from, To: to, MaxBytes: 1 << 20, Committed: true}, exactBuffer)
 	if found && tail.NextOffset == to && !slices.Equal(tail.Aborted, got) {
 		w.t.Fatalf("[%d, %d): the tail has the aborted transactions %v, and the log %v", from, to, tail.Aborted, got)
 	}

@@ -47,7 +47,7 @@ type Recovered struct {
 	SegmentsChecked  int           // segments at or above the recovery point
 	BatchesChecked   int64         // batches whose CRC was verified
 	BytesChecked     int64         //
-	BytesCut         int64         // torn tail that was cut off; a tail of zeros is not counted
+	BytesCut         int64         // torn end that was cut off; a end of zeros is not counted
 	SegmentsCut      int           // whole segments after a torn one that were dropped
 	IndexesRebuilt   int           // index files that were missing or did not fit
 	LeftoversRemoved int           // files of interrupted deletes, cleanings and swaps

@@ -139,11 +139,11 @@ func (w *WriteFiles) syncAhead() {
 	}
 }
 
-// writeHandle gives a segment file that was opened for writing its tail, and counts it until it is closed.
+// writeHandle gives a segment file that was opened for writing its write buffer, and counts it until it is closed.
 func (ae *activeEnd) writeHandle(f vfs.File) *handle {
-	t := &tail{File: f, set: &ae.log.disk.tails}
+	t := &writeBuffer{File: f, set: &ae.log.disk.writeBuffers}
 	h := newHandle(t)
-	h.tail = t
+	h.writeBuffer = t
 	if ae.log.name != MetadataLogDir {
 		h.count = &ae.log.disk.writeFiles.open
 		h.count.Add(1)

@@ -53,7 +53,7 @@ func (n aheadInput) decide() (to int64, reset bool) {
 // them.
 //
 // Crash points: any part of the zeros may be there, and the file may have any length up to their end. Recovery finds
-// no batch in them and truncates them; a tail of only zeros does not count as lost data.
+// no batch in them and truncates them; a end of only zeros does not count as lost data.
 func (ae *activeEnd) writeZerosAhead(s *logSegment, run, end int64) error {
 	l := ae.log
 	a := &ae.ahead

@@ -200,7 +200,7 @@ func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Re
 	}
 	records = append(records, &meta.TopicMirrorRecord{
 		Topic: created.ID, Mirror: mirror, Phase: model.MirrorFollowing, SourceID: t.ID, Since: model.TimestampOf(d.env.Now),
-	}, d.image.NewIncarnation(mirror, created.ID, d.env.Index))
+	}, d.image.NewCopyIndex(mirror, created.ID, d.env.Index))
 	return appendFloors(records, created.ID, 0, int(created.Partitions), t.SourceEpoch), nil
 }
 

@@ -102,7 +102,7 @@ func (c AlterMirroredLogs) before(p model.Protocol) Command {
 func (c AlterMirroredLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
 	result := TopicsMirrored{Errors: make([]*wire.Error, len(c.Changes))}
 	decided := make(map[partitionKey]bool, len(c.Changes))
-	checkpoints := checkpointCuts{}
+	checkpoints := mirrorCheckpointCuts{}
 	var records []meta.Record
 	for i := range c.Changes {
 		change := &c.Changes[i]
@@ -133,12 +133,12 @@ func (c AlterMirroredLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any,
 	return records, result, nil
 }
 
-// checkpointCuts has the checkpoints that a command's truncations change, by the mirror's name.
-type checkpointCuts map[string]*model.MirrorCheckpoint
+// mirrorCheckpointCuts has the checkpoints that a command's truncations change, by the mirror's name.
+type mirrorCheckpointCuts map[string]*model.MirrorCheckpoint
 
 // add takes a partition out of its mirror's checkpoint if it is cut below its end there. Whatever is copied to those
 // offsets later is not the state that the checkpoint describes.
-func (c checkpointCuts) add(m *meta.Mirror, key partitionKey, cut model.Offset) {
+func (c mirrorCheckpointCuts) add(m *meta.Mirror, key partitionKey, cut model.Offset) {
 	if m == nil {
 		return
 	}

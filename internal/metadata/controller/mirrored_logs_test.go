@@ -52,11 +52,11 @@ func TestEachCopyOfATopicHasAHigherIncarnation(t *testing.T) {
 		var last uint64
 		for _, id := range []model.TopicID{{1}, {1}, {2}} {
 			must[TopicsMirrored](c, MirrorTopics{Mirror: "m", Topics: []MirrorTopic{{Name: "t", ID: id, Partitions: 1, ReplicationFactor: 1}}})
-			incarnation, notes := c.image.IncarnationOf(c.image.Topics.ByID(id)), c.image.Mirrors.ByName("m").RawNotes
-			if incarnation <= last || len(notes) != int(meta.Version5-version) {
-				t.Errorf("version %d: incarnation %d after %d, with the notes %v", version, incarnation, last, notes)
+			copyIndex, notes := c.image.CopyIndexOf(c.image.Topics.ByID(id)), c.image.Mirrors.ByName("m").RawNotes
+			if copyIndex <= last || len(notes) != int(meta.Version5-version) {
+				t.Errorf("version %d: incarnation %d after %d, with the notes %v", version, copyIndex, last, notes)
 			}
-			last = incarnation
+			last = copyIndex
 			var err error
 			c.image, _, err = c.image.Apply([]meta.Record{&meta.RemoveTopicRecord{ID: id}}, c.image.Index+1)
 			require.NoError(t, err)

@@ -258,7 +258,7 @@ func (c SetMirrorCheckpoint) Decide(image *meta.Image, _ Env) ([]meta.Record, an
 		return nil, nil, err
 	}
 	if len(c.Held) > 0 && m.Checkpoint != nil {
-		record.Checkpoint = &model.MirrorCheckpoint{Time: c.Checkpoint.Time, Detail: c.Checkpoint.Detail, Topics: model.CheckpointTopics{}}
+		record.Checkpoint = &model.MirrorCheckpoint{Time: c.Checkpoint.Time, Detail: c.Checkpoint.Detail, Topics: model.MirrorCheckpointTopics{}}
 		maps.Copy(record.Checkpoint.Topics, c.Checkpoint.Topics)
 		for _, id := range c.Held {
 			if t, ok := m.Checkpoint.Topics[id]; ok {

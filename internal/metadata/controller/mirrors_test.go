@@ -58,7 +58,7 @@ func TestAMirroredTopicFromItsCreationToItsPromotion(t *testing.T) {
 	}
 
 	checkpoint := SetMirrorCheckpoint{Mirror: "m", Checkpoint: &model.MirrorCheckpoint{
-		Time: 1, Topics: model.CheckpointTopics{id: {Starts: []model.Offset{10}, Ends: []model.Offset{30}}},
+		Time: 1, Topics: model.MirrorCheckpointTopics{id: {Starts: []model.Offset{10}, Ends: []model.Offset{30}}},
 	}}
 	must[MirrorChanged](c, checkpoint)
 	must[MirrorChanged](c, NoteMirror{Mirror: "m", Notes: []meta.NoteChange{{RawKey: "k", Value: "v"}}})

@@ -63,7 +63,7 @@ const (
 	TopicMirrorType
 	MirroredLogType
 	UncleanElectionType
-	IncarnationType
+	CopyIndexType
 )
 
 // layoutOf returns the layout in which records of a type are written under a metadata version.
@@ -138,7 +138,7 @@ var recordTypes = [...]func() Record{
 	ProducerRangeType:    func() Record { return new(ProducerRangeRecord) },
 	TopicMirrorType:      func() Record { return new(TopicMirrorRecord) },
 	MirroredLogType:      func() Record { return new(MirroredLogRecord) },
-	IncarnationType:      func() Record { return new(IncarnationRecord) },
+	CopyIndexType:        func() Record { return new(CopyIndexRecord) },
 }
 
 // newRecord returns an empty record of a type, or nil if the type is unknown.

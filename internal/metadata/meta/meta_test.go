@@ -384,14 +384,14 @@ func clusterRecords() []Record {
 		&MirrorRecord{Name: "m", Spec: model.MirrorSpec{Source: []string{"a:1"}, Rate: 2}, SourceID: "s", Login: []byte{3}, Created: 4},
 		&MirrorNoteRecord{Mirror: "m", Key: "k", Value: "v"}, &ProducerRangeRecord{ProducerRange{First: 1 << 50, Earlier: 1000}},
 		&MirrorCheckpointRecord{Mirror: "m"}, &MirrorCheckpointRecord{Mirror: "m", Checkpoint: &model.MirrorCheckpoint{
-			Time: 1, Detail: []byte{2}, Topics: model.CheckpointTopics{id(7): {Starts: []model.Offset{3, -1}, Ends: []model.Offset{4, -1}}},
+			Time: 1, Detail: []byte{2}, Topics: model.MirrorCheckpointTopics{id(7): {Starts: []model.Offset{3, -1}, Ends: []model.Offset{4, -1}}},
 		}},
 		&TopicMirrorRecord{Topic: id(7), Mirror: "m", Phase: model.MirrorHeld, SourceID: id(8), Since: 1},
 		&MirroredLogRecord{Topic: id(7), Index: 1, Log: model.MirroredLog{
 			Epochs: []model.EpochStart{{Epoch: 1, Start: 2}}, Floor: 3, Cut: model.LogCut{Offset: 4, Epoch: 5}, End: 6, Halt: "h", SkipGap: true, Notice: "n",
 		}},
 		&UncleanElectionRecord{Topic: id(7), Index: 1, Epoch: 2}, &UncleanElectionRecord{Topic: id(7), Index: 1, Epoch: 1, Doubtful: true},
-		&IncarnationRecord{Topic: id(7), Incarnation: 300})
+		&CopyIndexRecord{Topic: id(7), CopyIndex: 300})
 }
 
 // eachNewest encodes each record in the newest version, even after a VersionRecord that sets an earlier one.

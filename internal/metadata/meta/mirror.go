@@ -97,8 +97,8 @@ type TopicMirror struct {
 	SourceID model.TopicID
 	// Since is when the phase began.
 	Since model.Timestamp
-	// incarnation is set by an IncarnationRecord. Read it with Image.IncarnationOf.
-	incarnation uint64
+	// copyIndex is set by a CopyIndexRecord. Read it with Image.CopyIndexOf.
+	copyIndex uint64
 	// logs is indexed by partition. Entries may be nil or missing at the end, so read it with Topic.MirroredOf.
 	logs []*model.MirroredLog
 }
@@ -139,7 +139,7 @@ func sameMirroring(was, is *Topic, p model.Partition) bool {
 		return a == b
 	}
 	return a.Name == b.Name && a.Phase == b.Phase && a.SourceID == b.SourceID && a.Since == b.Since &&
-		a.incarnation == b.incarnation && was.MirroredOf(p).Equal(is.MirroredOf(p))
+		a.copyIndex == b.copyIndex && was.MirroredOf(p).Equal(is.MirroredOf(p))
 }
 
 // yieldMirrors yields the records that recreate the image's mirrors. It returns false if yield has stopped the
@@ -165,8 +165,8 @@ func (t *Topic) yieldMirror(yield func(Record) bool) bool {
 		return true
 	}
 	more := yield(t.Mirror.Record(t.ID))
-	if n := t.Mirror.incarnation; n > 0 {
-		more = more && yield(&IncarnationRecord{Topic: t.ID, Incarnation: n})
+	if n := t.Mirror.copyIndex; n > 0 {
+		more = more && yield(&CopyIndexRecord{Topic: t.ID, CopyIndex: n})
 	}
 	for n, log := range t.Mirror.logs {
 		if log != nil {
@@ -193,30 +193,30 @@ func (m *Mirror) FollowedStart(topic string, log *model.MirroredLog, sourceStart
 	return sourceStart
 }
 
-// A mirror gives a topic the id that it has at the source, so an id can come back after a purge. The incarnation tells such
+// A mirror gives a topic the id that it has at the source, so an id can come back after a purge. The copy index tells such
 // copies apart: it is the metadata index at which the mirror created the topic.
 
-// IncarnationOf returns a topic's incarnation, or 0 if that is unknown or no mirror has created the topic.
+// CopyIndexOf returns a topic's copy index, or 0 if that is unknown or no mirror has created the topic.
 //
 // Invariant: it never rises while the topic exists. That is why the notes of all mirrors count, whichever has the topic now.
-func (i *Image) IncarnationOf(t *Topic) (incarnation uint64) {
+func (i *Image) CopyIndexOf(t *Topic) (copyIndex uint64) {
 	if t.Mirror != nil {
-		incarnation = t.Mirror.incarnation
+		copyIndex = t.Mirror.copyIndex
 	}
 	if i.Mirrors == nil {
-		return incarnation
+		return copyIndex
 	}
 	for _, m := range i.Mirrors.byName {
-		noted, _ := strconv.ParseUint(m.RawNotes[incarnationKey+t.ID.String()], 10, 64)
-		incarnation = max(incarnation, noted)
+		noted, _ := strconv.ParseUint(m.RawNotes[copyIndexKey+t.ID.String()], 10, 64)
+		copyIndex = max(copyIndex, noted)
 	}
-	return incarnation
+	return copyIndex
 }
 
-// NewIncarnation returns the record that has to follow those with which a mirror creates a topic at a metadata index.
-func (i *Image) NewIncarnation(mirror string, topic model.TopicID, index uint64) Record {
+// NewCopyIndex returns the record that has to follow those with which a mirror creates a topic at a metadata index.
+func (i *Image) NewCopyIndex(mirror string, topic model.TopicID, index uint64) Record {
 	if i.Version >= Version5 {
-		return &IncarnationRecord{Topic: topic, Incarnation: index}
+		return &CopyIndexRecord{Topic: topic, CopyIndex: index}
 	}
-	return &MirrorNoteRecord{Mirror: mirror, Key: incarnationKey + topic.String(), Value: strconv.FormatUint(index, 10)}
+	return &MirrorNoteRecord{Mirror: mirror, Key: copyIndexKey + topic.String(), Value: strconv.FormatUint(index, 10)}
 }

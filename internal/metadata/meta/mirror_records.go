@@ -159,11 +159,11 @@ func (r *MirrorCheckpointRecord) decode(d *decoder) {
 		return
 	}
 	c := &model.MirrorCheckpoint{
-		Time: model.Timestamp(d.int64()), Detail: d.copied(), Topics: map[model.TopicID]model.CheckpointTopic{},
+		Time: model.Timestamp(d.int64()), Detail: d.copied(), Topics: map[model.TopicID]model.MirrorCheckpointTopic{},
 	}
 	for range d.count(len(model.TopicID{}) + 1) {
 		id := d.uuid()
-		t := model.CheckpointTopic{}
+		t := model.MirrorCheckpointTopic{}
 		for range d.count(2) {
 			t.Starts = append(t.Starts, model.Offset(d.int64()))
 			t.Ends = append(t.Ends, model.Offset(d.int64()))
@@ -333,24 +333,24 @@ func cutErased(stored string) (notice string, erased model.Offset) {
 	return stored, 0
 }
 
-// IncarnationRecord sets the incarnation of a mirrored topic. Unlike a note, it outlasts the mirror.
-type IncarnationRecord struct {
-	Topic       model.TopicID
-	Incarnation uint64
+// CopyIndexRecord sets the copy index of a mirrored topic. Unlike a note, it outlasts the mirror.
+type CopyIndexRecord struct {
+	Topic     model.TopicID
+	CopyIndex uint64
 }
 
 // Type implements Record.
-func (*IncarnationRecord) Type() RecordType { return IncarnationType }
+func (*CopyIndexRecord) Type() RecordType { return CopyIndexType }
 
-func (*IncarnationRecord) since() Version { return Version5 }
+func (*CopyIndexRecord) since() Version { return Version5 }
 
-func (r *IncarnationRecord) encode(b []byte, _ uint64) []byte {
-	return binary.AppendUvarint(append(b, r.Topic[:]...), r.Incarnation)
+func (r *CopyIndexRecord) encode(b []byte, _ uint64) []byte {
+	return binary.AppendUvarint(append(b, r.Topic[:]...), r.CopyIndex)
 }
 
-func (r *IncarnationRecord) decode(d *decoder) { r.Topic, r.Incarnation = d.uuid(), d.uvarint() }
+func (r *CopyIndexRecord) decode(d *decoder) { r.Topic, r.CopyIndex = d.uuid(), d.uvarint() }
 
-func (r *IncarnationRecord) apply(e *editor) error {
+func (r *CopyIndexRecord) apply(e *editor) error {
 	t, err := e.topic(r.Topic)
 	if err != nil {
 		return err
@@ -358,6 +358,6 @@ func (r *IncarnationRecord) apply(e *editor) error {
 	if t.Mirror == nil {
 		return fmt.Errorf("topic %q is not mirrored", t.Name)
 	}
-	t.Mirror.incarnation = r.Incarnation
+	t.Mirror.copyIndex = r.CopyIndex
 	return nil
 }

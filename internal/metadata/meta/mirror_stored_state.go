@@ -33,8 +33,8 @@ const (
 	// promotedKey and a topic's name has its id at the source, or else "1", once it is promoted, and outlasts it. Without a
 	// name, a mirror without topics was.
 	promotedKey = "promoted/"
-	// incarnationKey and a topic's id stands in for an IncarnationRecord below Version5.
-	incarnationKey = "incarnation/"
+	// copyIndexKey and a topic's id stands in for a CopyIndexRecord below Version5.
+	copyIndexKey = "incarnation/"
 )
 
 // emptyJournal is the value of FailoverJournalKey for a journal without entries: "{}", compressed and in base64.
@@ -204,7 +204,7 @@ func (t *Topic) Promotion() string {
 // ForgetPurged returns the records that remove a mirror's notes about topics that have been purged. Their ids can come back.
 func (i *Image) ForgetPurged(m *Mirror) (records []Record) {
 	for _, key := range slices.Sorted(maps.Keys(m.RawNotes)) {
-		for _, prefix := range []string{reversalKey, takenBackKey, drillKey, failedOverKey, incarnationKey} {
+		for _, prefix := range []string{reversalKey, takenBackKey, drillKey, failedOverKey, copyIndexKey} {
 			if text, ok := strings.CutPrefix(key, prefix); ok {
 				if id, err := model.ParseUUID(text); err == nil && !i.Holds(id) {
 					records = append(records, &MirrorNoteRecord{Mirror: m.Name, Key: key})

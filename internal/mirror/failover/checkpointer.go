@@ -229,7 +229,7 @@ func sameState(stored, next *model.MirrorCheckpoint, held []model.TopicID) bool 
 	for _, id := range held {
 		delete(others, id)
 	}
-	return maps.EqualFunc(others, next.Topics, func(a, b model.CheckpointTopic) bool {
+	return maps.EqualFunc(others, next.Topics, func(a, b model.MirrorCheckpointTopic) bool {
 		return slices.Equal(a.Starts, b.Starts) && slices.Equal(a.Ends, b.Ends)
 	})
 }

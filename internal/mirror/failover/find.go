@@ -169,7 +169,7 @@ func (c *candidate) checkLayout(layout search.Layout) error {
 // not being copied, so that a failover can distinguish them from those that were created later.
 func (c *candidate) convert(found *search.Result, layout search.Layout) {
 	c.time = model.TimestampOf(found.Time)
-	c.checkpoint = &model.MirrorCheckpoint{Time: c.time, Topics: model.CheckpointTopics{}}
+	c.checkpoint = &model.MirrorCheckpoint{Time: c.time, Topics: model.MirrorCheckpointTopics{}}
 	for id, err := range found.Groups.Unread {
 		if site.Refused(err) {
 			found.Groups.Refused = append(found.Groups.Refused, id)
@@ -188,7 +188,7 @@ func (c *candidate) convert(found *search.Result, layout search.Layout) {
 		// A partition that exists only here must not pass for one that was created later.
 		partitions := max(c.source.Topics[name].Partitions, len(ours.Partitions))
 		none := slices.Repeat([]model.Offset{model.NoOffset}, partitions)
-		bounds := model.CheckpointTopic{Starts: none, Ends: slices.Clone(none)}
+		bounds := model.MirrorCheckpointTopic{Starts: none, Ends: slices.Clone(none)}
 		topic := topicDetail{
 			Epochs: make([]model.LeaderEpoch, partitions), Commit: map[model.Partition][]model.ProducerID{},
 			Groups: map[string]groupDetail{}, Queues: map[string]groupDetail{},

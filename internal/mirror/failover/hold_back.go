@@ -208,9 +208,9 @@ func copyEntry[V any](to, from map[model.Partition]V, key model.Partition) {
 
 // clone returns a deep copy of the bounds and the detail.
 func (t *target) clone() *target {
-	c := &target{detail: new(detail), checkpoint: &model.MirrorCheckpoint{Topics: model.CheckpointTopics{}}, time: t.time}
+	c := &target{detail: new(detail), checkpoint: &model.MirrorCheckpoint{Topics: model.MirrorCheckpointTopics{}}, time: t.time}
 	for id, bounds := range t.checkpoint.Topics {
-		c.checkpoint.Topics[id] = model.CheckpointTopic{Starts: slices.Clone(bounds.Starts), Ends: slices.Clone(bounds.Ends)}
+		c.checkpoint.Topics[id] = model.MirrorCheckpointTopic{Starts: slices.Clone(bounds.Starts), Ends: slices.Clone(bounds.Ends)}
 	}
 	text, _ := json.Marshal(t.detail) // it has only strings and numbers
 	_ = json.Unmarshal(text, c.detail)

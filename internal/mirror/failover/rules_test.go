@@ -35,8 +35,8 @@ func testTarget(t *testing.T) *target {
 		}},
 	})
 	require.NoError(t, err)
-	bounds := model.CheckpointTopic{Starts: []model.Offset{0, model.NoOffset}, Ends: []model.Offset{10, model.NoOffset}}
-	to, err := targetOf(&model.MirrorCheckpoint{Topics: model.CheckpointTopics{{1}: bounds}, Detail: packed})
+	bounds := model.MirrorCheckpointTopic{Starts: []model.Offset{0, model.NoOffset}, Ends: []model.Offset{10, model.NoOffset}}
+	to, err := targetOf(&model.MirrorCheckpoint{Topics: model.MirrorCheckpointTopics{{1}: bounds}, Detail: packed})
 	require.NoError(t, err)
 	return to
 }

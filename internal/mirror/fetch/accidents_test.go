@@ -68,7 +68,7 @@ func TestALostLogIsKeptUntilTheOperatorDecides(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			run(t, 1, abc, func(n *node) {
 				n.do(controller.SetMirrorCheckpoint{Mirror: mirror, Checkpoint: &model.MirrorCheckpoint{
-					Topics: model.CheckpointTopics{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{3}}},
+					Topics: model.MirrorCheckpointTopics{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{3}}},
 				}})
 				n.apart(0, func() { *n.log = sourceLog{epoch: c.epoch}; n.log.add(c.values...) })
 				n.wantHalt("--truncate", 3)
@@ -348,7 +348,7 @@ func TestAMarkerThatIsMissedWhileATopicIsHeldCommitsNothing(t *testing.T) {
 			pass(4 * time.Second)
 		}
 		n.do(controller.SetMirrorCheckpoint{Mirror: mirror, Checkpoint: &model.MirrorCheckpoint{
-			Topics: model.CheckpointTopics{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{1}}},
+			Topics: model.MirrorCheckpointTopics{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{1}}},
 		}})
 		enter(meta.EventBeginPromotion)
 		n.change(func() {

@@ -59,7 +59,7 @@ func TestAnAbsentTopicIsLeftToTheController(t *testing.T) {
 func TestTheLagOutlastsItsLeader(t *testing.T) {
 	run(t, 1, abc, func(n *node) {
 		n.do(controller.SetMirrorCheckpoint{Mirror: mirror, Checkpoint: &model.MirrorCheckpoint{
-			Time: model.TimestampOf(time.Now()) + 1, Topics: model.CheckpointTopics{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{3}}},
+			Time: model.TimestampOf(time.Now()) + 1, Topics: model.MirrorCheckpointTopics{topicID: {Starts: []model.Offset{0}, Ends: []model.Offset{3}}},
 		}})
 		n.source.restart(func() { n.source.down = true })
 		pass(time.Minute)

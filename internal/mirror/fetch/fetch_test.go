@@ -143,7 +143,7 @@ func TestTheStartFollowsAsFarAsTheCheckpointAllows(t *testing.T) {
 	run(t, 1, abc, func(n *node) {
 		checkpoint := func(start model.Offset) {
 			n.do(controller.SetMirrorCheckpoint{Mirror: mirror, Checkpoint: &model.MirrorCheckpoint{
-				Topics: map[model.TopicID]model.CheckpointTopic{topicID: {Starts: []model.Offset{start}, Ends: []model.Offset{3}}},
+				Topics: map[model.TopicID]model.MirrorCheckpointTopic{topicID: {Starts: []model.Offset{start}, Ends: []model.Offset{3}}},
 			}})
 		}
 		checkpoint(1)

@@ -46,7 +46,7 @@ func sideOf(image *meta.Image, mirror *meta.Mirror, t *meta.Topic) side {
 	}
 	if t != nil {
 		s.guarded = note.OwnHistory.Of(mirror, t.ID)
-		s.had = s.guarded != nil || s.primary && image.IncarnationOf(t) == 0 // release 0.6 has not noted all
+		s.had = s.guarded != nil || s.primary && image.CopyIndexOf(t) == 0 // release 0.6 has not noted all
 	}
 	return s
 }

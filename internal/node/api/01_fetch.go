@@ -320,7 +320,7 @@ func (f *fetch) readPartition(ctx context.Context, t *fetchPartition, left int) 
 	setOffsets(out, read.Offsets)
 	t.offsets = read.Offsets
 	t.caughtUp = t.watched && read.Diverging == nil && model.Offset(p.FetchOffset) >= read.Bound(f.isolation())
-	t.atTail = t.atTail || t.caughtUp
+	t.atLogEnd = t.atLogEnd || t.caughtUp
 	if len(read.Batches) > 0 {
 		out.RecordBatches = read.Batches
 	}
@@ -366,8 +366,8 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 	if run, found := f.emptyRuns[t]; found && run.epoch == epoch {
 		asked.From, asked.LastEpoch = run.end, model.NoLeaderEpoch
 	}
-	if t.atTail {
-		if read, found := from.ReadTail(asked, f.tailBuffer); found && f.removeEmptyBatches(&read) == model.NoOffset {
+	if t.atLogEnd {
+		if read, found := from.ReadBuffered(asked, f.readMemory); found && f.removeEmptyBatches(&read) == model.NoOffset {
 			return read, nil, nil
 		}
 	}
@@ -407,8 +407,8 @@ func (f *fetch) readRecords(ctx context.Context, t *fetchPartition, want int) (r
 	return read, refused, nil
 }
 
-// tailBuffer returns memory for records from the tail of a log, or nil if the budget has none to spare.
-func (f *fetch) tailBuffer(bytes int) []byte {
+// readMemory returns memory for records from a log's write buffer, or nil if the budget has none to spare.
+func (f *fetch) readMemory(bytes int) []byte {
 	if bytes > f.share {
 		return nil
 	}

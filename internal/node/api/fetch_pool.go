@@ -9,7 +9,7 @@ import (
 // pooledFetchPartitionsMax is for how many partitions a fetch may have room and still be reused.
 const pooledFetchPartitionsMax = 256
 
-// newFetch returns the state of a fetch, with the slices of an earlier one if possible: a consumer at the tail sends a fetch for
+// newFetch returns the state of a fetch, with the slices of an earlier one if possible: a consumer that has caught up sends a fetch for
 // every few records.
 func (h *Handler) newFetch(req *server.Request, r *kmsg.FetchRequest) *fetch {
 	f, ok := h.fetches.Get().(*fetch)

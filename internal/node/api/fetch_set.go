@@ -34,8 +34,8 @@ type fetchPartition struct {
 	// caughtUp is set if the last read found no records for the client, and no change has been seen since. The fetch
 	// then answers from offsets, without reading the replica again. It implies watched.
 	caughtUp bool
-	// atTail is set once a read has found no records for the client. Later reads then try the log's tail in memory first.
-	atTail bool
+	// atLogEnd is set once a read has found no records for the client. Later reads then try the log's write buffer first.
+	atLogEnd bool
 	// offsets are the replica's offsets as of the last read.
 	offsets partition.Offsets
 }

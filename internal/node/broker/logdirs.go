@@ -17,8 +17,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// The tails of the logs may have 1/32 of the memory, and at most tailsBytesMax: full pieces for 8,000 busy replicas.
-const tailsShare, tailsBytesMax = 32, 1 << 30
+// The write buffers of the logs may have 1/32 of the memory, and at most writeBuffersBytesMax: full pieces for 8,000 busy replicas.
+const tailsShare, writeBuffersBytesMax = 32, 1 << 30
 
 // newDisks creates a storage.Disk for each directory, in the order of datadir.Directories.All, which begins with
 // the data directory. If any of them fails, the node stops (ADR 6).
@@ -30,7 +30,7 @@ func (b *Broker) newDisks() {
 			FS: b.fs, Dir: dir.Path, Logger: b.logger, CheckpointInterval: b.config.Storage.CheckpointInterval,
 			Reserve: b.config.Storage.ReserveBytes, OnLowSpace: b.wakePurger,
 			ReadFilesMax: max(b.files.reading()/len(all), 1), SendFilesMax: max(b.files.sending()/len(all), 1), WriteFiles: writeFiles,
-			TailBytes:          min(b.config.Memory.AvailableBytes/tailsShare, tailsBytesMax) / int64(len(all)),
+			WriteBufferBytes:   min(b.config.Memory.AvailableBytes/tailsShare, writeBuffersBytesMax) / int64(len(all)),
 			SmallSegmentsMax:   b.smallSegmentsMax(dir.Path),
 			FollowerCacheBytes: b.config.Memory.AvailableBytes / followedShare / int64(len(all)), Failed: b.fail,
 			CleanShutdown: dir.Clean, Producers: b.producers,

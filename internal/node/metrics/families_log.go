@@ -21,7 +21,7 @@ func journalFamilies() []family {
 		{
 			name: "chronik_log_tail_bytes", kind: gauge,
 			help:    "Memory that has the newest small appends of logs, to be read from there and written to the segments in large pieces.",
-			collect: one(func(s *scrape) float64 { return float64(s.commits.TailBytes) }),
+			collect: one(func(s *scrape) float64 { return float64(s.commits.WriteBufferBytes) }),
 		},
 	}
 }

@@ -135,7 +135,7 @@ func Sources(t testing.TB) metrics.Sources {
 		Commits: func() storage.CommitStats {
 			return storage.CommitStats{
 				Took: durations(300*time.Microsecond, 400*time.Microsecond), Appends: powers(1, 30), Bytes: powers(100, 9000),
-				Delays: storage.CommitDelays{Elapsed: 1500 * time.Millisecond}, Journaling: true, JournalBytes: 700, JournalOverflows: 3, TailBytes: 9,
+				Delays: storage.CommitDelays{Elapsed: 1500 * time.Millisecond}, Journaling: true, JournalBytes: 700, JournalOverflows: 3, WriteBufferBytes: 9,
 			}
 		},
 		Partitions: func(yield func(*metrics.Partition) bool) {

@@ -350,7 +350,7 @@ func (x *examination) isTorn(s *segmentPlan) bool {
 	}
 	defer file.Close() //nolint:errcheck // it was only read
 	scan := segment.Scanner{File: file, Size: s.size, Position: x.damage, NextOffset: x.next}
-	tail, err := scan.ExamineTail()
+	tail, err := scan.ExamineTornEnd()
 	return err == nil && !tail.Damaged
 }
 

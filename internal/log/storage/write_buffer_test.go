@@ -82,7 +82,7 @@ func TestSmallAppendsAreWrittenInPieces(t *testing.T) {
 		}
 		return nil
 	}
-	for b.log.Size() < 2*tailPieceBytes-1000 {
+	for b.log.Size() < 2*bufferPieceBytes-1000 {
 		b.append(10)
 	}
 	b.acknowledge(1)
@@ -116,7 +116,7 @@ func TestWhatIsDeferredIsWrittenBeforeTheFileIsUsed(t *testing.T) {
 	f("closing the file", func(b *deferring) error { b.log.activeEnd.closeFile(); return nil })
 	f("a large append", func(b *deferring) error { b.append(journalAppendBytesMax / 10); return nil })
 	f("the background check", func(b *deferring) error { return new(Scrubber).Check(b.log, 0, func(ScrubStep) error { return nil }) })
-	f("a sweep", func(b *deferring) error { return b.disk.tails.sweep() })
+	f("a sweep", func(b *deferring) error { return b.disk.writeBuffers.sweep() })
 	f("relaxed settings", func(b *deferring) error {
 		c := *b.log.config()
 		c.FlushMessages = 1000
@@ -185,7 +185,7 @@ func TestNothingIsDeferredWithoutReservedSpace(t *testing.T) {
 func TestAFileThatWasShortenedBelowItsTailIsNoticed(t *testing.T) {
 	b := newDeferring(t)
 	require.NoError(t, b.log.activeEnd.checkPlace())
-	require.NoError(t, b.log.active().file.tail.File.Truncate(0))
+	require.NoError(t, b.log.active().file.writeBuffer.File.Truncate(0))
 	if err := b.log.activeEnd.checkPlace(); !isCorrupt(err) {
 		t.Errorf("the check returns %v", err)
 	}
@@ -197,17 +197,17 @@ func TestTailsStayWithinTheirMemoryAndGiveItBack(t *testing.T) {
 		mem := vfs.NewMem()
 		require.NoError(t, vfs.MkdirAllSynced(mem, testDir))
 		m := newJournaledSet(t, mem, testDir, 30)
-		m.disk.tails.init(m.disk, limit)
+		m.disk.writeBuffers.init(m.disk, limit)
 		m.run()
 		defer m.stop()
 		for range 200 {
 			m.appendAll(t)
-			if used := m.disk.CommitStats().TailBytes; used > limit || used == 0 {
+			if used := m.disk.CommitStats().WriteBufferBytes; used > limit || used == 0 {
 				t.Fatalf("the tails have %d bytes", used)
 			}
 		}
-		time.Sleep(2*tailSweepInterval + time.Millisecond)
-		if used := m.disk.CommitStats().TailBytes; used > 0 || len(m.disk.tails.list()) > 0 {
+		time.Sleep(2*bufferSweepInterval + time.Millisecond)
+		if used := m.disk.CommitStats().WriteBufferBytes; used > 0 || len(m.disk.writeBuffers.list()) > 0 {
 			t.Errorf("idle tails have %d bytes", used)
 		}
 		for _, l := range m.logs {
@@ -220,12 +220,12 @@ func TestTailsStayWithinTheirMemoryAndGiveItBack(t *testing.T) {
 
 func exactBuffer(bytes int, _ model.Offset) []byte { return make([]byte, 0, bytes) }
 
-// Goal: whatever has happened to a log, ReadTail returns the beginning of what Read does, or declines, and Read returns what was appended.
+// Goal: whatever has happened to a log, ReadBuffered returns the beginning of what Read does, or declines, and Read returns what was appended.
 func TestReadsFromTheTailHaveTheBytesOfTheLog(t *testing.T) {
 	served := 0
 	for seed := range uint64(20) {
 		rng, b := rand.New(rand.NewPCG(seed, 1)), newJournaled(t, vfs.NewMem())
-		b.disk.tails.init(b.disk, ringBytesMin<<rng.IntN(9))
+		b.disk.writeBuffers.init(b.disk, ringBytesMin<<rng.IntN(9))
 		b.must(b.log.TruncateTo(0))
 		var batches [][]byte // one for each offset
 		for step := range 400 {
@@ -234,7 +234,7 @@ func TestReadsFromTheTailHaveTheBytesOfTheLog(t *testing.T) {
 				batches = batches[:len(batches)-1-rng.IntN(min(len(batches), 5))]
 				b.must(b.log.TruncateTo(model.Offset(len(batches))))
 			case n == 1:
-				b.must(b.disk.tails.sweep())
+				b.must(b.disk.writeBuffers.sweep())
 			case n < 8:
 				b.sync()
 			default:
@@ -246,7 +246,7 @@ func TestReadsFromTheTailHaveTheBytesOfTheLog(t *testing.T) {
 			r := Read{From: model.Offset(from), To: model.Offset(from + rng.IntN(ringMarks)), MaxBytes: 1 << rng.IntN(19), MinOneBatch: true}
 			logged, err := b.log.Read(r)
 			b.must(err)
-			got, found := b.log.ReadTail(r, exactBuffer)
+			got, found := b.log.ReadBuffered(r, exactBuffer)
 			if !bytes.Equal(logged.Batches, slices.Concat(batches[from:logged.NextOffset]...)) ||
 				found && (got.NextOffset > logged.NextOffset || !bytes.Equal(got.Batches, slices.Concat(batches[from:got.NextOffset]...))) {
 				t.Fatalf("seed %d, step %d: %+v gives %d bytes, and %d from the tail", seed, step, r, len(logged.Batches), len(got.Batches))
@@ -264,11 +264,11 @@ func TestReadsFromTheTailHaveTheBytesOfTheLog(t *testing.T) {
 func TestBytesThatHaveChangedInMemoryAreNotSentToFollowers(t *testing.T) {
 	b := newDeferring(t)
 	r := Read{From: 1, To: b.log.EndOffset(), MaxBytes: 1 << 20, Verify: true}
-	if _, found := b.log.ReadTail(r, exactBuffer); !found {
+	if _, found := b.log.ReadBuffered(r, exactBuffer); !found {
 		t.Fatal("the tail is not read")
 	}
-	b.log.active().file.tail.ring.bytes[b.log.Size()-1] ^= 1
-	if _, found := b.log.ReadTail(r, exactBuffer); found {
+	b.log.active().file.writeBuffer.ring.bytes[b.log.Size()-1] ^= 1
+	if _, found := b.log.ReadBuffered(r, exactBuffer); found {
 		t.Error("a damaged batch is returned")
 	}
 }

@@ -18,8 +18,8 @@ func unseen(t *testing.T, image *meta.Image, records ...meta.Record) *meta.Image
 	return next
 }
 
-// copyRecords create topic t as a mirror does. Without an incarnation, they are those of the previous release.
-func copyRecords(image *meta.Image, incarnation bool) []meta.Record {
+// copyRecords create topic t as a mirror does. Without a copy index, they are those of the previous release.
+func copyRecords(image *meta.Image, copyIndex bool) []meta.Record {
 	only := []model.NodeID{self}
 	records := []meta.Record{
 		&meta.TopicRecord{ID: topicID, Name: "t"},
@@ -27,8 +27,8 @@ func copyRecords(image *meta.Image, incarnation bool) []meta.Record {
 		&meta.TopicMirrorRecord{Topic: topicID, Mirror: "m", Phase: model.MirrorFollowing, Since: model.Timestamp(image.Index)},
 		mirrored(model.MirroredLog{Floor: controller.EpochJump}),
 	}
-	if incarnation {
-		records = append(records, image.NewIncarnation("m", topicID, image.Index+1))
+	if copyIndex {
+		records = append(records, image.NewCopyIndex("m", topicID, image.Index+1))
 	}
 	return records
 }

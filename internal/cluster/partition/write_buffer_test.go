@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// Sizes that a log's tail does not serve: of an append, and in appends.
+// Sizes that a log's write buffer does not serve: of an append, and in appends.
 const uncopiedBytes, manyAppends = 32 << 10, 32
 
 // drain returns all batches that Next has for node 2, asking for bytesMax at a time.
@@ -47,7 +47,7 @@ func TestFollowersGetTheBytesOfTheLog(t *testing.T) {
 		p := n.create(self, 2)
 		n.apply(topicSetting("compression.type", compression))
 		follow(p, 1)
-		p.log().ReadTail(storage.Read{}, nil)
+		p.log().ReadBuffered(storage.Read{}, nil)
 		for _, size := range sizes {
 			n.append(p, AcksNone, strings.Repeat("a", size), "b")
 		}
@@ -96,21 +96,21 @@ func TestRecentBatchesEndWithTheLeaderEpoch(t *testing.T) {
 	wantSentAsLogged(t, p, 1000)
 }
 
-// ReadTail returns exactly what Read does, or declines.
+// ReadBuffered returns exactly what Read does, or declines.
 func TestConsumersAtTheTailGetTheBytesOfTheLog(t *testing.T) {
 	f := func(want bool, from model.Offset, bytesMax int, sizes ...int) {
 		t.Helper()
 		n := newNode(t, vfs.NewMem())
 		n.startDisk()
 		p := n.create(self)
-		p.log().ReadTail(storage.Read{}, nil) // a tail without readers keeps nothing
+		p.log().ReadBuffered(storage.Read{}, nil) // a write buffer without readers keeps nothing
 		for _, size := range sizes {
 			n.produce(p, AcksAll, strings.Repeat("a", size), "b")
 		}
 		r := Read{From: from, MaxBytes: bytesMax, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}
 		logged, err := p.Read(r)
 		require.NoError(t, err)
-		got, found := p.ReadTail(r, newBuffer)
+		got, found := p.ReadBuffered(r, newBuffer)
 		if found != want || found && (!bytes.Equal(got.Batches, logged.Batches) || got.Offsets != logged.Offsets) {
 			t.Errorf("found is %t, with %d bytes; the log has %d", found, len(got.Batches), len(logged.Batches))
 		}
@@ -129,12 +129,12 @@ func TestConsumersAtTheTailGetNothingUncommitted(t *testing.T) {
 	n, _ := withFakePeers(t)
 	p := n.create(self, 2)
 	other := follow(p, 1)
-	p.log().ReadTail(storage.Read{}, nil)
+	p.log().ReadBuffered(storage.Read{}, nil)
 	committed := n.append(p, AcksAll, "committed")
 	n.append(p, AcksNone, "not yet")
 	other.has(1)
 	require.NoError(t, n.wait(&committed))
-	got, found := p.ReadTail(Read{MaxBytes: 1 << 20, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}, newBuffer)
+	got, found := p.ReadBuffered(Read{MaxBytes: 1 << 20, Epoch: model.NoLeaderEpoch, LastEpoch: model.NoLeaderEpoch}, newBuffer)
 	if !found || len(got.Batches) != len(batch("committed")) {
 		t.Errorf("found is %t, with %q", found, got.Batches)
 	}

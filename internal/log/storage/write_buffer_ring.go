@@ -11,7 +11,7 @@ const (
 	ringMarks = 32
 )
 
-// ring is the memory of a tail. The byte at a position of the file is at that position modulo the size, which is a power of two.
+// ring is the memory of a write buffer. The byte at a position of the file is at that position modulo the size, which is a power of two.
 type ring struct {
 	bytes []byte
 	// marks has the newest appends, each adjacent in the file to the one before. Number i of the marked ones is at i%ringMarks.
