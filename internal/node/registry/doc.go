@@ -9,7 +9,8 @@
 // that it was made with: that the node leads, and which ACLs there are. Until the topic exists, each node answers as an
 // empty registry, confirmed in the same way.
 //
-// A request is repeated through a change of leader, except for a DELETE that may have been carried out.
+// A request is repeated through a change of leader, except for a DELETE that may have been carried out. If the leader cannot be
+// reached directly, another node passes requests on (detour).
 //
 // The package starts no goroutines.
 package registry

@@ -78,6 +78,7 @@ type Service struct {
 	routes              []route
 	forwards            *semaphore.Weighted
 	slowForwards, lists *turns.Limit[model.Principal]
+	detour              atomic.Pointer[detour] // the last one, or nil
 
 	succeeded, refused, denied, failed atomic.Int64
 }
@@ -147,7 +148,7 @@ func (s *Service) dispatch(ctx context.Context, q *request) (a answer) {
 		if to, exists := leaderIn(image); !exists || to.Leader == s.Relay.Node {
 			a, err = s.lead(ctx, image, q)
 		} else {
-			a, err = s.forward(ctx, to, q)
+			a, err = s.reachLeader(ctx, image, to, q)
 		}
 		if err == nil || failure == nil || ctx.Err() == nil { // an earlier cause says more than the deadline
 			failure = err
