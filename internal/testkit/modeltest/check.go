@@ -199,7 +199,9 @@ func (w *world) checkRecords(v *view) {
 		if !e.committed() || e.offset < v.start || visible[e] || e.offset >= v.stable && there {
 			continue
 		}
-		if there || !p.compactable(e, v.stable) {
+		// A mirror aborts a transaction whose records and marker the source has compacted away, which hides its own copies of them.
+		mayBeAborted := w.mirror != nil && e.batch.txn != nil
+		if there && !mayBeAborted || !p.compactable(e, v.stable) {
 			w.report(e.batch.txn.kindOr(kindLost), "%s does not serve %s under read_committed (in the log: %t)", v, e, there)
 		} else if older := newest[e.key]; older != nil && !w.mayOutlive(older, e) && older.offset < e.offset {
 			w.report(kindDeletedKey, "%s serves %s, and no longer %s", v, older, e)

@@ -205,7 +205,7 @@ func (w *world) discard(t *topic) {
 	}
 	for _, g := range w.groups {
 		if g.hasMoved(t) {
-			g.topicDeleted(t)
+			g.topicDeleted(t, true)
 		}
 	}
 }

@@ -27,6 +27,7 @@ type offsetCommit struct {
 	after        int64 // the partition's committed end when it was sent
 	acknowledged bool
 	lowered      bool         // a mirror may have lowered it to the end of a log that has lost records
+	withCopy     bool         // not a commit, but the deletion of a moved group's offset along with the mirror's copy of the topic
 	restoredAs   *int64       // the end of a partition that a point did not cover, to which its restore may have lowered the offset
 	txn          *transaction // nil: none
 }
@@ -60,11 +61,11 @@ func (w *world) newCommit(g *group, p *partition, t *transaction) *offsetCommit 
 	return c
 }
 
-// topicDeleted records that the group may lose its offsets of a topic.
-func (g *group) topicDeleted(t *topic) {
+// topicDeleted records that the group may lose its offsets of a topic. withCopy says that only the mirror's copy was deleted.
+func (g *group) topicDeleted(t *topic, withCopy bool) {
 	for _, p := range t.partitions {
 		if len(g.commits[p]) > 0 {
-			g.commits[p] = append(g.commits[p], &offsetCommit{offset: unknown})
+			g.commits[p] = append(g.commits[p], &offsetCommit{offset: unknown, withCopy: withCopy})
 		}
 	}
 }
@@ -197,6 +198,12 @@ func (w *world) learnOffset(g *group, p *partition, offset int64) {
 		state := committed
 		if c.txn != nil {
 			state = c.txn.outcome
+		}
+		// A group whose offsets were deleted in the mirror has no longer moved, and may get the source's again, even those of a member
+		// that was left behind.
+		if sent := w.commits[offset]; c.withCopy && sent != nil && sent.group == g && sent.partition == p &&
+			(sent.txn == nil || sent.txn.outcome == committed) {
+			c.offset = offset
 		}
 		if (c.offset == offset || c.restoredAs != nil && *c.restoredAs == offset) && (state == committed || state == undecided) {
 			c.offset, c.acknowledged = offset, true

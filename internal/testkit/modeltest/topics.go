@@ -174,7 +174,7 @@ func (w *world) deleteTopic(a arguments) bool {
 		p.topicDeleted(t)
 	}
 	for _, g := range w.groups {
-		g.topicDeleted(t)
+		g.topicDeleted(t, false)
 	}
 	if a["then"] == undeleteIt {
 		w.undelete(a)
