@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/test/faults/history"
 )
 
@@ -78,10 +79,18 @@ func (s *store) divert(ctx context.Context, target string, b activeFault, imp *i
 
 // loseObjects deletes half of the objects that are not the only copy of a record: manifests, restore points, tails, and
 // the data objects of the internal topics, which stay whole on the disks.
+//
+// It spares the topics that are deleted, and recreatedTopic, which is about to be. A deleted topic has no leader that could write its
+// manifest again, so `cluster verify` would rightly report that until the topic is purged.
 func (s *injector) loseObjects(ctx context.Context, b activeFault, imp *impact) error {
-	patterns := []string{"newest", "points/*", "tails/*", "logs/*/*/*.root"}
-	for _, id := range s.admin.InternalTopicIDs(ctx) {
-		patterns = append(patterns, fmt.Sprintf("logs/%s/*/*.data", id))
+	patterns := []string{"newest", "points/*", "tails/*"}
+	for _, t := range s.admin.Topics(ctx) {
+		if t.Topic != recreatedTopic {
+			patterns = append(patterns, fmt.Sprintf("logs/%s/*/*.root", model.TopicID(t.ID)))
+		}
+		if t.IsInternal {
+			patterns = append(patterns, fmt.Sprintf("logs/%s/*/*.data", model.TopicID(t.ID)))
+		}
 	}
 	lost := 0
 	for _, pattern := range patterns {

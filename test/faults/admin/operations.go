@@ -12,7 +12,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/kafka/model"
 )
 
 // pollTimeout bounds a request that is repeated soon anyway.
@@ -28,17 +27,12 @@ func (a *Admin) LocalStarts(ctx context.Context, topic string) map[int32]int64 {
 	return offsets(ctx, topic, a.admin.ListLocalLogStartOffsets)
 }
 
-// InternalTopicIDs returns the ids of the coordinators' topics, or none if no node answers.
-func (a *Admin) InternalTopicIDs(ctx context.Context) (ids []model.TopicID) {
+// Topics returns all topics, with the coordinators' own, or none if no node answers.
+func (a *Admin) Topics(ctx context.Context) []kadm.TopicDetail {
 	ctx, cancel := context.WithTimeout(ctx, pollTimeout)
 	defer cancel()
 	topics, _ := a.admin.ListTopicsWithInternal(ctx) // nodes may be down
-	for _, t := range topics {
-		if t.IsInternal {
-			ids = append(ids, model.TopicID(t.ID))
-		}
-	}
-	return ids
+	return topics.Sorted()
 }
 
 // Ends returns the high watermarks of those partitions of a topic whose leaders answer.
