@@ -304,6 +304,6 @@ func (w *world) checkKafkasFiles(nodes []*node) {
 	}
 }
 
-func without(all, some []string) []string {
-	return slices.DeleteFunc(slices.Clone(all), func(s string) bool { return slices.Contains(some, s) })
+func without[T comparable](all, some []T) []T {
+	return slices.DeleteFunc(slices.Clone(all), func(e T) bool { return slices.Contains(some, e) })
 }

@@ -19,6 +19,9 @@ import (
 //   - most of its replicas are well, and at least min.insync.replicas;
 //   - those are in two racks, if the nodes have racks;
 //   - the same holds for the registry's topic, if the partition's values are validated.
+//
+// A cut route has two ends, and costs one of them. That is the end which the scenario has marked, unless that node is the active
+// controller: then the other end gets no lease, and counts as down (docs/guarantees.md).
 
 // serve checks the guarantee amid whatever faults there are. Nodes may have just crashed or started, so the bound is generous.
 func (w *world) serve(arguments) bool {
@@ -31,10 +34,32 @@ func (w *world) serve(arguments) bool {
 	if err != nil {
 		return false
 	}
-	due := w.duePartitions(voters)
-	// With an object store, older records may be out of reach.
-	w.awaitService(due, healthyTimeout, w.store == nil)
+	image, began := w.image(), time.Now()
+	due := w.duePartitions(image, voters, w.faulty)
+	for _, p := range due {
+		err := w.awaitServed(p, began, healthyTimeout, w.store == nil) // with an object store, older records may be out of reach
+		switch {
+		case err == nil:
+		case w.needsNodeCutOffFromController(p, image, voters):
+			w.count(cutOffNodeNeeded)
+		default:
+			w.failUnserved(p, healthyTimeout, err)
+		}
+	}
 	return len(due) > 0 && len(w.faulty) > 0
+}
+
+// needsNodeCutOffFromController reports whether a partition is not covered once the active controller's cut routes are blamed on their
+// other ends. With the route between the controller 1 and node 3 cut, the replicas {2, 3} are not covered, and {1, 2, 3} still are.
+func (w *world) needsNodeCutOffFromController(p *partition, image *meta.Image, voters []*node) bool {
+	active := w.controllerOf(w.site)
+	for _, n := range w.faulty {
+		if n.process == active && len(n.cutFrom) > 0 {
+			others := slices.DeleteFunc(slices.Clone(w.faulty), func(f *node) bool { return f == n && n.onlyCut })
+			return !slices.Contains(w.duePartitions(image, voters, append(others, n.cutFrom...)), p)
+		}
+	}
+	return false
 }
 
 func (n *node) plansCrash() bool {
@@ -42,13 +67,12 @@ func (n *node) plansCrash() bool {
 	return plan != nil && plan.left.Load() > 0
 }
 
-// duePartitions returns the partitions that the guarantee covers at present.
-func (w *world) duePartitions(voters []*node) []*partition {
-	if 2*len(w.well(voters)) <= len(voters) {
+// duePartitions returns the partitions that the guarantee covers while some nodes are faulty.
+func (w *world) duePartitions(image *meta.Image, voters, faulty []*node) []*partition {
+	if 2*len(without(voters, faulty)) <= len(voters) {
 		return nil
 	}
-	image := w.image()
-	if schemas := image.Topics.ByName(meta.SchemasTopic); w.validated() && (schemas == nil || !w.mostlyWell(&schemas.Partitions[0], 0)) {
+	if schemas := image.Topics.ByName(meta.SchemasTopic); w.validated() && (schemas == nil || !w.mostlyWell(&schemas.Partitions[0], 0, faulty)) {
 		return nil
 	}
 	return slices.DeleteFunc(w.partitions(), func(p *partition) bool {
@@ -61,24 +85,19 @@ func (w *world) duePartitions(voters []*node) []*partition {
 			values, _ := image.TopicLayers(t, model.NoNode, nil).TopicValues()
 			minISR = max(minISR, values.MinInsyncReplicas)
 		}
-		return !w.mostlyWell(&t.Partitions[p.number], minISR)
+		return !w.mostlyWell(&t.Partitions[p.number], minISR, faulty)
 	})
 }
 
-// well returns those of some nodes that are well.
-func (w *world) well(nodes []*node) []*node {
-	return slices.DeleteFunc(slices.Clone(nodes), func(n *node) bool { return slices.Contains(w.faulty, n) })
-}
-
 // mostlyWell reports whether enough of a partition's replicas are well.
-func (w *world) mostlyWell(p *meta.Partition, minISR int) bool {
+func (w *world) mostlyWell(p *meta.Partition, minISR int, faulty []*node) bool {
 	var trusted []*node
 	for _, id := range p.Replicas {
 		if p.Trusts(id) {
 			trusted = append(trusted, w.node(int(id)))
 		}
 	}
-	well := w.well(trusted)
+	well := without(trusted, faulty)
 	if 2*len(well) <= len(p.Replicas) || len(well) < minISR {
 		return false
 	}
@@ -96,26 +115,34 @@ func (t *topic) minISR(current *meta.Topic) (most int) {
 	return most
 }
 
-// awaitService requires each partition to take a record and to serve it, or with whole all its records. An attempt that begins after
-// the bound has to succeed, so the time that a client waits for a faulty node does not count.
-func (w *world) awaitService(due []*partition, bound time.Duration, whole bool) {
+// awaitService requires each partition to be served within a bound, with all its records.
+func (w *world) awaitService(due []*partition, bound time.Duration) {
 	began := time.Now()
 	for _, p := range due {
-		for {
-			late := time.Since(began) >= bound
-			err := w.writeAndRead(p, whole)
-			if err == nil {
-				break
-			}
-			if late {
-				w.fail(kindUnavailable, "%s is not served within %s, although only the nodes %v are faulty: %v", p, bound, w.faulty, err)
-			}
-			time.Sleep(min(bound/10, time.Second))
-		}
-		if len(w.faulty) > 0 {
-			w.count(servedDuringFault)
+		if err := w.awaitServed(p, began, bound, true); err != nil {
+			w.failUnserved(p, bound, err)
 		}
 	}
+}
+
+// awaitServed waits until a partition takes a record and serves it, or with whole all its records. It returns the error of the first
+// attempt that begins after the bound, so the time that a client waits for a faulty node does not count.
+func (w *world) awaitServed(p *partition, began time.Time, bound time.Duration, whole bool) error {
+	for {
+		late := time.Since(began) >= bound
+		err := w.writeAndRead(p, whole)
+		if err == nil && len(w.faulty) > 0 {
+			w.count(servedDuringFault)
+		}
+		if err == nil || late {
+			return err
+		}
+		time.Sleep(min(bound/10, time.Second))
+	}
+}
+
+func (w *world) failUnserved(p *partition, bound time.Duration, err error) {
+	w.fail(kindUnavailable, "%s is not served within %s, although only the nodes %v are faulty: %v", p, bound, w.faulty, err)
 }
 
 func (w *world) writeAndRead(p *partition, whole bool) error {

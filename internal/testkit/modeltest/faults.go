@@ -9,7 +9,7 @@ import (
 // faulty-max, it repairs the oldest faulty node: most scenarios keep a majority running.
 func (w *world) markFaulty(a arguments) *node {
 	n := w.node(a["node"])
-	w.calm = false
+	w.calm, n.onlyCut = false, false
 	if slices.Contains(w.faulty, n) {
 		return n
 	}
@@ -116,7 +116,13 @@ const (
 
 // cut cuts the routes between two nodes: out of the first, into it, or both.
 func (w *world) cut(a arguments) bool {
-	n, other := w.markFaulty(a), w.node(a["other"])
+	n, other := w.node(a["node"]), w.node(a["other"])
+	onlyCut := n.onlyCut || !slices.Contains(w.faulty, n)
+	w.markFaulty(a)
+	n.onlyCut = onlyCut
+	if other != n {
+		n.cutFrom = append(n.cutFrom, other)
+	}
 	w.cutRoutes(n, a["ways"], other)
 	return n != other
 }
@@ -154,6 +160,10 @@ func (w *world) slow(a arguments) bool {
 func (w *world) repair(n *node) {
 	w.faulty = slices.DeleteFunc(w.faulty, func(f *node) bool { return f == n })
 	w.setIsolated(n, false)
+	n.cutFrom, n.onlyCut = nil, false
+	for _, other := range w.nodes {
+		other.cutFrom = without(other.cutFrom, []*node{n})
+	}
 	w.setBlocked(n, inward|outward, false)
 	w.network.SetDelay(n.id, 0)
 	n.process.unreadable.Store(nil)

@@ -75,7 +75,7 @@ func (w *world) readListed(h *holdings) error {
 		}
 		return nil
 	}
-	c, err := client.New(w.withLogin(w.optionsOn(w.client.host, w.well(w.nodes))))
+	c, err := client.New(w.withLogin(w.optionsOn(w.client.host, without(w.nodes, w.faulty))))
 	if err != nil {
 		return err
 	}

@@ -272,16 +272,3 @@ func TestScenarios(t *testing.T) {
 		}
 	}
 }
-
-// The scenarios in testdata/open fail, at least in some runs, because of bugs that are known. Each is listed as skipped, and has to
-// stay readable. Whoever fixes one moves it to testdata.
-func TestOpenScenarios(t *testing.T) {
-	paths, err := filepath.Glob("testdata/open/*.scenario")
-	require.NoError(t, err)
-	for _, path := range paths {
-		t.Run(filepath.Base(path), func(t *testing.T) {
-			load(t, path)
-			t.Skipf("it fails; see its first line, and run make model REPLAY=internal/testkit/modeltest/%s", path)
-		})
-	}
-}

@@ -45,6 +45,9 @@ type node struct {
 	cloned    bool        // it belongs to a clone
 	outdated  bool        // see runOutdated
 	olderCopy bool        // its clone's other nodes were copied at other moments, which it may log as an error
+
+	cutFrom []*node // the other ends of the routes for which cut has marked it as faulty
+	onlyCut bool    // it has had no other fault since it was last repaired
 }
 
 func (n *node) String() string { return strconv.Itoa(n.id) }

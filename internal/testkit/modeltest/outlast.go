@@ -62,17 +62,17 @@ func (w *world) outlast(a arguments) bool {
 		w.write(arguments{"partition": a["partition"], "acks": -1, "kib": largeBatchKiB})
 	}
 	w.markFaulty(arguments{"node": n.id})
-	due := w.duePartitions(voters)
+	due := w.duePartitions(w.image(), voters, w.faulty)
 	w.inject(a["fault"], n, p)
 	settled := time.Now().Add(handoverMax) // a fault may take a while to show
-	w.awaitService(due, handoverMax, true)
+	w.awaitService(due, handoverMax)
 	if int(at.Leader) == n.id && slices.Contains(due, p) && p.lastLeader != n {
 		w.count(faultyLeaderReplaced)
 	}
 	time.Sleep(time.Until(settled) + a.duration("longer-ms"))
 	w.electPreferred(all...)
 	time.Sleep(electionMax)
-	w.awaitService(due, electionMax, true)
+	w.awaitService(due, electionMax)
 
 	w.heal()
 	if a["vote"] == 0 {

@@ -42,6 +42,7 @@ const (
 
 	faultyLeaderReplaced    Situation = "faulty leader replaced"
 	servedDuringFault       Situation = "served during a fault"
+	cutOffNodeNeeded        Situation = "cut-off node was needed"
 	leaderAloneAcknowledged Situation = "acks=1 in planned work"
 
 	syncDelayed       Situation = "sync delayed"
@@ -94,6 +95,7 @@ func Situations() []Situation {
 		auditFindsLoss, commandRefused, partitionOffline,
 		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, readFails, writeFindsNoSpace,
 		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied, faultyLeaderReplaced, servedDuringFault, leaderAloneAcknowledged,
+		cutOffNodeNeeded,
 	}
 	for how := range damageNames() {
 		all = append(all, fileDamaged(how))
