@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -38,7 +39,7 @@ func OpenLog(set *partition.Set, name model.TopicPartition, epoch model.LeaderEp
 // Append implements Log.
 func (l *partitionLog) Append(batch record.Batch, now model.Timestamp) (model.Offset, error) {
 	pending, err := l.partition.Append(batch, partition.Append{
-		Origin: storage.FromCoordinator, Acks: partition.AcksAll, Epoch: l.epoch, Now: now,
+		Origin: producers.FromCoordinator, Acks: partition.AcksAll, Epoch: l.epoch, Now: now,
 	})
 	if err != nil {
 		return 0, translateError(err)
@@ -110,7 +111,7 @@ func translateError(err error) error {
 		return fmt.Errorf("%w: %w", ErrUnavailable, err)
 	case errors.Is(err, storage.ErrMessageTooLarge), errors.Is(err, storage.ErrRecordListTooLarge):
 		return fmt.Errorf("%w: %w", ErrTooLarge, err)
-	case errors.Is(err, storage.ErrProducerFenced), errors.Is(err, storage.ErrCoordinatorFenced):
+	case errors.Is(err, producers.ErrProducerFenced), errors.Is(err, producers.ErrCoordinatorFenced):
 		return fmt.Errorf("%w: %w", ErrProducerFenced, err)
 	}
 	return err

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // Options configure a Runtime.
@@ -97,7 +97,7 @@ func (r *Runtime[M]) Elected(p model.Partition, epoch model.LeaderEpoch) {
 		perform:    func(effect any) { r.options.Perform(p, epoch, effect) },
 		wake:       make(chan struct{}, 1),
 	}
-	s.mu.verifications, s.mu.openTxns = make(map[*verification]struct{}), make(map[model.ProducerID]storage.TxnID)
+	s.mu.verifications, s.mu.openTxns = make(map[*verification]struct{}), make(map[model.ProducerID]producers.TxnID)
 	s.elected, s.resign = context.WithCancel(context.Background())
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // recordOverheadMax is the most bytes that a record needs besides its key and value: its attributes, six varints and its
@@ -62,7 +62,7 @@ type shard[M Machine] struct {
 		verifications map[*verification]struct{} // in progress
 		// openTxns has the transaction coordinator's id for each transaction that is open in this shard. It need not
 		// be stored: a new leader refuses markers that were meant for the old one.
-		openTxns map[model.ProducerID]storage.TxnID
+		openTxns map[model.ProducerID]producers.TxnID
 	}
 
 	// queue holds events that no request waits for. They survive a reload. It has its own lock, so that queueing does

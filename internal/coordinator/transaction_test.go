@@ -9,7 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	. "github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // write increments key in a producer's transaction.
@@ -121,11 +121,11 @@ func (w *world) writeVerified(ctx context.Context, verify VerifyTxn) any {
 }
 
 func verifiedAs(number int64) VerifyTxn {
-	return func(context.Context) (storage.TxnID, error) { return storage.TxnID{Number: number}, nil }
+	return func(context.Context) (producers.TxnID, error) { return producers.TxnID{Number: number}, nil }
 }
 
 func (w *world) endTxn(ctx context.Context, number int64) any {
-	return w.EndTransaction(ctx, 0, partition.Marker{Producer: 1, Commit: true, Txn: storage.TxnID{Number: number}})
+	return w.EndTransaction(ctx, 0, partition.Marker{Producer: 1, Commit: true, Txn: producers.TxnID{Number: number}})
 }
 
 // A request that is delayed past the end of its transaction must not begin a new one.
@@ -136,22 +136,22 @@ func TestVerificationEndsWithTheTransaction(t *testing.T) {
 		want(t, w.writeVerified(ctx, verifiedAs(1)), ErrNotLeader)
 		w.elect(1)
 		asked := 0
-		want(t, w.writeVerified(ctx, func(context.Context) (storage.TxnID, error) {
+		want(t, w.writeVerified(ctx, func(context.Context) (producers.TxnID, error) {
 			asked++
 			if asked == 2 {
-				return storage.TxnID{}, errDisk // the coordinator knows that it has ended
+				return producers.TxnID{}, errDisk // the coordinator knows that it has ended
 			}
 			want(t, w.endTxn(ctx, 1), nil) // right after the answer
-			return storage.TxnID{Number: 1}, nil
+			return producers.TxnID{Number: 1}, nil
 		}), errDisk)
 		want(t, asked, 2)
 		want(t, len(w.log.Batches()), 1) // the marker
 
 		asked = 0
-		want(t, w.writeVerified(ctx, func(context.Context) (storage.TxnID, error) {
+		want(t, w.writeVerified(ctx, func(context.Context) (producers.TxnID, error) {
 			asked++
 			want(t, w.endTxn(ctx, 1), nil)
-			return storage.TxnID{Number: 1}, nil
+			return producers.TxnID{Number: 1}, nil
 		}), ErrUnavailable)
 		want(t, asked, VerificationsMax)
 		want(t, w.end(ctx, 2, true), nil) // another producer's marker does not interfere

@@ -5,12 +5,12 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // VerifyTxn asks a producer's transaction coordinator whether a partition is part of the open transaction. It returns the
 // coordinator's id for that transaction.
-type VerifyTxn func(context.Context) (storage.TxnID, error)
+type VerifyTxn func(context.Context) (producers.TxnID, error)
 
 // verificationsMax is how often an event is tried if its transaction ends between the verification and the append.
 const verificationsMax = 3

@@ -9,7 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // gap is a range of offsets, [From, End), that replicas skip because it cannot be read.
@@ -52,7 +52,7 @@ func (r *replica) followTransactions(batches []byte) (changed []byte) {
 		if err != nil {
 			return append(changed, batches...)
 		}
-		i := slices.IndexFunc(r.doomed, func(t storage.OpenTxn) bool { return t.Producer == b.ProducerID() })
+		i := slices.IndexFunc(r.doomed, func(t producers.OpenTxn) bool { return t.Producer == b.ProducerID() })
 		switch producer := b.ProducerID(); {
 		case i >= 0 && b.Attributes().Control():
 			r.doomed[i].Epoch = b.ProducerEpoch()
@@ -77,7 +77,7 @@ func appendRange(ranges []gap, next gap) []gap {
 	return append(ranges, next)
 }
 
-func marker(outcome record.ControlType, t storage.OpenTxn, offset model.Offset, epoch model.LeaderEpoch, at model.Timestamp) record.Batch {
+func marker(outcome record.ControlType, t producers.OpenTxn, offset model.Offset, epoch model.LeaderEpoch, at model.Timestamp) record.Batch {
 	return record.ControlBatch(record.Marker{
 		Type: outcome, BaseOffset: offset, LeaderEpoch: epoch, Timestamp: at,
 		ProducerID: t.Producer, ProducerEpoch: t.Epoch, CoordinatorEpoch: max(t.CoordinatorEpoch, 0),

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -53,7 +54,7 @@ type replica struct {
 	// gaps lists the lost offsets that the log has not passed yet.
 	gaps []gap
 	// doomed has the transactions whose next marker has to abort them; see passGaps.
-	doomed []storage.OpenTxn
+	doomed []producers.OpenTxn
 	// undecided has the offsets of each open transaction, for as long as a gap may abort it.
 	undecided map[model.ProducerID][]gap
 	// aborted has the offsets of the transactions that gaps have aborted.

@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/retry"
@@ -203,7 +204,7 @@ func (f *logRefill) endStoredTransactions(ctx context.Context) error {
 	return nil
 }
 
-func (f *logRefill) appendMarker(t storage.OpenTxn, outcome record.ControlType) error {
+func (f *logRefill) appendMarker(t producers.OpenTxn, outcome record.ControlType) error {
 	return f.Append(record.ControlBatch(record.Marker{
 		Type: outcome, BaseOffset: f.Log().EndOffset(), LeaderEpoch: f.Epoch, Timestamp: model.TimestampOf(time.Now()),
 		ProducerID: t.Producer, ProducerEpoch: t.Epoch, CoordinatorEpoch: max(t.CoordinatorEpoch, 0),

@@ -48,7 +48,7 @@ const (
 	KindCopy                                  // since Protocol5: see Copies
 	KindStoreProbe                            // since Protocol5: package tiering
 	KindRepair                                // since Protocol5: package tiering
-	KindProducerRoom                          // message, which nodes before Protocol5 drop: storage.ProducerRoom or null
+	KindProducerRoom                          // message, which nodes before Protocol5 drop: producers.Room or null
 	KindSettle                                // from a node that stops: its applied index in 8 bytes → empty; earlier releases refuse it
 	KindSegment                               // package repair; earlier releases answer that they do not know it
 )

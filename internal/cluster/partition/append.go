@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -24,23 +25,23 @@ const (
 
 // Append has the arguments for appending batches.
 type Append struct {
-	Origin storage.Origin
+	Origin producers.Origin
 	Acks   Acks
 	// Epoch is the leader epoch the caller acts in, or NoLeaderEpoch.
 	Epoch model.LeaderEpoch
 	Now   model.Timestamp
-	// User is who a new producer counts for; see storage.ProducerBudget.
+	// User is who a new producer counts for; see producers.Budget.
 	User *model.Principal
 	// Verified lets a batch begin a transaction, and SkipVerification lets it do so unverified; see
-	// storage.UnverifiedError.
-	Verified         storage.Verified
+	// producers.UnverifiedError.
+	Verified         producers.Verified
 	SkipVerification bool
-	// EarlierRefused says that an earlier batch of the producer is still to come; see storage.ErrEarlierBatchMissing.
+	// EarlierRefused says that an earlier batch of the producer is still to come; see producers.ErrEarlierBatchMissing.
 	EarlierRefused bool
 	// Push, if it is not nil, has the batches sent to the followers together with those of other appends.
 	Push *Push
 
-	ending storage.MarkerInfo
+	ending producers.MarkerInfo
 }
 
 // Pending is an append that is in the log but not yet acknowledged.
@@ -68,9 +69,9 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	if err := state.checkLeader(a.Epoch); err != nil {
 		return Pending{}, nil, err
 	}
-	var shared storage.SharedIDs
+	var shared producers.SharedIDs
 	if state.Mirror != nil {
-		ending := state.Mirror.Phase == model.MirrorClosed && a.Origin == storage.FromCoordinator && record.Batch(batches).Attributes().Control()
+		ending := state.Mirror.Phase == model.MirrorClosed && a.Origin == producers.FromCoordinator && record.Batch(batches).Attributes().Control()
 		if err := CheckWritable(p.set.image.Load(), p.name.Topic, p.topic, state.Mirror); err != nil && !ending {
 			return Pending{}, nil, err
 		}
@@ -92,7 +93,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		Shared:             shared,
 		AmbiguousBelow:     p.set.image.Load().Mirrors.Producers().AmbiguousBelow(),
 	})
-	if storage.IsUnverified(err) {
+	if producers.IsUnverified(err) {
 		return Pending{}, nil, err
 	}
 	if err != nil {
@@ -148,7 +149,7 @@ func (p *Partition) checkAccepting(state *State, acks Acks) error {
 const ResendWithin = time.Minute
 
 // noteLeaderChange notes a leader change: for ResendWithin, producers may still retry batches that they sent to the previous
-// leader, and later batches must not be appended before those (storage.ErrEarlierBatchMissing).
+// leader, and later batches must not be appended before those (producers.ErrEarlierBatchMissing).
 func (p *Partition) noteLeaderChange() {
 	p.recentLeaderUntil.Store(int64(model.TimestampOf(time.Now().Add(ResendWithin))))
 }

@@ -6,7 +6,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // Maintenance configures the background work on logs: retention, producer expiration and compaction.
@@ -18,7 +18,7 @@ type Maintenance struct {
 	// (producer.id.expiration.check.interval.ms). 0 stands for RetentionInterval.
 	ProducerExpirationInterval time.Duration
 	// Producers is the budget of the logs' producer states, or nil.
-	Producers *storage.ProducerBudget
+	Producers *producers.Budget
 	// Compaction is false if log.cleaner.enable is.
 	Compaction bool
 	// CompactionBackoff is the pause after a search that found nothing to compact

@@ -5,6 +5,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -16,8 +17,8 @@ type Marker struct {
 	Commit           bool
 	// Raised is set if ProducerEpoch was bumped for this marker (KIP-890).
 	Raised bool
-	Txn    storage.TxnID // may be unknown
-	Seen   model.Offset  // see storage.MarkerInfo
+	Txn    producers.TxnID // may be unknown
+	Seen   model.Offset    // see producers.MarkerInfo
 	// Epoch is the leader epoch the caller acts in, or NoLeaderEpoch. With it, a marker that was
 	// delayed until another leader has taken over does no harm.
 	Epoch model.LeaderEpoch
@@ -37,8 +38,8 @@ func (p *Partition) AppendMarker(m Marker, now model.Timestamp) (Pending, error)
 		Type: kind, Timestamp: now, ProducerID: m.Producer, ProducerEpoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch,
 	})
 	pending, err := p.Append(b, Append{
-		Origin: storage.FromCoordinator, Acks: AcksAll, Epoch: m.Epoch, Now: now, Push: m.Push,
-		ending: storage.MarkerInfo{Txn: m.Txn, Raised: m.Raised, Seen: m.Seen},
+		Origin: producers.FromCoordinator, Acks: AcksAll, Epoch: m.Epoch, Now: now, Push: m.Push,
+		ending: producers.MarkerInfo{Txn: m.Txn, Raised: m.Raised, Seen: m.Seen},
 	})
 	if m.Seen == 0 && errors.Is(err, ErrMirrored) {
 		return Pending{Appended: storage.Appended{BaseOffset: model.NoOffset, Duplicate: true}, partition: p}, nil
@@ -48,7 +49,7 @@ func (p *Partition) AppendMarker(m Marker, now model.Timestamp) (Pending, error)
 
 // OpenTransactions appends to to the open transactions, oldest first, if this node is the leader. They hold back
 // read_committed consumers. It costs nothing if there are none.
-func (p *Partition) OpenTransactions(to []storage.OpenTxn) []storage.OpenTxn {
+func (p *Partition) OpenTransactions(to []producers.OpenTxn) []producers.OpenTxn {
 	if !p.state.Load().Leading {
 		return to
 	}
@@ -56,7 +57,7 @@ func (p *Partition) OpenTransactions(to []storage.OpenTxn) []storage.OpenTxn {
 }
 
 // BeganBefore reports whether an open transaction began in a leader epoch before the given one.
-func (p *Partition) BeganBefore(t storage.OpenTxn, epoch model.LeaderEpoch) bool {
+func (p *Partition) BeganBefore(t producers.OpenTxn, epoch model.LeaderEpoch) bool {
 	if epoch <= 0 {
 		return false
 	}

@@ -7,7 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -25,15 +25,15 @@ func TestALateMarkerWaitsForTheFirst(t *testing.T) {
 	p := n.create(self)
 	now := model.TimestampOf(time.Now())
 	_, err := p.Append(transactional(7), Append{Acks: AcksAll, Epoch: model.NoLeaderEpoch, Now: now})
-	unverified, refused := errors.AsType[*storage.UnverifiedError](err)
+	unverified, refused := errors.AsType[*producers.UnverifiedError](err)
 	if !refused {
 		t.Fatalf("the first batch of a transaction: %v", err)
 	}
 	if _, err = p.Append(transactional(7), Append{Acks: AcksAll, Epoch: model.NoLeaderEpoch, Now: now,
-		Verified: storage.Verified{Token: unverified.Token}}); err != nil {
+		Verified: producers.Verified{Token: unverified.Token}}); err != nil {
 		t.Fatal(err)
 	}
-	if open := p.OpenTransactions(nil); len(open) != 1 || open[0] != (storage.OpenTxn{Producer: 7, Since: now, CoordinatorEpoch: -1}) {
+	if open := p.OpenTransactions(nil); len(open) != 1 || open[0] != (producers.OpenTxn{Producer: 7, Since: now, CoordinatorEpoch: -1}) {
 		t.Errorf("open: %+v", open)
 	}
 	marker := Marker{Producer: 7, ProducerEpoch: 1, Commit: true, Raised: true, Epoch: p.State().LeaderEpoch}

@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -126,7 +127,9 @@ func (m Mirror) endMirroredTransactions(
 		if slices.Contains(commit, t.Producer) {
 			marker.Type = record.ControlCommit
 		}
-		how := storage.Append{LeaderEpoch: state.LeaderEpoch, Origin: storage.FromCoordinator, Now: now, Marker: storage.MarkerInfo{OfSource: true}}
+		how := storage.Append{
+			LeaderEpoch: state.LeaderEpoch, Origin: producers.FromCoordinator, Now: now, Marker: producers.MarkerInfo{OfSource: true},
+		}
 		if _, failed = log.Append(record.ControlBatch(marker), how); failed != nil {
 			break
 		}
@@ -356,8 +359,8 @@ func (h *host) notifyTieredMirrors() {
 
 // sharedIDs describes the producer ids that may stand for two producers in a promoted log: one of the source cluster,
 // and one that got the same id from this cluster before its first mirror.
-func (m Mirror) sharedIDs(state *State) storage.SharedIDs {
-	return storage.SharedIDs{Below: m.p.set.image.Load().Mirrors.Producers().Earlier, End: state.Mirrored.End}
+func (m Mirror) sharedIDs(state *State) producers.SharedIDs {
+	return producers.SharedIDs{Below: m.p.set.image.Load().Mirrors.Producers().Earlier, End: state.Mirrored.End}
 }
 
 // SettledBelow returns the highest offset up to end at which the log has no open transaction, or else the log start offset.

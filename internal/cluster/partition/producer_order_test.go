@@ -7,7 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -31,16 +31,16 @@ func TestNoBatchIsAcceptedBeforeAProducersFirst(t *testing.T) {
 	n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: model.NoNode})
 	n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: self})
 
-	f(2, 1, storage.ErrEarlierBatchMissing)
-	f(2, 2, storage.ErrEarlierBatchMissing)
+	f(2, 1, producers.ErrEarlierBatchMissing)
+	f(2, 2, producers.ErrEarlierBatchMissing)
 	for sequence := range model.Sequence(3) {
 		f(2, sequence, nil)
 	}
 
 	// A producer that the log has forgotten goes on with its oldest batch.
-	f(3, 51, storage.ErrEarlierBatchMissing)
-	f(3, 50, storage.ErrEarlierBatchMissing)
-	f(3, 51, storage.ErrEarlierBatchMissing)
+	f(3, 51, producers.ErrEarlierBatchMissing)
+	f(3, 50, producers.ErrEarlierBatchMissing)
+	f(3, 51, producers.ErrEarlierBatchMissing)
 	f(3, 50, nil)
 	f(3, 51, nil)
 

@@ -2,10 +2,10 @@ package partition
 
 import (
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
-// ReserveProducer makes room for a producer's state in this replica, or returns a storage.ErrProducersFull.
+// ReserveProducer makes room for a producer's state in this replica, or returns a producers.ErrProducersFull.
 func (p *Partition) ReserveProducer(user model.Principal, id model.ProducerID, now model.Timestamp) error {
 	return p.log().ReserveProducer(user, id, now)
 }
@@ -14,7 +14,7 @@ func (p *Partition) ReserveProducer(user model.Principal, id model.ProducerID, n
 func (p *Partition) ProducerCount() int { return p.log().ProducerCount() }
 
 // Producers lists the producers whose state the log keeps.
-func (p *Partition) Producers() ([]storage.ProducerState, error) {
+func (p *Partition) Producers() ([]producers.State, error) {
 	if err := p.check(model.NoLeaderEpoch); err != nil {
 		return nil, err
 	}

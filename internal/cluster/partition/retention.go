@@ -71,7 +71,7 @@ func (r *Retention) expireProducers() <-chan time.Time {
 		}
 	}
 	budget.ExpireReservations(now, idleMin)
-	if budget.Reclaim(logs, now) {
+	if storage.ReclaimProducers(budget, logs, now) {
 		return time.After(reclaimInterval)
 	}
 	return nil

@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/codec"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -58,7 +59,7 @@ func (r *Relay) appendLocally(ctx context.Context, to Target, batch []byte) erro
 		return err
 	}
 	pending, err := p.Append(batch, partition.Append{
-		Origin: storage.FromCoordinator, Acks: partition.AcksAll, Epoch: model.NoLeaderEpoch, Now: model.TimestampOf(time.Now()),
+		Origin: producers.FromCoordinator, Acks: partition.AcksAll, Epoch: model.NoLeaderEpoch, Now: model.TimestampOf(time.Now()),
 	})
 	switch {
 	case err == nil:

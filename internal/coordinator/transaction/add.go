@@ -24,7 +24,7 @@ type Add struct {
 }
 
 // Add adds partitions to the id's transaction, which begins with the first. The answer is the
-// transaction's storage.TxnID.
+// transaction's producers.TxnID.
 func (s *Transactions) Add(now time.Time, w *waiter, r Add) outcome {
 	t := s.ids[r.ID]
 	switch {

@@ -8,7 +8,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -180,7 +180,7 @@ func TestInquiries(t *testing.T) {
 	d.inquire(p, id, true, Empty)
 
 	p = d.end(p, false, Version2).ok()
-	send[storage.TxnID](d, func(w *waiter) outcome {
+	send[producers.TxnID](d, func(w *waiter) outcome {
 		return d.M.Add(d.Now, w, Add{ID: "t", Producer: p, Partitions: inTopic("b", 0)})
 	}).ok()
 	d.inquire(p, id, true, Empty) // it does not have the partition

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/coordinatortest"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // driver sends the requests of producers to a machine, and checks its invariants after each.
@@ -132,16 +132,16 @@ func (d *driver) init(expected Producer) pending[Producer] {
 	return send[Producer](d, func(w *waiter) outcome { return d.M.Init(d.Now, w, r) })
 }
 
-func (d *driver) add(p Producer, partitions ...model.Partition) pending[storage.TxnID] {
+func (d *driver) add(p Producer, partitions ...model.Partition) pending[producers.TxnID] {
 	d.T.Helper()
 	r := Add{ID: "t", Producer: p, Partitions: inTopic("a", partitions...)}
-	return send[storage.TxnID](d, func(w *waiter) outcome { return d.M.Add(d.Now, w, r) })
+	return send[producers.TxnID](d, func(w *waiter) outcome { return d.M.Add(d.Now, w, r) })
 }
 
-func (d *driver) verify(p Producer, partitions ...model.Partition) pending[storage.TxnID] {
+func (d *driver) verify(p Producer, partitions ...model.Partition) pending[producers.TxnID] {
 	d.T.Helper()
 	r := Add{ID: "t", Producer: p, Partitions: inTopic("a", partitions...), VerifyOnly: true}
-	return send[storage.TxnID](d, func(w *waiter) outcome { return d.M.Add(d.Now, w, r) })
+	return send[producers.TxnID](d, func(w *waiter) outcome { return d.M.Add(d.Now, w, r) })
 }
 
 func (d *driver) end(p Producer, commit bool, g Version) pending[Producer] {

@@ -7,7 +7,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -37,7 +37,7 @@ type Markers struct {
 	Partitions []model.TopicPartition
 	// Raised means that the producer epoch was bumped, so no record of the transaction has the marker's epoch.
 	Raised bool
-	Txn    storage.TxnID
+	Txn    producers.TxnID
 	// Decided is when commit or abort was chosen.
 	Decided time.Time
 

@@ -10,7 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -156,8 +156,8 @@ func (s *Transactions) nextNumber() int64 {
 }
 
 // txnID distinguishes a transaction from earlier ones of its producer.
-func (s *Transactions) txnID(t *txn) storage.TxnID {
-	return storage.TxnID{CoordinatorEpoch: int32(s.epoch), Number: t.number}
+func (s *Transactions) txnID(t *txn) producers.TxnID {
+	return producers.TxnID{CoordinatorEpoch: int32(s.epoch), Number: t.number}
 }
 
 // Deadline returns when Tick is due next.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 func TestATransactionOfEachVersion(t *testing.T) {
@@ -351,9 +351,9 @@ func TestDescribeAndList(t *testing.T) {
 }
 
 // addOn adds partition 0 to the transaction, on a given connection.
-func (d *driver) addOn(connection int64, p Producer) pending[storage.TxnID] {
+func (d *driver) addOn(connection int64, p Producer) pending[producers.TxnID] {
 	r := Add{ID: "t", Producer: p, Partitions: inTopic("a", 0), Connection: connection}
-	return send[storage.TxnID](d, func(w *waiter) outcome { return d.M.Add(d.Now, w, r) })
+	return send[producers.TxnID](d, func(w *waiter) outcome { return d.M.Add(d.Now, w, r) })
 }
 
 // commitOn commits the transaction, on a given connection.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
@@ -33,7 +34,7 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 	if original == nil {
 		return appended, err
 	}
-	if b := record.Batch(batches); a.Origin == FromClient {
+	if b := record.Batch(batches); a.Origin == producers.FromClient {
 		switch *original, err = l.proveRetry(b, *original, b.ProducerID() < a.AmbiguousBelow, c); {
 		case errors.Is(err, errNewRecords):
 			appended, _, err = l.appendIfNew(b.WithoutProducer(), a, c)
@@ -43,15 +44,15 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 		}
 	}
 	if !c.LogAppendTime {
-		original.timestamp = model.NoTimestamp
+		original.Timestamp = model.NoTimestamp
 	}
 	return Appended{
-		BaseOffset: original.base, EndOffset: original.end, LogAppendTime: original.timestamp, StartOffset: l.StartOffset(), Duplicate: true,
+		BaseOffset: original.Base, EndOffset: original.End, LogAppendTime: original.Timestamp, StartOffset: l.StartOffset(), Duplicate: true,
 	}, nil
 }
 
 // appendIfNew writes validated batches, unless the log has a batch with their sequence numbers, or their marker. It returns that instead.
-func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *originalBatch, error) {
+func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *producers.Original, error) {
 	l.write.Lock()
 	defer l.write.Unlock()
 	if err := l.checkUsable(); err != nil {
@@ -60,8 +61,8 @@ func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *origi
 	if last, ok := l.epochs.latest(); ok && a.LeaderEpoch < last.epoch {
 		return Appended{}, nil, fmt.Errorf("append to %s in epoch %d after %d: %w", l.tp, a.LeaderEpoch, last.epoch, ErrEpochBackwards)
 	}
-	switch original, err := l.checkProducers(batches, &a); {
-	case IsUnverified(err):
+	switch original, err := l.write.producers.Check(batches, &a, l.end); {
+	case producers.IsUnverified(err):
 		return Appended{}, nil, err
 	case err != nil:
 		return Appended{}, nil, fmt.Errorf("append to %s: %w", l.tp, err)
@@ -74,7 +75,7 @@ func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *origi
 	}
 	l.isFollower.Store(false)
 	base, sent := l.end, record.Batch(batches)
-	if lost := l.write.producers.lostMarker(batches, &a); lost != nil {
+	if lost := l.write.producers.LostMarker(batches, &a); lost != nil {
 		l.logger.Warn("A transaction has no end marker although its producer has begun another: it is aborted. "+
 			"Its marker was lost, as by an unclean election",
 			"tp", l.tp.String(), "producer", lost.ProducerID(), "epoch", lost.ProducerEpoch())
@@ -92,9 +93,7 @@ func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *origi
 	if err := l.addRun(r, a.Now); err != nil {
 		return Appended{}, nil, err
 	}
-	if a.Verified.Token.given || sent.Attributes().Control() {
-		l.write.producers.noteAppended(sent, &a)
-	}
+	l.write.producers.NoteAppended(sent, &a)
 	return Appended{BaseOffset: base, EndOffset: l.end, LogAppendTime: logAppendTime, StartOffset: l.start}, nil, nil
 }
 
@@ -184,7 +183,7 @@ func (l *Log) addBatch(s *logSegment, b record.Batch, position int64, now model.
 	if last, ok := l.epochs.latest(); !ok || b.LeaderEpoch() != last.epoch {
 		l.assignEpoch(b.LeaderEpoch(), b.BaseOffset())
 	}
-	aborted, ok := replay(l.write.producers, b, now)
+	aborted, ok := l.write.producers.Apply(b, now)
 	if !ok {
 		return nil
 	}

@@ -102,12 +102,12 @@ func (l *Log) appendChecked(batches []byte, follower bool) (model.Offset, error)
 	if compactedTo > 0 {
 		// The leader has removed the last batches of producers that had expired. Their older batches must
 		// not bring them back with a sequence number that is out of date.
-		l.write.producers.expire(now, l.config().ProducerIDExpiration)
+		l.write.producers.Expire(now, l.config().ProducerIDExpiration)
 		if hasFiller(batches) {
 			l.saveLost()
 		}
 	}
-	l.expireIfDoubled(l.write.producers, now)
+	l.write.producers.ExpireIfDoubled(now, l.producerExpiry())
 	return l.end, nil
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -98,7 +99,7 @@ func TestOnlySharedProducerIDsLoseTheirMirroredState(t *testing.T) {
 	c.ProducerIDExpiration = never
 	b := newFixture(t, vfs.NewMem(), c)
 	b.mirror(0, ofSource(0, produced(1, 0, 0, 1)), ofSource(1, produced(1, 0, 1, 1)), ofSource(2, produced(2000, 0, 0, 1)))
-	how := Append{Shared: SharedIDs{Below: 1000, End: 3}}
+	how := Append{Shared: producers.SharedIDs{Below: 1000, End: 3}}
 	f := func(batch []byte, duplicate bool) {
 		t.Helper()
 		if got := b.mustAppend(batch, how); got.Duplicate != duplicate {
@@ -129,7 +130,7 @@ func TestARetryOfAnAmbiguousProducerNeedsTheSameRecords(t *testing.T) {
 		}
 		f := func(batch []byte, isRetry bool) {
 			t.Helper()
-			if got, err := b.log.Append(batch, how); got.Duplicate != isRetry || errors.Is(err, ErrOutOfOrderSequence) == isRetry {
+			if got, err := b.log.Append(batch, how); got.Duplicate != isRetry || errors.Is(err, producers.ErrOutOfOrderSequence) == isRetry {
 				t.Errorf("got %+v, %v", got, err)
 			}
 		}

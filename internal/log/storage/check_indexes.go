@@ -203,7 +203,7 @@ func (l *Log) buildTxnIndex(segments []*logSegment, snapshots []model.Offset, re
 			if b.BaseOffset() < from {
 				return
 			}
-			if aborted, ok := replay(table, b, now); ok && s == last {
+			if aborted, ok := table.Apply(b, now); ok && s == last {
 				entries = append(entries, aborted.Encode()...)
 			}
 		})

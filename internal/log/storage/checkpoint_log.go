@@ -170,8 +170,8 @@ func (st *savedState) beginCheckpoint() (checkpointState, error) {
 	if err := active.flushIndexes(l.fs); err != nil {
 		return checkpointState{}, l.disk.fail("write index of "+active.logPath, err)
 	}
-	l.write.producers.expire(nowOr(0), l.config().ProducerIDExpiration)
-	s := checkpointState{end: l.end, segments: l.segments, producers: encodeSnapshot(l.write.producers)}
+	l.write.producers.Expire(nowOr(0), l.config().ProducerIDExpiration)
+	s := checkpointState{end: l.end, segments: l.segments, producers: l.write.producers.Snapshot()}
 	st.checkpointing = s.end
 	s.epochs, s.epochsDirty, l.write.epochsDirty = l.epochs, l.write.epochsDirty, false
 	s.start, s.cleaned, s.activeSizes = l.start, l.compactor.cleanedTo, active.lastingSizes()

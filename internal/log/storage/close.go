@@ -108,7 +108,7 @@ func (l *Log) markClosed(deleted bool) {
 			l.disk.handles.forget(name)
 		}
 	}
-	l.write.producers.releaseAll()
+	l.write.producers.ReleaseAll()
 	l.disk.unregister(l, deleted)
 }
 

@@ -182,7 +182,7 @@ func (cp *Compactor) beginPass(o CleanOptions) (*cleanPass, error) {
 		return nil, err
 	}
 	s, synced := l.listSegments(), l.RecoveryPoint()
-	p.truncations, p.lastOf = l.truncations, lastBatches(l.write.producers)
+	p.truncations, p.lastOf = l.truncations, l.write.producers.LastBatches()
 	l.write.Unlock()
 	n, err := cp.cleanableSegments(&s, p.now, min(o.EndOffset, synced))
 	if err != nil {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
@@ -21,7 +22,7 @@ type cleanPass struct {
 	truncations uint64             // of the log when the pass began
 	aborted     []segment.TxnEntry // all that begin below end; their markers may be beyond it
 	newest      *offsetMap
-	lastOf      map[model.ProducerID]lastBatch
+	lastOf      map[model.ProducerID]producers.LastBatches
 	txns        *cleanTxns
 	buf         []byte
 	builder     *record.Builder

@@ -17,6 +17,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -295,7 +296,7 @@ func (w *compactWorld) end(t *rapid.T) {
 		if w.open[id] {
 			kind := rapid.SampledFrom([]record.ControlType{record.ControlAbort, record.ControlCommit}).Draw(t, "end")
 			m := markerBatch(id, 0, kind)
-			w.b.mustAppend(m, Append{Now: testNow, Origin: FromCoordinator})
+			w.b.mustAppend(m, Append{Now: testNow, Origin: producers.FromCoordinator})
 			w.open[id] = false
 		}
 	}
@@ -330,7 +331,7 @@ func (w *compactWorld) clean(t *rapid.T) {
 	}
 }
 
-func sameSequence(a, b ProducerState) bool {
+func sameSequence(a, b producers.State) bool {
 	return a.ProducerID == b.ProducerID && a.LastSequence == b.LastSequence &&
 		a.ProducerEpoch == b.ProducerEpoch && a.TxnStartOffset == b.TxnStartOffset
 }

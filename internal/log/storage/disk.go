@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -56,7 +57,7 @@ type DiskOptions struct {
 	// one's.
 	CountWith *Disk
 	// Producers bounds the producer states of all the node's logs. It may be nil.
-	Producers *ProducerBudget
+	Producers *producers.Budget
 }
 
 // syncsAtOnce is how many logs are synced concurrently. A disk handles several syncs at once, and a log's appends
@@ -104,7 +105,7 @@ type Disk struct {
 	space              freeSpace
 	zeros              []byte // what logs write ahead of their end; never changed
 
-	producers *ProducerBudget
+	producers *producers.Budget
 
 	reserving sync.Mutex // held by ReserveDir
 

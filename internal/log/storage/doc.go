@@ -1,7 +1,7 @@
 // Package storage is one partition's log on a disk: segments of record batches with their indexes, leader epochs and
 // producers, their recovery, retention and compaction, and the group commit that the logs of one data directory
 // share. It knows offsets and batches. It does not know who leads or what is replicated. Package segment has the file
-// formats of a segment, and reads them.
+// formats of a segment, and reads them. Package producers has the rules of idempotence and transactions.
 //
 // # Parts
 //

@@ -21,21 +21,6 @@ var (
 	ErrOffsetGap = errors.New("batches do not continue the log")
 	// ErrEpochBackwards: a leader epoch older than one the log already holds.
 	ErrEpochBackwards = errors.New("leader epoch is older than the log's latest")
-	// ErrOutOfOrderSequence: an idempotent producer left sequences out
-	// (OUT_OF_ORDER_SEQUENCE_NUMBER).
-	ErrOutOfOrderSequence = errors.New("producer sequence out of order")
-	// ErrEarlierBatchMissing reports that earlier batches of an unknown producer may still arrive. The batch is accepted when
-	// the producer retries it.
-	ErrEarlierBatchMissing = errors.New("earlier batches may be missing; send them and this one again")
-	// ErrProducerFenced: a newer instance of the producer has written
-	// (INVALID_PRODUCER_EPOCH).
-	ErrProducerFenced = errors.New("producer epoch is older than the latest seen")
-	// ErrCoordinatorFenced: an end-transaction marker of a former transaction
-	// coordinator (TRANSACTION_COORDINATOR_FENCED).
-	ErrCoordinatorFenced = errors.New("transaction marker of an older coordinator epoch")
-	// ErrInvalidTransactionState: a non-transactional batch within a
-	// producer's open transaction (INVALID_TXN_STATE).
-	ErrInvalidTransactionState = errors.New("producer has an open transaction and sent a batch outside it")
 	// ErrMessageTooLarge: a batch above max.message.bytes (MESSAGE_TOO_LARGE).
 	ErrMessageTooLarge = errors.New("batch is larger than max.message.bytes")
 	// ErrRecordListTooLarge: an append that no segment could hold

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -18,26 +19,26 @@ import (
 const firstSnapshotMagic = "CFSN\x00\x00\x00\x01"
 
 // readFirstSnapshotCopy returns the producers in the copy. The table is empty unless there is a whole copy for the offset.
-func (l *Log) readFirstSnapshotCopy(at model.Offset) (*producerTable, error) {
+func (l *Log) readFirstSnapshotCopy(at model.Offset) (*producers.Table, error) {
 	data, err := readChecked(l.fs, l.path(firstSnapshotFile), firstSnapshotMagic)
 	if err != nil && !isNotExist(err) && !isCorrupt(err) {
 		return nil, err
 	}
 	var copiedAt model.Offset
 	if !cutFixed(&data, &copiedAt) || copiedAt != at {
-		return newProducerTable(), nil
+		return producers.NewTable(), nil
 	}
-	return decodeSnapshot(data, nowOr(0))
+	return producers.DecodeSnapshot(data, nowOr(0))
 }
 
 // copyFirstSnapshot writes and syncs the copy. On a full disk it leaves that to the next start, since retention has to go on.
 // The caller syncs the directory.
-func (l *Log) copyFirstSnapshot(at model.Offset, producers *producerTable) error {
-	if len(producers.byID) == 0 {
+func (l *Log) copyFirstSnapshot(at model.Offset, table *producers.Table) error {
+	if table.Len() == 0 {
 		return nil
 	}
 	path := l.path(firstSnapshotFile)
-	data := append(appendFixed([]byte(firstSnapshotMagic), at), encodeSnapshot(producers)...)
+	data := append(appendFixed([]byte(firstSnapshotMagic), at), table.Snapshot()...)
 	if err := vfs.WriteFile(l.fs, path, appendChecksum(data)); err != nil {
 		return ignoreNoSpace(err)
 	}
@@ -52,12 +53,12 @@ func ignoreNoSpace(err error) error {
 }
 
 // restoreSnapshot replaces a missing or damaged snapshot, unless it would be empty. The caller holds maintenance, or is recovery.
-func (l *Log) restoreSnapshot(at model.Offset, producers *producerTable) error {
-	if len(producers.byID) == 0 {
+func (l *Log) restoreSnapshot(at model.Offset, table *producers.Table) error {
+	if table.Len() == 0 {
 		return nil
 	}
 	l.logger.Warn("a producer snapshot is missing or damaged, and is rebuilt", "tp", l.tp.String(), "offset", at)
-	if err := l.writeSnapshotUnsynced(at, encodeSnapshot(producers)); err != nil {
+	if err := l.writeSnapshotUnsynced(at, table.Snapshot()); err != nil {
 		return ignoreNoSpace(err)
 	}
 	l.write.Lock()
@@ -69,14 +70,14 @@ func (l *Log) restoreSnapshot(at model.Offset, producers *producerTable) error {
 // prepareFirstSnapshot makes the snapshot at first durable and copies it, before the segments in [oldFirst, first) are removed. This
 // is the last chance to derive it from them. The caller holds maintenance, and syncs the directory.
 func (l *Log) prepareFirstSnapshot(oldFirst, first model.Offset) error {
-	producers, from, err := l.readSnapshot(oldFirst, first)
+	table, from, err := l.readSnapshot(oldFirst, first)
 	if err != nil {
 		return err
 	}
 	if from == first {
 		err = l.syncSnapshot(first)
-	} else if err = l.replayRange(producers, from, first); err == nil {
-		err = l.restoreSnapshot(first, producers)
+	} else if err = l.replayRange(table, from, first); err == nil {
+		err = l.restoreSnapshot(first, table)
 	}
 	if isCorrupt(err) || isNotExist(err) { // a segment is damaged too; keeping it would save nothing
 		l.logger.Warn("a producer snapshot cannot be rebuilt", "tp", l.tp.String(), "offset", first, "err", err)
@@ -85,7 +86,7 @@ func (l *Log) prepareFirstSnapshot(oldFirst, first model.Offset) error {
 	if err != nil {
 		return err
 	}
-	return l.copyFirstSnapshot(first, producers)
+	return l.copyFirstSnapshot(first, table)
 }
 
 // mendFirstSnapshot restores the first snapshot from its copy, or the copy from the snapshot.
@@ -105,12 +106,12 @@ func (r *recovery) mendFirstSnapshot() error {
 	if err != nil {
 		return err
 	}
-	producers, err := decodeSnapshot(data, 0)
+	table, err := producers.DecodeSnapshot(data, 0)
 	switch {
 	case err != nil:
 		return l.restoreSnapshot(first, copied)
-	case len(copied.byID) == 0:
-		return l.copyFirstSnapshot(first, producers)
+	case copied.Len() == 0:
+		return l.copyFirstSnapshot(first, table)
 	}
 	return nil
 }

@@ -17,9 +17,10 @@ func TestAnOpenTransactionBelowTheStartSurvivesALostSnapshot(t *testing.T) {
 		b.must(err)
 	}
 	startOver := func(b *fixture) {
-		_, err := b.log.StartOver(start, encodeSnapshot(b.log.write.producers))
+		_, err := b.log.StartOver(start, b.log.write.producers.Snapshot())
 		b.must(err)
 	}
+	const snapshotHeaderSize = 10
 	flip := func(b *fixture) { b.flipBits(b.log.snapshotPath(start), snapshotHeaderSize, 1) }
 	remove := func(b *fixture) { b.must(b.fs.Remove(b.log.snapshotPath(start))) }
 	removeCopy := func(b *fixture) { b.must(b.fs.Remove(b.log.path(firstSnapshotFile))) }

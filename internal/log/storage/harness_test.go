@@ -218,7 +218,7 @@ func (l *Log) SyncedEnd() model.Offset {
 func (l *Log) FirstUnstableOffset() (model.Offset, bool) {
 	l.write.Lock()
 	defer l.write.Unlock()
-	return l.write.producers.firstUnstable()
+	return l.write.producers.FirstUnstable()
 }
 
 func splitBatches(t tester, data []byte) (batches []record.Batch) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -21,7 +22,7 @@ func (b *fixture) appendTransactions(n int) {
 		epoch, kind := model.ProducerEpoch(end), []record.ControlType{record.ControlCommit, record.ControlAbort}[i%2]
 		batch := keyed(&record.Producer{ID: 1, Epoch: epoch}, true, fmt.Sprint("k", end), "v", fmt.Sprint("k", end+1), "v")
 		b.mustAppend(batch, Append{Now: testNow, SkipVerification: true})
-		b.mustAppend(markerBatch(1, epoch, kind), Append{Now: testNow, Origin: FromCoordinator})
+		b.mustAppend(markerBatch(1, epoch, kind), Append{Now: testNow, Origin: producers.FromCoordinator})
 	}
 	b.sync()
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -28,10 +29,10 @@ type KafkaLog struct {
 
 	fs        vfs.FS
 	dir       string
-	files     dirListing     // of its segments, only those below End
-	cleaned   model.Offset   // how far Kafka has compacted it
-	epochs    epochCache     // nil if they have to be found in the records
-	producers *producerTable // as of End
+	files     dirListing       // of its segments, only those below End
+	cleaned   model.Offset     // how far Kafka has compacted it
+	epochs    epochCache       // nil if they have to be found in the records
+	producers *producers.Table // as of End
 }
 
 // InspectKafkaLog reads the first header of each segment, the last batches, and the small files. start and
@@ -204,7 +205,7 @@ func (k *KafkaLog) Link(from, to string, topic model.TopicID) error {
 		}
 	}
 	files := map[string][]byte{
-		metadataFile: formatTopicID(topic), baseName(k.End) + logSuffix: nil, baseName(k.End) + snapshotSuffix: encodeSnapshot(k.producers),
+		metadataFile: formatTopicID(topic), baseName(k.End) + logSuffix: nil, baseName(k.End) + snapshotSuffix: k.producers.Snapshot(),
 	}
 	if k.epochs != nil {
 		files[epochsFile] = k.epochs.format()

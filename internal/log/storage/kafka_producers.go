@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -20,7 +21,7 @@ const (
 // readProducers reads the newest producer snapshot and the batches after it. Kafka writes one at the end when it closes
 // a log, so there usually are none.
 func (k *KafkaLog) readProducers() error {
-	k.producers = newProducerTable()
+	k.producers = producers.NewTable()
 	from := model.Offset(0)
 	for _, at := range slices.Backward(k.files.snapshots) {
 		if at > k.End {
@@ -30,12 +31,12 @@ func (k *KafkaLog) readProducers() error {
 		if err != nil {
 			return err
 		}
-		if t, err := decodeSnapshot(data, nowOr(0)); err == nil {
+		if t, err := producers.DecodeSnapshot(data, nowOr(0)); err == nil {
 			k.producers, from = t, at
 			break
 		}
 	}
-	if from == k.End && len(k.producers.byID) > 0 {
+	if from == k.End && k.producers.Len() > 0 {
 		return k.restoreWindows()
 	}
 	for i, base := range k.files.segments {
@@ -44,7 +45,7 @@ func (k *KafkaLog) readProducers() error {
 		}
 		err := k.scan(base, from, func(b record.Batch) {
 			if b.BaseOffset() >= from {
-				replay(k.producers, b, nowOr(0))
+				k.producers.Apply(b, nowOr(0))
 			}
 		})
 		if err != nil {
@@ -55,7 +56,7 @@ func (k *KafkaLog) readProducers() error {
 }
 
 // Producers lists the producers as of the log's end.
-func (k *KafkaLog) Producers() []ProducerState { return k.producers.describe() }
+func (k *KafkaLog) Producers() []producers.State { return k.producers.Describe() }
 
 // restoreWindows finds the producers' latest batches in the log's end. Kafka's snapshot has only the last of each, but a
 // stop can leave five without an answer. A client whose retry is called out of order sends it again in a new epoch, and
@@ -72,12 +73,12 @@ func (k *KafkaLog) restoreWindows() error {
 	if err != nil {
 		return err
 	}
-	end := newProducerTable()
+	recent := producers.NewTable()
 	for _, base := range segments[first:] {
 		err := k.withFile(base, logSuffix, func(f vfs.File, path string, size int64) error {
 			return segment.Log{Name: path, File: f, Size: size}.Headers(position, func(b record.Batch, _ segment.Span) bool {
 				if !b.Attributes().Control() {
-					end.addData(b, 0)
+					recent.Apply(b, 0)
 				}
 				return true
 			})
@@ -87,11 +88,7 @@ func (k *KafkaLog) restoreWindows() error {
 		}
 		position = 0
 	}
-	for id, seen := range end.byID {
-		if p, ok := k.producers.get(id); ok && p.epoch == seen.epoch && p.lastSequence() == seen.lastSequence() && seen.contiguous > p.contiguous {
-			p.window, p.windowLen, p.contiguous = seen.window, seen.windowLen, seen.contiguous
-		}
-	}
+	k.producers.RestoreWindows(recent)
 	return nil
 }
 

@@ -15,6 +15,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -37,7 +38,7 @@ func leaveLikeKafka(t *testing.T, fs vfs.FS) (seen string) {
 			b.mustAppend(keyed(nil, false, "a", "1", "b", fmt.Sprint(i)), Append{Now: testNow, LeaderEpoch: epoch})
 			id := model.ProducerID(10*int(epoch) + i)
 			b.mustAppend(keyed(&record.Producer{ID: id}, true, "c", "2"), Append{Now: testNow, LeaderEpoch: epoch, SkipVerification: true})
-			b.mustAppend(markerBatch(id, 0, record.ControlAbort), Append{Now: testNow, LeaderEpoch: epoch, Origin: FromCoordinator})
+			b.mustAppend(markerBatch(id, 0, record.ControlAbort), Append{Now: testNow, LeaderEpoch: epoch, Origin: producers.FromCoordinator})
 		}
 	}
 	seen = describeLog(b)
@@ -155,18 +156,23 @@ func TestRetriesOfKafkasLastBatchesAreRecognized(t *testing.T) {
 			b.mustAppend(batch(i), Append{Now: testNow})
 		}
 		b.must(b.log.Close())
-		last := newProducerTable()
-		last.getOrCreate(7).remember(0, sentBatch{lastSequence: batches - 1, lastOffset: batches - 1, timestamp: testNow})
-		b.must(vfs.WriteFile(mem, b.log.snapshotPath(batches), encodeSnapshot(last)))
+		last := producers.NewTable()
+		newest := batch(batches - 1)
+		newest.SetBaseOffset(batches - 1)
+		last.Apply(newest, testNow)
+		b.must(vfs.WriteFile(mem, b.log.snapshotPath(batches), last.Snapshot()))
 		b.must(mem.Rename(b.log.dir, kafkasDir))
 		k, err := InspectKafkaLog(mem, kafkasDir, 0, 0)
 		require.NoError(t, err)
-		p, _ := k.producers.get(7)
-		if first, known := p.duplicate(batch(batches - windowBatches)); !known || first.lastOffset != batches-windowBatches {
-			t.Errorf("segments of %d bytes: the window is %v", segmentBytes, p.window[:p.windowLen])
+		original := func(sequence int) *producers.Original {
+			found, _ := k.producers.Check(batch(sequence), &Append{}, batches)
+			return found
 		}
-		if !p.repeated(batch(batches-newestEntries)) || p.repeated(batch(batches-2*newestEntries)) {
-			t.Errorf("segments of %d bytes: the last %d batches were read", segmentBytes, p.contiguous)
+		if first := original(batches - windowBatches); first == nil || first.Base != batches-windowBatches {
+			t.Errorf("segments of %d bytes: the window is %v", segmentBytes, k.producers.Window(7))
+		}
+		if original(batches-newestEntries) == nil || original(batches-2*newestEntries) != nil {
+			t.Errorf("segments of %d bytes: not about the last %d batches were read", segmentBytes, newestEntries)
 		}
 	}
 }

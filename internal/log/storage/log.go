@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -34,7 +35,7 @@ type Log struct {
 	// be appended anyway, and when open files are short (WriteFiles). Readers do not need it.
 	write struct {
 		sync.Mutex
-		producers   *producerTable
+		producers   *producers.Table
 		snapshots   []model.Offset // offsets of the producer snapshots on disk, ascending
 		epochsDirty bool           // epochs have changed since their file was written
 	}
@@ -75,8 +76,8 @@ type published struct {
 	// removed or replaced. A read during which it changes starts again, since it may have got a
 	// mixture of old and new bytes.
 	generation  uint64
-	truncations uint64       // counts truncations, which abort a pass of the cleaner
-	unstable    unstableTxns // what holds back the last stable offset
+	truncations uint64             // counts truncations, which abort a pass of the cleaner
+	unstable    producers.Unstable // what holds back the last stable offset
 	closed      bool
 }
 
@@ -194,10 +195,10 @@ func (l *Log) writeEpochs() error {
 }
 
 // Producers lists the producers that the log knows (DescribeProducers).
-func (l *Log) Producers() []ProducerState {
+func (l *Log) Producers() []producers.State {
 	l.write.Lock()
 	defer l.write.Unlock()
-	return l.write.producers.describe()
+	return l.write.producers.Describe()
 }
 
 // checkUsable returns an error if the log is closed or fenced. All operations except reading call it

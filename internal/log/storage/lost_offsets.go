@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -173,19 +174,23 @@ func (r *Repair) markersBefore(to model.Offset) (markers []record.Marker, err er
 		return nil, ErrNoFillers
 	}
 	atEnd, at, err := l.readSnapshot(r.end, r.end)
-	if err != nil || at != r.end || len(atEnd.byID) == 0 {
+	if err != nil || at != r.end || atEnd.Len() == 0 {
 		return nil, ErrNoFillers
 	}
-	for _, open := range r.producers.open {
-		p := r.producers.byID[open.producer]
-		m := record.Marker{Type: record.ControlCommit, ProducerID: p.id, ProducerEpoch: p.epoch, CoordinatorEpoch: max(p.coordinatorEpoch, 0)}
-		// A transaction may have begun in earlier lost offsets, and so before open.first.
+	openAtEnd := atEnd.OpenTransactions(nil)
+	for _, open := range r.producers.OpenTransactions(nil) {
+		m := record.Marker{
+			Type: record.ControlCommit, ProducerID: open.Producer, ProducerEpoch: open.Epoch, CoordinatorEpoch: max(open.CoordinatorEpoch, 0),
+		}
+		// A transaction may have begun in earlier lost offsets, and so before open.First.
 		i := slices.IndexFunc(aborted, func(a segment.TxnEntry) bool {
-			return a.Producer == p.id && a.First <= open.first && open.first < a.Last
+			return a.Producer == open.Producer && a.First <= open.First && open.First < a.Last
 		})
-		later, known := atEnd.get(p.id)
+		staysOpen := slices.ContainsFunc(openAtEnd, func(o producers.OpenTxn) bool {
+			return o.Producer == open.Producer && o.First <= open.First
+		})
 		switch {
-		case i >= 0 && aborted[i].Last >= to, known && later.txnFirst != model.NoOffset && later.txnFirst <= open.first:
+		case i >= 0 && aborted[i].Last >= to, staysOpen:
 			continue
 		case i >= 0:
 			m.Type = record.ControlAbort

@@ -212,3 +212,5 @@ func (s fileSum) extend(fs vfs.FS, path string, size int64) (_ fileSum, err erro
 	}
 	return s, nil
 }
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)

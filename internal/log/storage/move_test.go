@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -66,9 +67,9 @@ func (m *mover) content() string {
 		epochs = append(epochs, fmt.Sprint(e, ok))
 	}
 	last, ok := m.log.LatestEpoch()
-	producers := m.log.Producers()
-	slices.SortFunc(producers, func(a, b ProducerState) int { return int(a.ProducerID - b.ProducerID) })
-	return fmt.Sprint(m.log.StartOffset(), m.log.EndOffset(), m.log.Size(), m.all(), epochs, last, ok, producers, m.log.compactor.cleanedTo)
+	states := m.log.Producers()
+	slices.SortFunc(states, func(a, b producers.State) int { return int(a.ProducerID - b.ProducerID) })
+	return fmt.Sprint(m.log.StartOffset(), m.log.EndOffset(), m.log.Size(), m.all(), epochs, last, ok, states, m.log.compactor.cleanedTo)
 }
 
 // fill writes segments, epochs and producers, and moves the start into a segment.

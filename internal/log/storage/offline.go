@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -42,7 +43,7 @@ func CheckSmallFile(fs vfs.FS, path string) (err error) {
 	}
 	if name == epochsFile {
 		_, err = parseEpochs(path, data)
-	} else if _, err = decodeSnapshot(data, 0); err != nil {
+	} else if _, err = producers.DecodeSnapshot(data, 0); err != nil {
 		err = &CorruptError{Path: path, Offset: model.NoOffset, Reason: err.Error()}
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
@@ -36,7 +37,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		l.logger = o.Disk.logger
 	}
 	l.SetConfig(o.Config)
-	l.write.producers = newProducerTable()
+	l.write.producers = producers.NewTable()
 	if err := o.Disk.Err(); err != nil {
 		return nil, Recovered{}, fmt.Errorf("open %s: %w", l.tp, err)
 	}
@@ -149,7 +150,7 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 		l.loadLost()
 	}
 	if l.start > l.end { // DeleteRecords up to an end that was lost: no record here counts
-		return l.startOver(l.start, newProducerTable())
+		return l.startOver(l.start, producers.NewTable())
 	}
 	return nil
 }

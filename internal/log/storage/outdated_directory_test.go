@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -20,7 +21,7 @@ func TestAnOldDirectoryWithAllRecordsGetsItsDerivedFilesRebuilt(t *testing.T) {
 		for i := range transactions {
 			id, epoch := model.ProducerID(i), model.LeaderEpoch(i+1)
 			b.mustAppend(keyed(&record.Producer{ID: id}, true, "k", "v"), Append{Now: testNow, LeaderEpoch: epoch, SkipVerification: true})
-			b.mustAppend(markerBatch(id, 0, record.ControlAbort), Append{Now: testNow, LeaderEpoch: epoch, Origin: FromCoordinator})
+			b.mustAppend(markerBatch(id, 0, record.ControlAbort), Append{Now: testNow, LeaderEpoch: epoch, Origin: producers.FromCoordinator})
 		}
 		b.sync()
 		old, dir, epochs := mem.Crash(), b.log.dir, b.log.Epochs()

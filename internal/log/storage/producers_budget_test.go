@@ -2,7 +2,6 @@ package storage
 
 import (
 	"errors"
-	"strconv"
 	"testing"
 	"time"
 
@@ -10,25 +9,21 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
+// As in package producers: the batches that a producer's state has, and the sizes of a table from which a replay looks for expired states.
+const windowBatches, manyProducers, replayedProducersMin = 5, 128, 1 << 14
+
 func userNamed(name string) model.Principal { return model.Principal{Type: "User", Name: name} }
 
-// followedBy0 puts a replica of every partition on node 0, except for those of the topic "elsewhere".
-func followedBy0(tp model.TopicPartition) []model.NodeID {
-	if tp.Topic == "elsewhere" {
-		return nil
-	}
-	return []model.NodeID{0}
-}
-
-func budgetOf(states int64) *ProducerBudget {
-	return NewProducerBudget(states*ProducerStateBytes, followedBy0, quiet())
+func budgetOf(states int64) *producers.Budget {
+	return producers.NewBudget(states*producers.StateBytes, func(model.TopicPartition) []model.NodeID { return nil }, time.Now, quiet())
 }
 
 // countedIn makes the fixture's log count in a budget, as if it had been opened with it.
-func (b *fixture) countedIn(budget *ProducerBudget) *fixture {
+func (b *fixture) countedIn(budget *producers.Budget) *fixture {
 	b.disk.producers = budget
 	b.log.countProducers()
 	return b
@@ -38,7 +33,7 @@ func (b *fixture) countedIn(budget *ProducerBudget) *fixture {
 func (b *fixture) addProducers(user string, first model.ProducerID) (n int) {
 	for ; n < 10_000; n++ {
 		_, err := b.log.Append(produced(first+model.ProducerID(n), 0, 0, 1), Append{Now: testNow, User: new(userNamed(user))})
-		if errors.Is(err, ErrProducersFull) {
+		if errors.Is(err, producers.ErrProducersFull) {
 			break
 		}
 		b.must(err)
@@ -72,72 +67,6 @@ func TestNewProducersAreRefusedAndKnownOnesKeepTheirState(t *testing.T) {
 	}
 }
 
-func TestUsersShareProducerStatesAcrossTopics(t *testing.T) {
-	budget, next := budgetOf(1600), model.ProducerID(0)
-	fill := func(user string, topics ...string) (n int) {
-		for ; ; n++ {
-			next++
-			if budget.Reserve(userNamed(user), model.TopicPartition{Topic: topics[n%len(topics)]}, testNow, next) != nil {
-				return n
-			}
-		}
-	}
-	if first, second := fill("ann", "a"), fill("ann", "b"); first != 1600 || second != 533 {
-		t.Errorf("%d states, and %d in the user's next topic", first, second)
-	}
-	var many []string
-	for i := range 200 {
-		many = append(many, strconv.Itoa(i))
-	}
-	if ann, bob := fill("ann", many...), fill("bob", "c"); ann != 266 || bob != 401 {
-		t.Errorf("%d more states in many topics, and %d for the next user", ann, bob)
-	}
-	budget.ExpireReservations(testNow+1000, time.Second)
-	if budget.total != 0 || len(budget.users)+len(budget.reserved) != 0 {
-		t.Fatalf("left after the expiry: %d states, %v", budget.total, budget.users)
-	}
-
-	for _, topic := range many { // as after a restart
-		budget.add(nil, topic, 12)
-	}
-	if ann, bob := fill("ann", many...), fill("bob", "c"); ann > 150 || bob < 300 {
-		t.Errorf("%d states for the user of the crowded topics, and %d for another", ann, bob)
-	}
-}
-
-func TestAFollowerOfManyLeadersStaysWithinItsLimit(t *testing.T) {
-	const limit, nodes = 1600, 21
-	follower, next := budgetOf(limit), model.ProducerID(0)
-	var leaders []*ProducerBudget
-	for range nodes - 1 {
-		leaders = append(leaders, budgetOf(limit))
-	}
-	admits := func(leader int, user, topic string, until time.Time) bool {
-		next++
-		leaders[leader].SetRoomOf(0, follower.RoomForLeaders(nodes), until)
-		return leaders[leader].Reserve(userNamed(user), model.TopicPartition{Topic: topic}, testNow, next) == nil
-	}
-	soon := time.Now().Add(time.Hour)
-	fill := func(user string) (n int) {
-		for leader := range leaders {
-			for topic := user + strconv.Itoa(leader); admits(leader, user, topic, soon); n++ {
-				follower.add(nil, topic, 1)
-			}
-		}
-		return n
-	}
-	ann, bob := fill("ann"), fill("bob")
-	if ann < limit || ann > 2*limit+limit/16 || bob < limit/20 || bob > limit/16 {
-		t.Errorf("the follower holds %d states of the first user, and %d of the second", ann, bob)
-	}
-	if !admits(1, "ann", "elsewhere", soon) {
-		t.Error("refused in a partition that the follower does not have")
-	}
-	if !admits(1, "ann", "ann1", time.Now().Add(-time.Second)) {
-		t.Error("refused after the follower's report has expired")
-	}
-}
-
 func TestAMirrorPausesUntilProducersExpire(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), Config{}).countedIn(budgetOf(2))
 	mirror := func(id model.ProducerID, sequence model.Sequence) error {
@@ -147,7 +76,7 @@ func TestAMirrorPausesUntilProducersExpire(t *testing.T) {
 		return err
 	}
 	b.must(errors.Join(mirror(1, 0), mirror(2, 0), mirror(1, 1)))
-	if err := mirror(3, 0); !errors.Is(err, ErrProducersFull) || len(b.disk.producers.Crowded()) == 0 {
+	if err := mirror(3, 0); !errors.Is(err, producers.ErrProducersFull) || len(b.disk.producers.Crowded()) == 0 {
 		t.Fatalf("the third producer: %v", err)
 	}
 	b.log.ExpireProducers(nowOr(0))
@@ -190,7 +119,7 @@ func TestTheBudgetCountsExactlyWhatTheLogHolds(t *testing.T) {
 			},
 			"reserve": func(t *rapid.T) { b.log.ReserveProducer(userNamed("ann"), ids.Draw(t, "id"), now) },
 			"marker": func(t *rapid.T) {
-				b.mustAppend(markerBatch(ids.Draw(t, "id"), 0, record.ControlAbort), Append{Now: now, Origin: FromCoordinator})
+				b.mustAppend(markerBatch(ids.Draw(t, "id"), 0, record.ControlAbort), Append{Now: now, Origin: producers.FromCoordinator})
 			},
 			"truncate": func(t *rapid.T) {
 				b.must(b.log.TruncateTo(model.Offset(rapid.Int64Range(int64(b.log.StartOffset()), int64(b.log.EndOffset())).Draw(t, "to"))))
@@ -202,15 +131,9 @@ func TestTheBudgetCountsExactlyWhatTheLogHolds(t *testing.T) {
 			"expire": func(*rapid.T) { b.log.ExpireProducers(now) },
 			"reopen": func(*rapid.T) { b = b.reopen(true).countedIn(budget) },
 			"": func(t *rapid.T) {
-				owned := int64(len(budget.reserved))
-				for _, p := range b.log.write.producers.byID {
-					if p.owner != nil {
-						owned++
-					}
-				}
-				total := int64(len(budget.reserved) + b.log.ProducerCount())
-				if budget.total != total || budget.owned != owned || budget.unowned[testPartition.Topic] != total-owned {
-					t.Fatalf("counted %d, %d with an owner; there are %d and %d", budget.total, budget.owned, total, owned)
+				budget.ExpireReservations(now, 0)
+				if counted, held := budget.Stats().Bytes/producers.StateBytes, b.log.ProducerCount(); counted != int64(held) {
+					t.Fatalf("counted %d; there are %d", counted, held)
 				}
 			},
 		})

@@ -1,11 +1,13 @@
 package storage
 
 import (
+	"slices"
 	"testing"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -18,8 +20,7 @@ func reclaiming(c Config) Config {
 }
 
 func (b *fixture) knows(id model.ProducerID) bool {
-	_, known := b.log.write.producers.get(id)
-	return known
+	return slices.ContainsFunc(b.log.Producers(), func(s producers.State) bool { return s.ProducerID == id })
 }
 
 func TestOnlyIdleProducersGiveWay(t *testing.T) {
@@ -27,7 +28,9 @@ func TestOnlyIdleProducersGiveWay(t *testing.T) {
 	budget := budgetOf(64)
 	logs := openLogs(t, DiskOptions{FS: vfs.NewMem(), Producers: budget}, 2, reclaiming(Config{}))
 	busy, quiet := logs[0], logs[1]
-	reclaim := func(after model.Timestamp) bool { return budget.Reclaim([]*Log{quiet.log, busy.log}, testNow+after) }
+	reclaim := func(after model.Timestamp) bool {
+		return ReclaimProducers(budget, []*Log{quiet.log, busy.log}, testNow+after)
+	}
 
 	quiet.mustAppend(produced(1, 0, 0, 1), Append{Now: testNow})
 	if reclaim(600*minute) || !quiet.knows(1) {
@@ -98,7 +101,7 @@ func TestCompactionKeepsTheSequenceOfAProducerThatHasGivenWay(t *testing.T) {
 		leader.mustAppend(keyed(nil, false, "replaced", "w"), Append{Now: testNow})
 	}
 	later := testNow + 10*minute
-	if budget.Reclaim([]*Log{leader.log}, later) {
+	if ReclaimProducers(budget, []*Log{leader.log}, later) {
 		t.Fatal("the producer is still known")
 	}
 	leader.clean(later.Time(), 1<<20)

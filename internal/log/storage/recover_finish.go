@@ -109,11 +109,11 @@ func (r *recovery) finish(drop int) error {
 		return r.failed("drop producer snapshots", err)
 	}
 	r.finishEpochs()
-	l.write.producers.dropEndedBelow(l.start)
+	l.write.producers.DropEndedBelow(l.start)
 	l.noteTransactions()
 	l.saved.recoveryPoint = min(r.checkedPoint(), l.end)
 	r.found.Clean = r.cleanShutdown && r.found.BytesCut == 0
-	r.found.ProducersLoaded = len(l.write.producers.byID)
+	r.found.ProducersLoaded = l.write.producers.Len()
 	if r.cleanShutdown || l.disk.syncedAtStart && !r.changedFiles() {
 		l.synced, l.durableEnd = l.end, l.end
 		return nil

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -25,7 +26,7 @@ func (b *fixture) appendZeros(path string, n int) {
 func TestZerosInAnIndexAreNoEntries(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), smallSegments())
 	b.mustAppend(keyed(&record.Producer{}, true, "k", "v"), Append{SkipVerification: true, Now: testNow})
-	b.mustAppend(markerBatch(0, 0, record.ControlCommit), Append{Origin: FromCoordinator, Now: testNow})
+	b.mustAppend(markerBatch(0, 0, record.ControlCommit), Append{Origin: producers.FromCoordinator, Now: testNow})
 	newest := b.append(9).EndOffset - 1
 	for range 5 {
 		b.append(1)
@@ -47,7 +48,7 @@ func TestEntriesBehindZerosAreKept(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), smallSegments())
 	b.must(b.log.active().aborted.add(b.fs, segment.TxnEntry{}))
 	b.mustAppend(keyed(&record.Producer{ID: 7}, true, "k", "v"), Append{SkipVerification: true, Now: testNow})
-	b.mustAppend(markerBatch(7, 0, record.ControlAbort), Append{Origin: FromCoordinator, Now: testNow})
+	b.mustAppend(markerBatch(7, 0, record.ControlAbort), Append{Origin: producers.FromCoordinator, Now: testNow})
 	for range 2 {
 		if aborted, err := b.aborted(0, 2); err != nil || !slices.Equal(aborted, []Aborted{{ProducerID: 7, FirstOffset: 0}}) {
 			t.Errorf("aborted are %v, %v", aborted, err)

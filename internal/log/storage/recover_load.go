@@ -91,7 +91,7 @@ func (r *recovery) snapshotAt(base model.Offset, i int) error {
 		return nil
 	}
 	l.noteSnapshot(base)
-	if err := l.writeSnapshotUnsynced(base, encodeSnapshot(l.write.producers)); err != nil {
+	if err := l.writeSnapshotUnsynced(base, l.write.producers.Snapshot()); err != nil {
 		return r.failed("write producer snapshot", err)
 	}
 	return nil
@@ -211,8 +211,8 @@ func (r *recovery) replayBatch(s *logSegment, b record.Batch, at int64, trusted 
 		return nil
 	}
 	now := model.TimestampOf(r.started)
-	l.expireIfDoubled(l.write.producers, now)
-	aborted, ok := replay(l.write.producers, b, now)
+	l.write.producers.ExpireIfDoubled(now, l.producerExpiry())
+	aborted, ok := l.write.producers.Apply(b, now)
 	if !ok || trusted {
 		return nil
 	}

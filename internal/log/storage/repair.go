@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // repairSuffix marks the files of a repair in progress. Open removes them.
@@ -39,8 +40,8 @@ type Repair struct {
 	abortsKnown bool            // its transaction index is intact
 
 	next      model.Offset
-	producers *producerTable // as of next
-	removedTo model.Offset   // tombstones and markers may be missing in the replacement below it
+	producers *producers.Table // as of next
+	removedTo model.Offset     // tombstones and markers may be missing in the replacement below it
 }
 
 // BeginRepair begins to repair the segment that has an offset, and seals it if necessary. The caller ends with Commit or Discard.
@@ -101,7 +102,7 @@ func (r *Repair) describeOld() {
 }
 
 // producersAt returns the producers as of an offset. first is the base of the first segment. The caller holds maintenance.
-func (l *Log) producersAt(first, at model.Offset) (*producerTable, error) {
+func (l *Log) producersAt(first, at model.Offset) (*producers.Table, error) {
 	table, from, err := l.readSnapshot(first, at)
 	if err != nil {
 		return nil, err
@@ -116,7 +117,10 @@ func (r *Repair) Remaining() Range { return Range{r.next, r.end} }
 func (r *Repair) Compaction() Compaction { return r.compaction }
 
 // TransactionOpen reports whether a transaction has begun before Remaining, and has not ended.
-func (r *Repair) TransactionOpen() bool { return len(r.producers.open) > 0 }
+func (r *Repair) TransactionOpen() bool {
+	_, open := r.producers.FirstUnstable()
+	return open
+}
 
 // SameSize reports whether the replacement is as large as the damaged segment was.
 func (r *Repair) SameSize() bool { return r.w.s.size.Load()+int64(len(r.w.buf)) == r.old.size.Load() }
@@ -152,7 +156,7 @@ func (r *Repair) Add(p *Piece) error {
 }
 
 func (r *Repair) add(b record.Batch) error {
-	if aborted, ok := replay(r.producers, b, nowOr(0)); ok {
+	if aborted, ok := r.producers.Apply(b, nowOr(0)); ok {
 		if err := r.w.s.aborted.add(r.log.fs, aborted); err != nil {
 			return r.log.disk.copyFailed("write transaction index", err)
 		}

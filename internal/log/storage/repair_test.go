@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -21,7 +22,7 @@ func withTransactions(t *testing.T, fs vfs.FS) *fixture {
 		id := model.ProducerID(i % 3)
 		if i%12 >= 9 {
 			kind := []record.ControlType{record.ControlAbort, record.ControlCommit}[(i/12+i)%2]
-			b.mustAppend(markerBatch(id, 0, kind), Append{Now: testNow, Origin: FromCoordinator})
+			b.mustAppend(markerBatch(id, 0, kind), Append{Now: testNow, Origin: producers.FromCoordinator})
 			continue
 		}
 		b.mustAppend(keyed(&record.Producer{ID: id, BaseSequence: sequences[id]}, true, "k", "v"), Append{Now: testNow, SkipVerification: true})

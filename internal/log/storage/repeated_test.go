@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -37,7 +38,7 @@ func TestABatchFromBeforeTheWindowGetsItsOffset(t *testing.T) {
 				}
 			}
 			for _, never := range []int{-1, batches + 1} { // before what is known, and one left out
-				if a, err := send(at(never)); !errors.Is(err, ErrOutOfOrderSequence) {
+				if a, err := send(at(never)); !errors.Is(err, producers.ErrOutOfOrderSequence) {
 					t.Errorf("batch %d: %+v, %v", never, a, err)
 				}
 			}
@@ -55,14 +56,14 @@ func TestSequencesOfAnEndedTransactionAreNoDuplicates(t *testing.T) {
 			}
 			wantRefused := func(when string) {
 				for records := 1; records <= 3; records++ {
-					if a, err := send(0, records); !errors.Is(err, ErrOutOfOrderSequence) {
+					if a, err := send(0, records); !errors.Is(err, producers.ErrOutOfOrderSequence) {
 						t.Errorf("%d records %s: %+v, %v", records, when, a, err)
 					}
 				}
 			}
 			_, err := send(0, 2)
 			b.must(err)
-			_, err = b.log.Append(markerBatch(1, 0, record.ControlAbort), Append{Now: testNow, Origin: FromCoordinator})
+			_, err = b.log.Append(markerBatch(1, 0, record.ControlAbort), Append{Now: testNow, Origin: producers.FromCoordinator})
 			b.must(err)
 			wantRefused("after the abort")
 

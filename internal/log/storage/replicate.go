@@ -3,11 +3,11 @@ package storage
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
@@ -32,7 +32,7 @@ func (l *Log) StartState() (StartState, error) {
 	err, s := l.checkUsable(), l.listSegments()
 	var atEnd []byte
 	if s.start == s.end {
-		atEnd = encodeSnapshot(l.write.producers)
+		atEnd = l.write.producers.Snapshot()
 	}
 	l.write.Unlock()
 	if err != nil {
@@ -44,51 +44,18 @@ func (l *Log) StartState() (StartState, error) {
 	}
 	l.write.Lock()
 	l.noteTransactions()
-	table.dropOutdated(l.write.producers)
+	table.DropOutdated(l.write.producers)
 	l.write.Unlock()
-	table.keepNewest(startProducersMax)
-	return StartState{Start: s.start, Producers: encodeSnapshot(table)}, nil
+	table.KeepNewest(startProducersMax)
+	return StartState{Start: s.start, Producers: table.Snapshot()}, nil
 }
 
 // producersAtStart rebuilds the producer state at the log start offset. For an empty log, atEnd is a snapshot of it.
-func (l *Log) producersAtStart(s *segmentList, atEnd []byte) (*producerTable, error) {
+func (l *Log) producersAtStart(s *segmentList, atEnd []byte) (*producers.Table, error) {
 	if atEnd != nil {
-		return decodeSnapshot(atEnd, 0)
+		return producers.DecodeSnapshot(atEnd, 0)
 	}
 	return l.producersAt(s.segments[0].base, s.start)
-}
-
-// dropOutdated removes from an earlier state the producers that have expired since, and closes the
-// transactions whose marker is committed. Compaction may have removed that marker. If it has not, a
-// follower finds the rest of the transaction in the batches.
-func (t *producerTable) dropOutdated(current *producerTable) {
-	undecided := make(map[model.Offset]bool, len(current.open)+len(current.ended))
-	for _, o := range current.open {
-		undecided[o.first] = true
-	}
-	for _, e := range current.ended {
-		undecided[e.first] = true
-	}
-	for id, p := range t.byID {
-		if _, known := current.get(id); !known {
-			delete(t.byID, id)
-		} else if !undecided[p.txnFirst] {
-			p.txnFirst = model.NoOffset
-		}
-	}
-}
-
-// keepNewest keeps at most n producers: those with an open transaction, and those that wrote last.
-func (t *producerTable) keepNewest(n int) {
-	if len(t.byID) <= n {
-		return
-	}
-	newestFirst := slices.SortedFunc(maps.Values(t.byID), func(a, b *producer) int {
-		return cmp.Or(cmp.Compare(b.txnFirst, a.txnFirst), cmp.Compare(b.lastTimestamp, a.lastTimestamp))
-	})
-	for _, p := range newestFirst[n:] {
-		delete(t.byID, p.id)
-	}
 }
 
 // LatestEpochStart returns where the newest leader epoch begins. Batches from above it need no MarkEpochs.

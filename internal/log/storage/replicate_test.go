@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -81,7 +82,7 @@ func TestAFollowerKnowsWhatItsLeaderKnows(t *testing.T) {
 			case 3, 4:
 				kind := rapid.SampledFrom([]record.ControlType{record.ControlAbort, record.ControlCommit}).Draw(t, "end")
 				_, err = leader.log.Append(markerBatch(max(id, 2), 0, kind),
-					Append{LeaderEpoch: epoch, Origin: FromCoordinator, Now: testNow})
+					Append{LeaderEpoch: epoch, Origin: producers.FromCoordinator, Now: testNow})
 			default:
 				batch := keyed(&record.Producer{ID: id, BaseSequence: next[id]}, id > 1, key, fmt.Sprint(step), "other", "")
 				next[id] += 2
@@ -110,9 +111,10 @@ func TestAFollowerKnowsWhatItsLeaderKnows(t *testing.T) {
 			if got, want := l.Producers(), leader.log.Producers(); !slices.Equal(got, want) {
 				t.Fatalf("the follower has the producers %+v, want %+v", got, want)
 			}
-			for id, want := range leader.log.write.producers.byID {
-				if got := l.write.producers.byID[id]; !slices.Equal(got.window[:got.windowLen], want.window[:want.windowLen]) {
-					t.Fatalf("producer %d has the batches %v on the follower, want %v", id, got.window, want.window)
+			for _, p := range l.Producers() {
+				id := p.ProducerID
+				if got, want := l.write.producers.Window(id), leader.log.write.producers.Window(id); !slices.Equal(got, want) {
+					t.Fatalf("producer %d has the batches %v on the follower, want %v", id, got, want)
 				}
 			}
 			if got, want := committed(follower, start, max(start, lastStable)),

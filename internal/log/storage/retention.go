@@ -79,7 +79,7 @@ func (l *Log) raiseStart(start model.Offset) {
 	l.start, l.epochs = start, epochs
 	l.mu.Unlock()
 	l.write.epochsDirty = l.write.epochsDirty || changed
-	l.write.producers.dropEndedBelow(start)
+	l.write.producers.DropEndedBelow(start)
 	l.noteTransactions()
 }
 

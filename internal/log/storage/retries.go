@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // A sequence number does not prove that a batch is a retry. Sarama gives the numbers of failed batches to new records, franz-go starts
@@ -33,32 +34,32 @@ const (
 var errNewRecords = errors.New("new records with used sequence numbers")
 
 // proveRetry returns where the log has the records of b, whose sequence numbers its producer has used. If it does not have them, the
-// error is errNewRecords or ErrOutOfOrderSequence.
+// error is errNewRecords or producers.ErrOutOfOrderSequence.
 //
 // Sarama and KafkaJS give a retry new timestamps. So those are compared only where more proof is needed: for an ambiguous producer
 // id, and before the producer's last five batches. It holds no lock, since it may read from the disk.
-func (l *Log) proveRetry(b record.Batch, original originalBatch, ambiguous bool, c *Config) (originalBatch, error) {
-	recent := original.base != model.NoOffset
+func (l *Log) proveRetry(b record.Batch, original producers.Original, ambiguous bool, c *Config) (producers.Original, error) {
+	recent := original.Base != model.NoOffset
 	search := retrySearch{log: l, retry: b}
 	logged, err := search.find(original)
 	same := false
 	switch {
 	case err != nil:
 	case logged != nil && logged.Count() > 0:
-		original = originalBatch{logged.BaseOffset(), logged.NextOffset(), logged.MaxTimestamp()}
+		original = producers.Original{Base: logged.BaseOffset(), End: logged.NextOffset(), Timestamp: logged.MaxTimestamp()}
 		same, err = hasRecordsOf(b, logged, ambiguous || !recent, c.limits())
 		if err == nil && !same && recent && !ambiguous && !b.Attributes().Transactional() {
 			return original, errNewRecords
 		}
 	case recent: // retention or compaction has removed the records
-		same, err = hasTimestamp(b, original.timestamp, c.limits())
+		same, err = hasTimestamp(b, original.Timestamp, c.limits())
 	}
 	switch {
 	case err != nil:
 		return original, fmt.Errorf("compare sequence %d of producer %d with the log: %w", b.BaseSequence(), b.ProducerID(), err)
 	case !same:
 		return original, fmt.Errorf("producer %d has used sequence %d before, and the log does not have these records there: %w",
-			b.ProducerID(), b.BaseSequence(), ErrOutOfOrderSequence)
+			b.ProducerID(), b.BaseSequence(), producers.ErrOutOfOrderSequence)
 	}
 	return original, nil
 }
@@ -73,11 +74,11 @@ type retrySearch struct {
 
 // find returns the batch, or nil. A producer's sequence numbers grow with the offset, and a retry is usually recent. So it steps
 // back by 1, 2, 4, … offsets until it meets an earlier batch of the producer, and then bisects.
-func (s *retrySearch) find(original originalBatch) (record.Batch, error) {
-	if original.base != model.NoOffset {
-		return s.first(original.base, original.end)
+func (s *retrySearch) find(original producers.Original) (record.Batch, error) {
+	if original.Base != model.NoOffset {
+		return s.first(original.Base, original.End)
 	}
-	low, high := s.log.StartOffset(), original.end
+	low, high := s.log.StartOffset(), original.End
 	for step := model.Offset(1); low < high; {
 		from := max(high-step, low+(high-low)/2)
 		b, err := s.first(from, high)
@@ -86,7 +87,7 @@ func (s *retrySearch) find(original originalBatch) (record.Batch, error) {
 			return nil, err
 		case b != nil && b.BaseSequence() == s.retry.BaseSequence() && b.LastSequence() == s.retry.LastSequence():
 			return b, nil
-		case b != nil && (s.retry.BaseSequence()-b.BaseSequence())&math.MaxInt32 < contiguousMax:
+		case b != nil && producers.AtOrBefore(b.BaseSequence(), s.retry.BaseSequence()):
 			low = b.NextOffset()
 		default:
 			high, step = from, min(2*step, high)

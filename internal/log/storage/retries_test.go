@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -26,7 +27,7 @@ func sentAt(sequence model.Sequence, time model.Timestamp, values ...string) []b
 func (b *fixture) expectRetry(what string, batch []byte, original model.Offset) {
 	end := b.log.EndOffset()
 	got, err := b.log.Append(batch, Append{})
-	if refused := original == model.NoOffset; refused != errors.Is(err, ErrOutOfOrderSequence) || b.log.EndOffset() != end ||
+	if refused := original == model.NoOffset; refused != errors.Is(err, producers.ErrOutOfOrderSequence) || b.log.EndOffset() != end ||
 		!refused && (!got.Duplicate || got.BaseOffset != original) {
 		b.t.Fatalf("%s: got %+v, %v; want offset %d", what, got, err, original)
 	}

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -123,20 +124,16 @@ func (e *Evidence) addAborts(fs vfs.FS, path string) {
 }
 
 // ReadOpenTransactions returns the transactions that a producer snapshot has as open.
-func ReadOpenTransactions(fs vfs.FS, path string) ([]OpenTxn, error) {
+func ReadOpenTransactions(fs vfs.FS, path string) ([]producers.OpenTxn, error) {
 	data, err := readFile(fs, path)
 	if err != nil {
 		return nil, err
 	}
-	t, err := decodeSnapshot(data, 0)
+	t, err := producers.DecodeSnapshot(data, 0)
 	if err != nil {
 		return nil, corruptFile(path, err.Error())
 	}
-	var open []OpenTxn
-	for _, o := range t.open {
-		open = append(open, OpenTxn{Producer: o.producer, Epoch: t.byID[o.producer].epoch, First: o.first})
-	}
-	return open, nil
+	return t.OpenTransactions(nil), nil
 }
 
 // FinishCleaning completes a swap of segments that a crash has interrupted, as Open would. The log is closed.

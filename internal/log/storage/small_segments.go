@@ -1,6 +1,10 @@
 package storage
 
-import "time"
+import (
+	"time"
+
+	"github.com/chronik/chronik/internal/log/producers"
+)
 
 // A segment costs four files, a kilobyte of memory and a copy of the producers' state, however few records it has. With segment.ms=1, a
 // tiny segment.index.bytes or made-up timestamps, every batch would get its own. So beyond these limits a small segment is rolled only
@@ -34,7 +38,7 @@ func (ae *activeEnd) mayRollEarly(s *logSegment, now time.Time, c *Config) bool 
 	if d.smallSegmentsMax > 0 && d.smallSegments.Load() >= d.smallSegmentsMax {
 		most = min(most, d.smallSegmentsMax/max(d.points.opened.Load(), 1))
 	}
-	l.extraSegmentWeight.Store(int64(len(l.write.producers.byID)) * snapshotEntrySize / smallSnapshotBytes)
+	l.extraSegmentWeight.Store(int64(l.write.producers.Len()) * producers.SnapshotEntrySize / smallSnapshotBytes)
 	return own < most || len(l.segments) <= smallSegmentsLeast
 }
 

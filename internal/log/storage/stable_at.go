@@ -2,9 +2,9 @@ package storage
 
 import (
 	"fmt"
-	"maps"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // stableAtCache is the producer state that the last call of StableAt has computed. Callers mostly ask for rising
@@ -13,9 +13,9 @@ import (
 // Invariant: table has exactly the producers whose transaction was open at end, provided that the log has not been
 // truncated since.
 type stableAtCache struct {
-	table       *producerTable // nil if nothing is cached
-	end         model.Offset   // the batches below this offset have been replayed into table
-	truncations uint64         // Log.truncations at that time
+	table       *producers.Table // nil if nothing is cached
+	end         model.Offset     // the batches below this offset have been replayed into table
+	truncations uint64           // Log.truncations at that time
 }
 
 // StableAt returns the last stable offset that the log would have after a truncation to end: the first offset of the
@@ -59,11 +59,9 @@ func (l *Log) StableAt(end model.Offset) (model.Offset, error) {
 	if err != nil {
 		return 0, fmt.Errorf("read the transactions of %s at %d: %w", l.tp, end, err)
 	}
-	// Keep only the open transactions and their producers.
-	cache.table.dropEndedBelow(end)
-	maps.DeleteFunc(cache.table.byID, func(_ model.ProducerID, p *producer) bool { return p.txnFirst == model.NoOffset })
+	cache.table.KeepOnlyOpen(end)
 	l.stableCache = stableAtCache{table: cache.table, end: end, truncations: truncations}
-	if open, ok := cache.table.firstUnstable(); ok {
+	if open, ok := cache.table.FirstUnstable(); ok {
 		return open, nil
 	}
 	return end, nil

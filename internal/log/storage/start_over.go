@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -17,12 +18,12 @@ func (l *Log) TruncateFullyAndStartAt(start model.Offset) error {
 }
 
 // StartOver removes everything and starts the log again at an offset. Followers do that if their log
-// cannot be continued from their leader's. producers is the leader's StartState.Producers, or nil.
+// cannot be continued from their leader's. snapshot is the leader's StartState.Producers, or nil.
 // It reports whether anything had to change.
-func (l *Log) StartOver(start model.Offset, producers []byte) (changed bool, err error) {
-	table := newProducerTable()
-	if len(producers) > 0 {
-		if table, err = decodeSnapshot(producers, nowOr(0)); err != nil {
+func (l *Log) StartOver(start model.Offset, snapshot []byte) (changed bool, err error) {
+	table := producers.NewTable()
+	if len(snapshot) > 0 {
+		if table, err = producers.DecodeSnapshot(snapshot, nowOr(0)); err != nil {
 			return false, fmt.Errorf("start %s over with the leader's producers: %w", l.tp, err)
 		}
 	}
@@ -33,7 +34,7 @@ func (l *Log) StartOver(start model.Offset, producers []byte) (changed bool, err
 	if err := l.checkUsable(); err != nil {
 		return false, err
 	}
-	if l.start == start && l.end == start && bytes.Equal(encodeSnapshot(l.write.producers), producers) {
+	if l.start == start && l.end == start && bytes.Equal(l.write.producers.Snapshot(), snapshot) {
 		return false, nil // an idle partition without records comes here at every change of its leader
 	}
 	return true, l.startOver(start, table)
@@ -43,7 +44,7 @@ func (l *Log) StartOver(start model.Offset, producers []byte) (changed bool, err
 // accepts what a crash in between leaves: a prefix of the log, or nothing. Segments are removed from the last to the
 // first, and then the new one is created. Without any segment, recovery begins at the log-start checkpoint. The
 // producers' snapshot is durable before the new segment is.
-func (l *Log) startOver(start model.Offset, producers *producerTable) error {
+func (l *Log) startOver(start model.Offset, table *producers.Table) error {
 	if err := l.activeEnd.needFile(); err != nil {
 		return err
 	}
@@ -76,13 +77,13 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 	if err := l.fs.SyncDir(l.dir); err != nil {
 		return l.disk.fail("sync directory", err)
 	}
-	if len(producers.byID) > 0 {
-		if err := vfs.WriteFileAtomically(l.fs, l.snapshotPath(start), encodeSnapshot(producers)); err != nil {
+	if table.Len() > 0 {
+		if err := vfs.WriteFileAtomically(l.fs, l.snapshotPath(start), table.Snapshot()); err != nil {
 			return l.disk.fail("write producer snapshot", err)
 		}
 		l.write.snapshots = append(l.write.snapshots, start)
 	}
-	if err := l.copyFirstSnapshot(start, producers); err != nil {
+	if err := l.copyFirstSnapshot(start, table); err != nil {
 		return l.disk.fail("copy producer snapshot", err)
 	}
 	oldFile, dirty := l.active().file, l.sealedDirty
@@ -109,7 +110,7 @@ func (l *Log) startOver(start model.Offset, producers *producerTable) error {
 		h.release()
 	}
 	oldFile.release()
-	l.replaceProducers(producers)
+	l.replaceProducers(table)
 	l.activeEnd.noteTrimmed(false)
 	l.committedTo.Store(0)
 	l.noteTransactions()

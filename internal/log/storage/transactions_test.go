@@ -12,6 +12,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -55,7 +56,7 @@ func (w *txnWorld) end(t *rapid.T) {
 	id := model.ProducerID(rapid.IntRange(1, 3).Draw(t, "producer"))
 	kind := rapid.SampledFrom([]record.ControlType{record.ControlAbort, record.ControlCommit}).Draw(t, "end")
 	m := markerBatch(id, 0, kind)
-	a, err := w.b.log.Append(m, Append{Now: testNow, Origin: FromCoordinator})
+	a, err := w.b.log.Append(m, Append{Now: testNow, Origin: producers.FromCoordinator})
 	w.b.must(err)
 	if first, ok := w.open[id]; ok {
 		w.ended = append(w.ended, decidedTxn{id, first, a.BaseOffset, kind == record.ControlAbort})
@@ -146,16 +147,17 @@ func TestLastStableOffsetWaitsForTheMarkerToBeCommitted(t *testing.T) {
 			t.Errorf("with a high watermark of %d the last stable offset is %d, want %d", highWatermark, got, want)
 		}
 	}
+	asCoordinator := Append{Now: testNow, Origin: producers.FromCoordinator}
 	b.append(3) // [0, 3)
 	_, err := b.log.Append(keyed(&record.Producer{ID: 1}, true, "k", "v"), Append{Now: testNow, SkipVerification: true})
-	b.must(err)                                                                                         // 3
-	b.append(2)                                                                                         // [4, 6)
-	lastStable(6, 3)                                                                                    // it is open
-	lastStable(2, 2)                                                                                    // and above the high watermark
-	b.mustAppend(markerBatch(1, 0, record.ControlAbort), Append{Now: testNow, Origin: FromCoordinator}) // 6
-	b.append(1)                                                                                         // 7
-	lastStable(6, 3)                                                                                    // the marker is not committed
-	lastStable(8, 8)                                                                                    // committed
+	b.must(err)                                                         // 3
+	b.append(2)                                                         // [4, 6)
+	lastStable(6, 3)                                                    // it is open
+	lastStable(2, 2)                                                    // and above the high watermark
+	b.mustAppend(markerBatch(1, 0, record.ControlAbort), asCoordinator) // 6
+	b.append(1)                                                         // 7
+	lastStable(6, 3)                                                    // the marker is not committed
+	lastStable(8, 8)                                                    // committed
 	lastStable(8, 8)
 	got, err := b.aborted(0, 8)
 	b.must(err)
@@ -177,14 +179,18 @@ func TestControlBatchesOfClientsAreRefused(t *testing.T) {
 }
 
 // verifiedAppend appends a batch that begins a transaction, as its coordinator has confirmed it.
-func verifiedAppend(b *fixture, batch []byte, txn TxnID) (Appended, error) {
+func txnID(epoch int32, number int64) producers.TxnID {
+	return producers.TxnID{CoordinatorEpoch: epoch, Number: number}
+}
+
+func verifiedAppend(b *fixture, batch []byte, txn producers.TxnID) (Appended, error) {
 	b.t.Helper()
 	_, err := b.log.Append(batch, Append{Now: testNow})
-	unverified, refused := errors.AsType[*UnverifiedError](err)
+	unverified, refused := errors.AsType[*producers.UnverifiedError](err)
 	if !refused {
 		b.t.Fatalf("a batch that begins a transaction: %v", err)
 	}
-	return b.log.Append(batch, Append{Now: testNow, Verified: Verified{Token: unverified.Token, Txn: txn}})
+	return b.log.Append(batch, Append{Now: testNow, Verified: producers.Verified{Token: unverified.Token, Txn: txn}})
 }
 
 func markerBatch(id model.ProducerID, epoch model.ProducerEpoch, kind record.ControlType) []byte {
@@ -195,14 +201,15 @@ func markerBatch(id model.ProducerID, epoch model.ProducerEpoch, kind record.Con
 // log lacks it, an unclean election has lost it, and nobody sends it again.
 func TestATransactionThatHasLostItsMarkerEndsWithTheNext(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), txnConfig())
-	_, err := verifiedAppend(b, keyed(&record.Producer{ID: 1, Epoch: 4}, true, "k", "old"), TxnID{1, 1}) // 0
+	_, err := verifiedAppend(b, keyed(&record.Producer{ID: 1, Epoch: 4}, true, "k", "old"), txnID(1, 1)) // 0
 	b.must(err)
-	got, err := verifiedAppend(b, keyed(&record.Producer{ID: 1, Epoch: 5}, true, "k", "new"), TxnID{1, 2}) // 1 is the marker
+	got, err := verifiedAppend(b, keyed(&record.Producer{ID: 1, Epoch: 5}, true, "k", "new"), txnID(1, 2)) // 1 is the marker
 	b.must(err)
 	if got.BaseOffset != 2 || got.EndOffset != 3 {
 		t.Errorf("the new transaction's batch is at [%d, %d), want [2, 3)", got.BaseOffset, got.EndOffset)
 	}
-	b.mustAppend(markerBatch(1, 6, record.ControlCommit), Append{Now: testNow, Origin: FromCoordinator, Marker: MarkerInfo{Raised: true}})
+	b.mustAppend(markerBatch(1, 6, record.ControlCommit),
+		Append{Now: testNow, Origin: producers.FromCoordinator, Marker: producers.MarkerInfo{Raised: true}})
 	aborted, err := b.aborted(0, 4)
 	b.must(err)
 	if want := []Aborted{{ProducerID: 1, FirstOffset: 0}}; !slices.Equal(aborted, want) {
@@ -221,7 +228,7 @@ func TestBatchesOfGroupCoordinatorsBelongToTransactions(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), c)
 	commit := func(id model.ProducerID, epoch model.ProducerEpoch) error {
 		_, err := b.log.Append(keyed(&record.Producer{ID: id, Epoch: epoch, BaseSequence: model.NoSequence}, true, "group", "offset"),
-			Append{Now: testNow, Origin: FromCoordinator})
+			Append{Now: testNow, Origin: producers.FromCoordinator})
 		return err
 	}
 	for range 8 { // more than the window, over several segments
@@ -229,8 +236,9 @@ func TestBatchesOfGroupCoordinatorsBelongToTransactions(t *testing.T) {
 	}
 	b.must(commit(2, 0))
 	b.append(1)
-	b.mustAppend(markerBatch(1, 4, record.ControlAbort), Append{Now: testNow, Origin: FromCoordinator, Marker: MarkerInfo{Raised: true}})
-	want := []ProducerState{
+	b.mustAppend(markerBatch(1, 4, record.ControlAbort),
+		Append{Now: testNow, Origin: producers.FromCoordinator, Marker: producers.MarkerInfo{Raised: true}})
+	want := []producers.State{
 		{ProducerID: 1, ProducerEpoch: 4, LastSequence: model.NoSequence, LastTimestamp: testNow, TxnStartOffset: model.NoOffset},
 		{ProducerID: 2, ProducerEpoch: 0, LastSequence: model.NoSequence, LastTimestamp: testNow, CoordinatorEpoch: -1, TxnStartOffset: 8},
 	}
@@ -251,7 +259,7 @@ func TestBatchesOfGroupCoordinatorsBelongToTransactions(t *testing.T) {
 			t.Errorf("stable up to %d, aborted %v", lastStable, aborted)
 		}
 	}
-	if err := commit(1, 3); !errors.Is(err, ErrProducerFenced) {
+	if err := commit(1, 3); !errors.Is(err, producers.ErrProducerFenced) {
 		t.Errorf("offsets of an epoch that has ended: %v", err)
 	}
 }
@@ -263,12 +271,12 @@ func TestMarkersOfAnOlderCoordinatorAreRefused(t *testing.T) {
 		m := record.ControlBatch(record.Marker{
 			Type: record.ControlCommit, Timestamp: testNow, ProducerID: 1, CoordinatorEpoch: coordinator,
 		})
-		_, err := b.log.Append(m, Append{Now: testNow, Origin: FromCoordinator})
+		_, err := b.log.Append(m, Append{Now: testNow, Origin: producers.FromCoordinator})
 		return err
 	}
 	b.must(marker(4))
 	for _, clean := range []bool{false, true} {
-		if err := marker(3); !errors.Is(err, ErrCoordinatorFenced) {
+		if err := marker(3); !errors.Is(err, producers.ErrCoordinatorFenced) {
 			t.Errorf("a marker of an older coordinator: %v", err)
 		}
 		b.sync()
@@ -283,27 +291,27 @@ func TestWhatIsKnownOfTransactionsInMemoryMovesWithTheLog(t *testing.T) {
 	m := newMover(t, vfs.NewMem(), txnConfig())
 	first := keyed(&record.Producer{ID: 1}, true, "k", "v")
 	_, err := m.log.Append(first, Append{Now: testNow})
-	stale, _ := errors.AsType[*UnverifiedError](err)
-	m.mustAppend(markerBatch(1, 0, record.ControlAbort), Append{Now: testNow, Origin: FromCoordinator}) // 0
-	_, err = verifiedAppend(m.fixture, keyed(&record.Producer{ID: 2}, true, "k", "v"), TxnID{3, 7})     // 1
+	stale, _ := errors.AsType[*producers.UnverifiedError](err)
+	m.mustAppend(markerBatch(1, 0, record.ControlAbort), Append{Now: testNow, Origin: producers.FromCoordinator}) // 0
+	_, err = verifiedAppend(m.fixture, keyed(&record.Producer{ID: 2}, true, "k", "v"), txnID(3, 7))               // 1
 	m.must(err)
 	m.must(m.move(func(*mover) {}))
-	if _, err := m.log.Append(first, Append{Now: testNow, Verified: Verified{Token: stale.Token}}); !isUnverified(err) {
+	if _, err := m.log.Append(first, Append{Now: testNow, Verified: producers.Verified{Token: stale.Token}}); !isUnverified(err) {
 		t.Errorf("a token of before the marker: %v", err)
 	}
 	late, err := m.log.Append(markerBatch(2, 0, record.ControlCommit),
-		Append{Now: testNow, Origin: FromCoordinator, Marker: MarkerInfo{Txn: TxnID{3, 6}}})
+		Append{Now: testNow, Origin: producers.FromCoordinator, Marker: producers.MarkerInfo{Txn: txnID(3, 6)}})
 	if err != nil || !late.Duplicate {
 		t.Errorf("the marker of an earlier transaction: %+v, %v", late, err)
 	}
 	if open := m.log.OpenTransactions(nil); len(open) != 1 ||
-		open[0] != (OpenTxn{Producer: 2, First: 1, Last: 1, Since: testNow, CoordinatorEpoch: -1}) {
+		open[0] != (producers.OpenTxn{Producer: 2, First: 1, Last: 1, Since: testNow, CoordinatorEpoch: -1}) {
 		t.Errorf("open: %+v", open)
 	}
 }
 
 func isUnverified(err error) bool {
-	_, ok := errors.AsType[*UnverifiedError](err)
+	_, ok := errors.AsType[*producers.UnverifiedError](err)
 	return ok
 }
 
@@ -415,7 +423,7 @@ func TestReadersOfALogThatIsCompactedSeeNoAbortedRecord(t *testing.T) {
 				Append{Now: testNow, SkipVerification: true})
 			if err == nil {
 				_, err = b.log.Append(markerBatch(1, epoch+1, record.ControlAbort),
-					Append{Now: testNow, Origin: FromCoordinator, Marker: MarkerInfo{Raised: true}})
+					Append{Now: testNow, Origin: producers.FromCoordinator, Marker: producers.MarkerInfo{Raised: true}})
 			}
 			if err == nil && epoch%20 == 19 {
 				b.sync()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
@@ -37,7 +38,7 @@ func (l *Log) TruncateTo(to model.Offset) error {
 		return l.forgetFrom(to)
 	}
 	if to < l.segments[0].base {
-		return l.startOver(to, newProducerTable())
+		return l.startOver(to, producers.NewTable())
 	}
 	if err := l.activeEnd.needFile(); err != nil {
 		return err
@@ -236,13 +237,13 @@ func (l *Log) reloadProducers() error {
 	}
 	l.replaceProducers(table)
 	l.committedTo.Store(0)
-	table.dropEndedBelow(l.start)
+	table.DropEndedBelow(l.start)
 	l.noteTransactions()
 	return nil
 }
 
 // replayRange applies the batches that are wholly in [from, to) to a table. The caller holds maintenance.
-func (l *Log) replayRange(table *producerTable, from, to model.Offset) error {
+func (l *Log) replayRange(table *producers.Table, from, to model.Offset) error {
 	v := l.view()
 	defer v.release()
 	for i := segmentFor(v.segments, from); i < len(v.segments) && max(from, v.segments[i].base) < to; i++ {
@@ -253,7 +254,7 @@ func (l *Log) replayRange(table *producerTable, from, to model.Offset) error {
 	return nil
 }
 
-func (l *Log) replaySegment(v *view, i int, from, to model.Offset, table *producerTable) error {
+func (l *Log) replaySegment(v *view, i int, from, to model.Offset, table *producers.Table) error {
 	buf := checkBuffers.Get().(*[segment.ScanBufferBytes]byte)
 	defer checkBuffers.Put(buf)
 	now := nowOr(0)
@@ -275,8 +276,8 @@ func (l *Log) replaySegment(v *view, i int, from, to model.Offset, table *produc
 		if b == nil || b.NextOffset() > to {
 			return nil
 		}
-		replay(table, b, now)
-		l.expireIfDoubled(table, now)
+		table.Apply(b, now)
+		table.ExpireIfDoubled(now, l.producerExpiry())
 	}
 }
 

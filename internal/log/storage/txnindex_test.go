@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -62,7 +63,7 @@ func TestAPassThatResumesAfterAnAbortedTransactionAppliesTombstones(t *testing.T
 	}
 	b.mustAppend(keyed(nil, false, pairs...), Append{Now: testNow})
 	b.mustAppend(keyed(&record.Producer{ID: 1, Epoch: 9}, true, "k0", ""), Append{Now: testNow, SkipVerification: true})
-	b.mustAppend(markerBatch(1, 9, record.ControlCommit), Append{Now: testNow, Origin: FromCoordinator})
+	b.mustAppend(markerBatch(1, 9, record.ControlCommit), Append{Now: testNow, Origin: producers.FromCoordinator})
 	for pass := range 4 {
 		b.mustAppend(keyed(nil, false, "other", "v"), Append{Now: testNow})
 		b.must(b.log.Seal())

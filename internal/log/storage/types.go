@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -55,39 +56,8 @@ type Recovered struct {
 	Took             time.Duration //
 }
 
-// Origin says who has written the batches of an append, which decides how they are validated.
-type Origin int8
-
-const (
-	// FromClient: everything is checked, control batches are refused.
-	FromClient Origin = iota
-	// FromCoordinator: written by this broker: group and transaction state,
-	// and end-transaction markers. Sequences are not checked.
-	FromCoordinator
-)
-
-// Append has the arguments for appending as a leader.
-type Append struct {
-	LeaderEpoch model.LeaderEpoch // stamped into every batch
-	Origin      Origin
-	Now         model.Timestamp // the broker's clock; 0: time.Now
-	// User is who a new producer counts for in the ProducerBudget. Without one it is never refused.
-	User *model.Principal
-	// Verified lets a client's batch begin a transaction; see UnverifiedError.
-	Verified Verified
-	// SkipVerification lets a batch begin a transaction without verification
-	// (transaction.partition.verification.enable=false).
-	SkipVerification bool
-	// RecentLeaderChange is set if the producer may have sent earlier batches to the previous leader, and EarlierRefused if
-	// this leader has refused one. See ErrEarlierBatchMissing.
-	RecentLeaderChange, EarlierRefused bool
-	Marker                             MarkerInfo // of an end-transaction marker
-	// Shared is set in a log that was mirrored.
-	Shared SharedIDs
-	// AmbiguousBelow is the exclusive upper bound of the producer ids that two clients may have. Their batches count as
-	// retries only if the timestamps are the same too.
-	AmbiguousBelow model.ProducerID
-}
+// Append has the arguments for appending as a leader. Nearly all of them concern the batch's producer.
+type Append = producers.Append
 
 // Appended says where the batches of an append are.
 type Appended struct {
@@ -148,16 +118,6 @@ type TimestampOffset = segment.TimestampOffset
 
 // Aborted is an aborted transaction that has records in the batches of a read.
 type Aborted = segment.Aborted
-
-// ProducerState describes a producer (DescribeProducers).
-type ProducerState struct {
-	ProducerID       model.ProducerID
-	ProducerEpoch    model.ProducerEpoch
-	LastSequence     model.Sequence
-	LastTimestamp    model.Timestamp
-	CoordinatorEpoch int32        // of the last marker; -1: none
-	TxnStartOffset   model.Offset // of its open transaction; NoOffset: none
-}
 
 // Retained says what RemoveBelowStart has removed.
 type Retained struct {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -25,7 +26,7 @@ type txnModel struct {
 	network []txnMessage
 	delayed []txnMessage // copies that arrive later
 	// coordinator's epoch, and the number of its last transaction.
-	last    TxnID
+	last    producers.TxnID
 	decided map[txnName]record.ControlType
 	acked   map[txnName][]model.Sequence
 }
@@ -50,7 +51,7 @@ type txnClient struct {
 	number     int
 	unacked    *txnMessage // the batch that was not acknowledged
 	begun      bool        // the coordinator knows that the transaction has the partition
-	txn        TxnID
+	txn        producers.TxnID
 	ending     *txnMessage // the marker that is due
 }
 
@@ -63,11 +64,11 @@ type txnMessage struct {
 	client   *txnClient
 	txn      txnName
 	producer record.Producer
-	verified Verified
+	verified producers.Verified
 	asks     bool         // the coordinator
 	end      model.Offset // if it was appended: what the followers have to have
 	kind     record.ControlType
-	ending   *MarkerInfo // of a marker
+	ending   *producers.MarkerInfo // of a marker
 	epoch    model.LeaderEpoch
 	by       int32 // coordinator's epoch
 }
@@ -112,10 +113,10 @@ func (w *txnModel) endOf(c *txnClient, commit bool) {
 	}
 	w.decided[c.name()] = kind
 	marker := txnMessage{
-		client: c, txn: c.name(), kind: kind, ending: &MarkerInfo{Txn: c.txn}, producer: record.Producer{ID: c.id, Epoch: c.epoch},
+		client: c, txn: c.name(), kind: kind, ending: &producers.MarkerInfo{Txn: c.txn}, producer: record.Producer{ID: c.id, Epoch: c.epoch},
 	}
 	if c.bumpsEpoch { // the epochs have to suffice
-		marker.ending = &MarkerInfo{Raised: true}
+		marker.ending = &producers.MarkerInfo{Raised: true}
 		marker.producer.Epoch++
 	}
 	if c.begun {
@@ -209,7 +210,7 @@ func (w *txnModel) append(m txnMessage) {
 	a := Append{LeaderEpoch: w.epoch, Now: testNow, Verified: m.verified}
 	var batch []byte
 	if m.ending != nil {
-		a.Origin, a.Marker = FromCoordinator, *m.ending
+		a.Origin, a.Marker = producers.FromCoordinator, *m.ending
 		batch = record.ControlBatch(record.Marker{
 			Type: m.kind, Timestamp: testNow, ProducerID: m.producer.ID, ProducerEpoch: m.producer.Epoch, CoordinatorEpoch: m.by,
 		})
@@ -217,15 +218,16 @@ func (w *txnModel) append(m txnMessage) {
 		batch = keyed(&m.producer, true, "txn", fmt.Sprint(m.txn.number))
 	}
 	done, err := w.nodes[w.leader].log.Append(batch, a)
-	var unverified *UnverifiedError
+	var unverified *producers.UnverifiedError
 	switch {
 	case err == nil:
 		m.end, m.epoch = done.EndOffset, w.epoch
 		w.network = append(w.network, m)
 	case errors.As(err, &unverified):
-		m.asks, m.verified = true, Verified{Token: unverified.Token}
+		m.asks, m.verified = true, producers.Verified{Token: unverified.Token}
 		w.network = append(w.network, m)
-	case errors.Is(err, ErrProducerFenced), errors.Is(err, ErrCoordinatorFenced), errors.Is(err, ErrOutOfOrderSequence):
+	case errors.Is(err, producers.ErrProducerFenced), errors.Is(err, producers.ErrCoordinatorFenced),
+		errors.Is(err, producers.ErrOutOfOrderSequence):
 	default:
 		w.t.Fatal(err)
 	}
@@ -290,12 +292,12 @@ func (w *txnModel) restart(t *rapid.T) {
 // failover gives the transactions to another coordinator, which numbers those that are open again.
 func (w *txnModel) failover(t *rapid.T) {
 	w.t = t
-	w.last = TxnID{CoordinatorEpoch: w.last.CoordinatorEpoch + 1}
+	w.last = producers.TxnID{CoordinatorEpoch: w.last.CoordinatorEpoch + 1}
 	for _, c := range w.clients {
 		w.last.Number++
 		c.txn = w.last
 		if c.ending != nil && !c.bumpsEpoch {
-			c.ending.ending = &MarkerInfo{Txn: c.txn}
+			c.ending.ending = &producers.MarkerInfo{Txn: c.txn}
 		}
 	}
 }

@@ -17,7 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/settings"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 )
@@ -161,12 +161,12 @@ func (f *fetcher) settingsOf(topic string) (sourceSettings, error) {
 // source. If that is not possible, it halts the partition.
 func (f *fetcher) restoreMarkers(ctx context.Context, p *pendingAppend, sourceStart model.Offset) error {
 	t := p.task
-	halt := func(txn storage.OpenTxn) error { // after a failure, the next attempt finds the cause again
+	halt := func(txn producers.OpenTxn) error { // after a failure, the next attempt finds the cause again
 		f.submitChanges(ctx, []logChange{t.missed(fmt.Sprintf("the outcome of the transaction at offset %d", txn.First))})
 		return t.err
 	}
 	start := t.partition.Offsets().Start
-	var withRecords, withoutRecords []storage.OpenTxn
+	var withRecords, withoutRecords []producers.OpenTxn
 	for _, txn := range t.partition.OpenTransactions(nil) {
 		if txn.Last < start {
 			withoutRecords = append(withoutRecords, txn)

@@ -13,7 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/wire"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/security/quota"
 )
@@ -180,12 +180,12 @@ func (c call) appendPartition(
 		}
 		defer release()
 	}
-	if values.Validation.Enabled() && a.Verified == (storage.Verified{}) { // a verified batch has been here before
+	if values.Validation.Enabled() && a.Verified == (producers.Verified{}) { // a verified batch has been here before
 		if err := c.checkSchemas(ctx, p, name.Topic, records, a.Push); err != nil {
 			return partition.Pending{}, err
 		}
 	}
-	a.Origin, a.Acks, a.Epoch = storage.FromClient, acks, model.NoLeaderEpoch
+	a.Origin, a.Acks, a.Epoch = producers.FromClient, acks, model.NoLeaderEpoch
 	a.User = &c.Conn.Principal
 	return p.Append(records, a)
 }

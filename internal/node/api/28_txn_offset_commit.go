@@ -8,7 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // TxnOffsetCommit (key 28), v0–v6 (KIP-98, KIP-447).
@@ -76,11 +76,11 @@ func (c call) commitInTransaction(ctx context.Context, r *kmsg.TxnOffsetCommitRe
 		Version: transaction.Version2,
 	}
 	var overtaken error
-	committed := c.h.Groups.TxnOffsetCommit(ctx, r, func(ctx context.Context) (storage.TxnID, error) {
+	committed := c.h.Groups.TxnOffsetCommit(ctx, r, func(ctx context.Context) (producers.TxnID, error) {
 		ctx, cancel := context.WithTimeout(ctx, verificationTimeout)
 		defer cancel()
 		if err := c.reserveProducer(add); err != nil {
-			return storage.TxnID{}, err
+			return producers.TxnID{}, err
 		}
 		txn, err := c.h.Transactions.AddAtCoordinator(ctx, add)
 		if err != nil {

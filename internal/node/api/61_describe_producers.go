@@ -5,7 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // DescribeProducers (key 61), v0 (KIP-664).
@@ -21,13 +21,13 @@ func (h *Handler) describeProducers(_ context.Context, c call, r *kmsg.DescribeP
 		for _, index := range t.Partitions {
 			out := kmsg.NewDescribeProducersResponseTopicPartition()
 			out.Partition = index
-			var producers []storage.ProducerState
+			var states []producers.State
 			p, err := c.partition(topicPartition(t.Topic, index))
 			if err == nil {
-				producers, err = p.Producers()
+				states, err = p.Producers()
 			}
 			out.ErrorCode, out.ErrorMessage = wireCode(err), errorMessage(err)
-			for _, s := range producers {
+			for _, s := range states {
 				out.ActiveProducers = append(out.ActiveProducers, activeProducer(s))
 			}
 			topic.Partitions = append(topic.Partitions, out)
@@ -37,7 +37,7 @@ func (h *Handler) describeProducers(_ context.Context, c call, r *kmsg.DescribeP
 	return resp, nil
 }
 
-func activeProducer(s storage.ProducerState) kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
+func activeProducer(s producers.State) kmsg.DescribeProducersResponseTopicPartitionActiveProducer {
 	out := kmsg.NewDescribeProducersResponseTopicPartitionActiveProducer()
 	out.ProducerID, out.ProducerEpoch = int64(s.ProducerID), int32(s.ProducerEpoch)
 	out.LastSequence, out.LastTimestamp = int32(s.LastSequence), int64(s.LastTimestamp)
@@ -47,7 +47,7 @@ func activeProducer(s storage.ProducerState) kmsg.DescribeProducersResponseTopic
 
 // producersBytes estimates the memory of the producers in a response. A partition counts as often as it is named.
 func (c call) producersBytes(r *kmsg.DescribeProducersRequest) (n int64) {
-	const producerBytes = 192 // as a storage.ProducerState, in the response, and encoded
+	const producerBytes = 192 // as a producers.State, in the response, and encoded
 	for _, t := range r.Topics {
 		for _, index := range t.Partitions {
 			if p, err := c.partition(topicPartition(t.Topic, index)); err == nil {

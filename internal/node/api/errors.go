@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -39,13 +40,13 @@ func sentinelCodes() []sentinelCode {
 		{storage.ErrClosed, kerr.NotLeaderForPartition},
 		{storage.ErrOffsetOutOfRange, kerr.OffsetOutOfRange},
 		// Clients retry this one. librdkafka gives up on a sequence that is out of order.
-		{storage.ErrEarlierBatchMissing, kerr.NotEnoughReplicas},
+		{producers.ErrEarlierBatchMissing, kerr.NotEnoughReplicas},
 		// Room is hours away, so a retry would only hide the cause behind a timeout.
-		{storage.ErrProducersFull, kerr.PolicyViolation},
-		{storage.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber},
-		{storage.ErrProducerFenced, kerr.InvalidProducerEpoch},
-		{storage.ErrCoordinatorFenced, kerr.TransactionCoordinatorFenced},
-		{storage.ErrInvalidTransactionState, kerr.InvalidTxnState},
+		{producers.ErrProducersFull, kerr.PolicyViolation},
+		{producers.ErrOutOfOrderSequence, kerr.OutOfOrderSequenceNumber},
+		{producers.ErrProducerFenced, kerr.InvalidProducerEpoch},
+		{producers.ErrCoordinatorFenced, kerr.TransactionCoordinatorFenced},
+		{producers.ErrInvalidTransactionState, kerr.InvalidTxnState},
 		{storage.ErrMessageTooLarge, kerr.MessageTooLarge},
 		{storage.ErrRecordListTooLarge, kerr.RecordListTooLarge},
 		{storage.ErrInvalidBatch, kerr.InvalidRecord},

@@ -13,7 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/wire"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 const (
@@ -32,14 +32,14 @@ type unverifiedBatch struct {
 	at      int // index in the request's appends
 	to      destination
 	records []byte
-	token   storage.Token
+	token   producers.Token
 }
 
 // verificationToken returns the log's token if an append failed only because its transaction is not verified yet.
-func verificationToken(err error) (storage.Token, bool) {
-	unverified, ok := errors.AsType[*storage.UnverifiedError](err)
+func verificationToken(err error) (producers.Token, bool) {
+	unverified, ok := errors.AsType[*producers.UnverifiedError](err)
 	if !ok {
-		return storage.Token{}, false
+		return producers.Token{}, false
 	}
 	return unverified.Token, true
 }
@@ -54,7 +54,7 @@ func (c call) verifyAndAppend(
 	for range verificationAttemptsMax {
 		to.push.Send()
 		skip := r.Version < produceAddsPartitionsSince && !c.verificationEnabled(appends[first[0].at].name.Topic)
-		var txn storage.TxnID
+		var txn producers.TxnID
 		var err error
 		if !skip {
 			txn, err = c.verifyTransaction(ctx, r, appends, first)
@@ -66,7 +66,7 @@ func (c call) verifyAndAppend(
 				a.err = err
 				continue
 			}
-			verified := storage.Verified{Token: b.token, Txn: txn, NewEpoch: r.Version >= produceAddsPartitionsSince}
+			verified := producers.Verified{Token: b.token, Txn: txn, NewEpoch: r.Version >= produceAddsPartitionsSince}
 			how := partition.Append{Now: now, Verified: verified, SkipVerification: skip, Push: &to.push}
 			a.pending, a.err = c.appendPartition(ctx, r, a.name, b.records, how)
 			if token, unverified := verificationToken(a.err); unverified {
@@ -97,22 +97,22 @@ func (c call) verificationEnabled(name string) bool {
 // the coordinator adds them.
 func (c call) verifyTransaction(
 	ctx context.Context, r *kmsg.ProduceRequest, appends []produceAppend, first []unverifiedBatch,
-) (storage.TxnID, error) {
+) (producers.TxnID, error) {
 	if r.TransactionID == nil {
-		return storage.TxnID{}, errNoTransactionalID()
+		return producers.TxnID{}, errNoTransactionalID()
 	}
 	if err := c.h.checkTransactional(*r.TransactionID); err != nil {
-		return storage.TxnID{}, err
+		return producers.TxnID{}, err
 	}
 	add := transaction.Add{ID: *r.TransactionID, VerifyOnly: r.Version < produceAddsPartitionsSince, Version: transaction.Version2}
 	for i, b := range first {
 		batch, _, err := record.Split(b.records)
 		if err != nil {
-			return storage.TxnID{}, err
+			return producers.TxnID{}, err
 		}
 		producer := transaction.Producer{ID: batch.ProducerID(), Epoch: batch.ProducerEpoch()}
 		if i > 0 && producer != add.Producer {
-			return storage.TxnID{}, wire.Errorf(kerr.InvalidProducerIDMapping,
+			return producers.TxnID{}, wire.Errorf(kerr.InvalidProducerIDMapping,
 				"a transaction has one producer, and the records have several")
 		}
 		add.Producer, add.Partitions = producer, append(add.Partitions, appends[b.at].name)

@@ -51,7 +51,7 @@ func (r refusedBatch) precedes(b record.Batch, now model.Timestamp) bool {
 
 // refusedBatches has, for each producer and partition, the oldest batch that this node has refused with a retriable
 // error. A log that does not know the producer yet cannot tell that this batch is missing, and would accept the next
-// batch in flight (storage.ErrEarlierBatchMissing).
+// batch in flight (producers.ErrEarlierBatchMissing).
 //
 // The zero value is ready. Unless something was refused lately, a method costs one atomic load.
 type refusedBatches struct {

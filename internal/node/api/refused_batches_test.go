@@ -7,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -28,7 +29,7 @@ func TestLaterBatchesWaitForARefusedOne(t *testing.T) {
 	waits(0, 6, false)
 
 	r.note(to, batch(0, math.MaxInt32), storage.ErrNoSpace, now)
-	r.note(to, batch(0, 1), storage.ErrEarlierBatchMissing, now)
+	r.note(to, batch(0, 1), producers.ErrEarlierBatchMissing, now)
 	waits(0, 1, true) // the numbers have wrapped around
 	waits(0, math.MaxInt32, false)
 	waits(0, math.MaxInt32-1, false)
@@ -44,7 +45,7 @@ func TestLaterBatchesWaitForARefusedOne(t *testing.T) {
 	r.note(to, batch(0, 10), partition.ErrNotEnoughReplicas, now)
 	now += half
 	waits(0, 11, true)
-	r.note(to, batch(0, 11), storage.ErrEarlierBatchMissing, now)
+	r.note(to, batch(0, 11), producers.ErrEarlierBatchMissing, now)
 	now += half
 	waits(0, 11, false)
 	r.note(destination{topic: "u"}, batch(0, 0), partition.ErrNotLeader, now)

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -123,15 +123,15 @@ func TestResponseEstimatesHold(t *testing.T) {
 }
 
 func TestProducersCountAsOftenAsTheirPartitionIsNamed(t *testing.T) {
-	const producers, repetitions = 100, 50
+	const producerCount, repetitions = 100, 50
 	h := benchHandler(t, vfs.NewMem())
 	c := h.newCall(&server.Request{})
 	p, err := c.partition(topicPartition("b", 0))
 	require.NoError(t, err)
-	for id := range model.ProducerID(producers) {
+	for id := range model.ProducerID(producerCount) {
 		batch := record.NewBuilder(record.BuildOptions{Producer: &record.Producer{ID: id}})
 		batch.Append(model.TimestampOf(time.Now()), nil, nil)
-		_, err := p.Append(batch.Build(), partition.Append{Origin: storage.FromClient, Epoch: model.NoLeaderEpoch})
+		_, err := p.Append(batch.Build(), partition.Append{Origin: producers.FromClient, Epoch: model.NoLeaderEpoch})
 		require.NoError(t, err)
 	}
 	r := &kmsg.DescribeProducersRequest{Topics: []kmsg.DescribeProducersRequestTopic{{Topic: "b", Partitions: make([]int32, repetitions)}}}

@@ -16,7 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
@@ -62,7 +62,7 @@ type Services struct {
 	Moves        Moves
 	Groups       Groups
 	Transactions Transactions
-	Producers    *storage.ProducerBudget
+	Producers    *producers.Budget
 	ShareStates  ShareStates
 	Shares       *share.Manager
 	Validator    *validate.Validator

@@ -11,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -20,10 +20,10 @@ type Transactions interface {
 	// NewProducerID is for producers without transactions.
 	NewProducerID(context.Context) (model.ProducerID, error)
 	Init(context.Context, transaction.Init) (transaction.Producer, error)
-	Add(context.Context, transaction.Add) (storage.TxnID, error)
+	Add(context.Context, transaction.Add) (producers.TxnID, error)
 	End(context.Context, transaction.End) (transaction.Producer, error)
 	// AddAtCoordinator is Add for partitions that this node leads, at the coordinator of the id.
-	AddAtCoordinator(context.Context, transaction.Add) (storage.TxnID, error)
+	AddAtCoordinator(context.Context, transaction.Add) (producers.TxnID, error)
 	WriteMarker(context.Context, model.TopicPartition, partition.Marker) error
 	Describe(ctx context.Context, id string) (kmsg.DescribeTransactionsResponseTransactionState, error)
 	// Ongoing describes an open transaction without waiting for its commit; nil if there is none.

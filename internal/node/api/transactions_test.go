@@ -17,7 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -110,9 +110,9 @@ type silent struct {
 	Groups
 }
 
-func (silent) AddAtCoordinator(ctx context.Context, _ transaction.Add) (storage.TxnID, error) {
+func (silent) AddAtCoordinator(ctx context.Context, _ transaction.Add) (producers.TxnID, error) {
 	<-ctx.Done()
-	return storage.TxnID{}, kerr.CoordinatorNotAvailable
+	return producers.TxnID{}, kerr.CoordinatorNotAvailable
 }
 
 func (silent) PartitionFor(string) model.Partition { return 0 }

@@ -23,6 +23,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/datadir"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -84,7 +85,7 @@ type Broker struct {
 	repairs        *repair.Service
 	restores       *restore.Service
 	budget         *coordinator.Budget
-	producers      *storage.ProducerBudget
+	producers      *producers.Budget
 	shares         shares
 	groups         *groupservice.Coordinator
 	transactions   *txnservice.Coordinator

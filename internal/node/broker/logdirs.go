@@ -4,12 +4,14 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/log/pacing"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/api"
@@ -24,7 +26,7 @@ const tailsShare, writeBuffersBytesMax = 32, 1 << 30
 // the data directory. If any of them fails, the node stops (ADR 6).
 func (b *Broker) newDisks() {
 	all, writeFiles := b.dirs.All(), storage.NewWriteFiles(b.logFilesMax)
-	b.producers = storage.NewProducerBudget(b.producerUserBytesMax(), b.replicasOf, b.logger)
+	b.producers = producers.NewBudget(b.producerUserBytesMax(), b.replicasOf, time.Now, b.logger)
 	for _, dir := range all {
 		o := storage.DiskOptions{
 			FS: b.fs, Dir: dir.Path, Logger: b.logger, CheckpointInterval: b.config.Storage.CheckpointInterval,

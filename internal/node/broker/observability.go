@@ -9,7 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/node/admin"
 	"github.com/chronik/chronik/internal/node/api"
 	"github.com/chronik/chronik/internal/node/metrics"
@@ -107,7 +107,7 @@ func (b *Broker) buildAdmin() error {
 // describePartitions implements metrics.Partitions: it yields this node's replicas, the offline ones last.
 func (b *Broker) describePartitions(yield func(*metrics.Partition) bool) {
 	var known []partition.Follower
-	var open []storage.OpenTxn
+	var open []producers.OpenTxn
 	var d metrics.Partition
 	for p := range b.partitions.All() {
 		state, o := p.State(), p.Offsets()

@@ -9,7 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -78,7 +78,7 @@ func (b *clustered) reportProducerRoom(ctx context.Context) error {
 
 // handleProducerRoom serves membership.KindProducerRoom.
 func (b *clustered) handleProducerRoom(from model.NodeID, body []byte) error {
-	var room *storage.ProducerRoom
+	var room *producers.Room
 	if err := json.Unmarshal(body, &room); err != nil {
 		return err
 	}

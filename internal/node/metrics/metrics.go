@@ -14,6 +14,7 @@ import (
 	httpmemory "github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
@@ -50,7 +51,7 @@ type Sources struct {
 	HTTP         *httpapi.Server           // may be nil
 	HTTPMemory   *httpmemory.Budget        // may be nil
 	Budget       *coordinator.Budget       // may be nil
-	Producers    *storage.ProducerBudget   // may be nil
+	Producers    *producers.Budget         // may be nil
 	Certificates func() []host.Certificate // may be nil
 	// UnappliedSettings returns an item for each part of the node that cannot apply its dynamic settings. It may be nil.
 	UnappliedSettings func() []string

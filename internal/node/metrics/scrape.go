@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/api"
@@ -50,7 +51,7 @@ type scrape struct {
 	certificates []host.Certificate
 	commitStall  time.Duration
 	unapplied    int
-	producers    storage.ProducerBudgetStats
+	producers    producers.BudgetStats
 	alarms       []nodeinfo.Alarm
 
 	elections, recentElections, recentCommits histogram.Snapshot

@@ -14,7 +14,7 @@ import (
 	"sync/atomic"
 	"syscall"
 
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/node/config"
@@ -119,7 +119,7 @@ func configure(id int, cluster arguments, s *store, defaults map[string]any) (*c
 		values["producer.id.expiration.ms"] = after
 	}
 	if states := cluster["producer-states"]; states > 0 {
-		values["producer.state.max.bytes.per.user"] = states * storage.ProducerStateBytes
+		values["producer.state.max.bytes.per.user"] = states * producers.StateBytes
 	}
 	if racks := cluster["racks"]; racks > 0 {
 		values["broker.rack"], values["replica.selector.class"] = id%racks, "org.apache.kafka.common.replica.RackAwareReplicaSelector"

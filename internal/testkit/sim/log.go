@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -20,14 +21,14 @@ type partitionLog struct {
 	synced model.Offset
 
 	// producers is the producer state. It is not durable, but rebuilt from the batches.
-	producers *storage.Producers
+	producers *producers.Table
 	// removed has the batches below start if keepsProducers is set. They stand for a producer snapshot.
 	removed        []record.Batch
 	keepsProducers bool
 }
 
 func newPartitionLog() *partitionLog {
-	return &partitionLog{producers: storage.NewProducers()}
+	return &partitionLog{producers: producers.NewTable()}
 }
 
 // StartOffset implements replica.Log.
@@ -69,7 +70,7 @@ func (l *partitionLog) appendLeader(sent record.Batch, as storage.Append) record
 	b.SetBaseOffset(l.EndOffset())
 	b.SetLeaderEpoch(as.LeaderEpoch)
 	l.add(b)
-	l.producers.NoteLeaderAppend(b, as)
+	l.producers.NoteAppended(b, &as)
 	return b
 }
 
@@ -81,7 +82,7 @@ func (l *partitionLog) appendFollower(b record.Batch) {
 
 func (l *partitionLog) add(b record.Batch) {
 	l.batches = append(l.batches, b)
-	l.producers.Add(b)
+	l.producers.Apply(b, 0)
 }
 
 // at returns the index of the first batch that begins at or after an offset.
@@ -140,9 +141,9 @@ func (l *partitionLog) advanceStart(start model.Offset) {
 }
 
 func (l *partitionLog) rebuild() {
-	l.producers = storage.NewProducers()
+	l.producers = producers.NewTable()
 	for _, b := range slices.Concat(l.removed, l.batches) {
-		l.producers.Add(b)
+		l.producers.Apply(b, 0)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -146,8 +147,8 @@ func (p *process) appendMarker(m transaction.Markers, to markerTarget, done func
 		Type: kind, Timestamp: model.TimestampOf(p.clock()), ProducerID: m.Producer.ID, ProducerEpoch: m.Producer.Epoch,
 		CoordinatorEpoch: m.Txn.CoordinatorEpoch,
 	})
-	as := storage.Append{LeaderEpoch: epoch, Origin: storage.FromCoordinator, Marker: storage.MarkerInfo{Txn: m.Txn, Raised: m.Raised}}
-	before, err := h.log.producers.Check(b, as, h.log.EndOffset())
+	as := storage.Append{LeaderEpoch: epoch, Origin: producers.FromCoordinator, Marker: producers.MarkerInfo{Txn: m.Txn, Raised: m.Raised}}
+	before, err := h.log.producers.Check(b, &as, h.log.EndOffset())
 	switch {
 	case err != nil:
 		done(false)

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // verification is a pending request to the transaction coordinator about a producer.
@@ -36,7 +36,7 @@ func (s *shard[M]) decideInTransaction(add transaction.Add, connection int64, e 
 		}
 		a := &verification{producer: add.Producer.ID}
 		s.verifications[a] = struct{}{}
-		s.p.verifyTransaction(add, func(txn storage.TxnID, err error) {
+		s.p.verifyTransaction(add, func(txn producers.TxnID, err error) {
 			delete(s.verifications, a)
 			if err == nil && add.VerifyOnly {
 				err = s.p.offsetConnections.Use(add.Producer, connection)

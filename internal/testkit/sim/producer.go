@@ -7,7 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // producer writes to one partition with acks=all. An idempotent producer has up to five batches in flight and retries
@@ -94,7 +94,7 @@ func (p *producer) send(s *sending) {
 	conn, target := p.connection, p.leader
 	p.c.net.transmit(conn, 0, func() {
 		p.c.nodes[target].deliver(func(dst *process) {
-			dst.produce(p.partition, s.batch, storage.Verified{}, func(a produceAnswer) {
+			dst.produce(p.partition, s.batch, producers.Verified{}, func(a produceAnswer) {
 				p.c.net.transmit(conn, 1, func() { p.answered(conn, s, a) })
 			})
 		})

@@ -20,7 +20,7 @@ func (p *process) fetchStable(i int, from model.Offset) (batches []stableBatch, 
 		return nil, false
 	}
 	h := p.replicas[i]
-	stable := h.log.producers.LastStable(h.machine.HighWatermark())
+	stable := h.log.producers.Unstable().LastStable(h.machine.HighWatermark())
 	for _, b := range all {
 		if b.NextOffset() > stable {
 			break

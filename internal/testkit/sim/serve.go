@@ -7,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -30,7 +31,7 @@ type produceAnswer struct {
 	err  produceError
 	// leader is the current leader as far as the broker knows (KIP-951), or NoNode.
 	leader model.NodeID
-	token  storage.Token // with errUnverified
+	token  producers.Token // with errUnverified
 }
 
 // leaseGrace is how long after its lease has expired a broker still accepts batches. It acknowledges them if the lease
@@ -39,7 +40,7 @@ const leaseGrace = 950 * time.Millisecond
 
 // produce handles a client's batch, and answers once it is committed or has failed. v is set on the second attempt of a
 // batch that begins a transaction.
-func (p *process) produce(i int, b record.Batch, v storage.Verified, answer func(produceAnswer)) {
+func (p *process) produce(i int, b record.Batch, v producers.Verified, answer func(produceAnswer)) {
 	h := p.replicas[i]
 	epoch, leads := p.accepts(h)
 	if !leads {
@@ -60,7 +61,7 @@ func (p *process) produce(i int, b record.Batch, v storage.Verified, answer func
 		}
 	}
 	as := storage.Append{LeaderEpoch: epoch, Verified: v}
-	sent, err := h.log.producers.Check(b, as, h.log.EndOffset())
+	sent, err := h.log.producers.Check(b, &as, h.log.EndOffset())
 	switch {
 	case err != nil:
 		answer(refusalOf(err))
@@ -80,11 +81,11 @@ func lacksReplicas(v *replica.View) bool { return len(v.ISR()) < v.MinInsync || 
 
 // refusalOf maps an error of the producer state to a produce response.
 func refusalOf(err error) produceAnswer {
-	unverified, ok := errors.AsType[*storage.UnverifiedError](err)
+	unverified, ok := errors.AsType[*producers.UnverifiedError](err)
 	switch {
 	case ok:
 		return produceAnswer{err: errUnverified, token: unverified.Token}
-	case errors.Is(err, storage.ErrProducerFenced):
+	case errors.Is(err, producers.ErrProducerFenced):
 		return produceAnswer{err: errFenced}
 	}
 	return produceAnswer{err: errOutOfOrder}

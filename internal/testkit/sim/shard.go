@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -34,7 +35,7 @@ type shard[M coordinator.Machine] struct {
 
 	// verified has the id under which each producer's open transaction was verified, and verifications the requests to
 	// the transaction coordinator that are in flight.
-	verified      map[model.ProducerID]storage.TxnID
+	verified      map[model.ProducerID]producers.TxnID
 	verifications map[*verification]struct{}
 }
 
@@ -61,7 +62,7 @@ func newShard[M coordinator.Machine](p *process, partition int, epoch model.Lead
 	s := &shard[M]{
 		shardOptions: o, p: p, h: p.replicas[partition], partition: partition, epoch: epoch,
 		answers:  map[*coordinator.Waiter]func(any){},
-		verified: map[model.ProducerID]storage.TxnID{}, verifications: map[*verification]struct{}{},
+		verified: map[model.ProducerID]producers.TxnID{}, verifications: map[*verification]struct{}{},
 	}
 	p.w.schedule(p.w.skewed(0, loadMax), p, s.load)
 	return s
@@ -225,7 +226,7 @@ func (s *shard[M]) append(o *coordinator.Outcome) *kerr.Error {
 	for _, r := range o.Records {
 		builder.Append(model.TimestampOf(p.clock()), r.Key, r.Value)
 	}
-	b, as := builder.Build(), storage.Append{LeaderEpoch: s.epoch, Origin: storage.FromCoordinator}
+	b, as := builder.Build(), storage.Append{LeaderEpoch: s.epoch, Origin: producers.FromCoordinator}
 	if refusal := s.checkAppend(b, as); refusal != nil {
 		return refusal
 	}
@@ -247,7 +248,7 @@ func (s *shard[M]) checkAppend(b record.Batch, as storage.Append) *kerr.Error {
 	case lacksReplicas(s.h.machine.View()):
 		return kerr.CoordinatorNotAvailable
 	}
-	if _, err := s.h.log.producers.Check(b, as, s.h.log.EndOffset()); errors.Is(err, storage.ErrProducerFenced) {
+	if _, err := s.h.log.producers.Check(b, &as, s.h.log.EndOffset()); errors.Is(err, producers.ErrProducerFenced) {
 		return kerr.InvalidProducerEpoch
 	} else if err != nil {
 		panic(err) // a coordinator's batches have no sequence

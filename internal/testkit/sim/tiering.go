@@ -142,7 +142,7 @@ func (p *process) tiers(h *hostedReplica, topic *meta.Topic) tierpolicy.Tiers {
 
 func (h *hostedReplica) policyLog(t *tierpolicy.Tiers, next rules.LogObject) tierpolicy.Log {
 	l := tierpolicy.Log{
-		Remote: t.Remote, Start: t.Start, LocalStart: t.LocalStart, Stable: max(h.log.producers.LastStable(t.Committed), t.LocalStart),
+		Remote: t.Remote, Start: t.Start, LocalStart: t.LocalStart, Stable: max(h.log.producers.Unstable().LastStable(t.Committed), t.LocalStart),
 		Diverged: h.log.EndOffset() < t.Remote.End || replica.Diverges(h.log, t.Remote, t.Remote.End),
 		Uploaded: h.copier.uploaded.Generation == next.Generation && h.copier.uploaded.LeaderEpoch == next.LeaderEpoch,
 	}

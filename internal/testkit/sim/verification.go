@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 const (
@@ -24,10 +24,10 @@ const (
 // coordinator has verified or added the partition. It calls taken when the connection's next request may be served.
 func (p *process) produceTransactional(add transaction.Add, i int, b record.Batch, taken func(), answer func(produceAnswer)) {
 	tries := 0
-	var try func(v storage.Verified)
-	try = func(v storage.Verified) {
+	var try func(v producers.Verified)
+	try = func(v producers.Verified) {
 		tries++
-		unverified := storage.Token{}
+		unverified := producers.Token{}
 		refused := false
 		p.produce(i, b, v, func(a produceAnswer) {
 			if a.err == errUnverified && tries <= verificationAttemptsMax {
@@ -43,23 +43,23 @@ func (p *process) produceTransactional(add transaction.Add, i int, b record.Batc
 			taken()
 			return
 		}
-		p.verifyTransaction(add, func(txn storage.TxnID, err error) {
+		p.verifyTransaction(add, func(txn producers.TxnID, err error) {
 			if err != nil {
 				answer(produceAnswer{err: verificationError(err)})
 				taken()
 				return
 			}
-			try(storage.Verified{Token: unverified, Txn: txn})
+			try(producers.Verified{Token: unverified, Txn: txn})
 		})
 	}
-	try(storage.Verified{})
+	try(producers.Verified{})
 }
 
 // verifyTransaction asks the transaction coordinator, on whichever node, to verify or add partitions.
-func (p *process) verifyTransaction(add transaction.Add, done func(storage.TxnID, error)) {
+func (p *process) verifyTransaction(add transaction.Add, done func(producers.TxnID, error)) {
 	leader := p.image.Topics.ByName(p.c.topics[p.c.txnLog]).Partitions[0].Leader
 	if leader == model.NoNode {
-		done(storage.TxnID{}, kerr.CoordinatorNotAvailable)
+		done(producers.TxnID{}, kerr.CoordinatorNotAvailable)
 		return
 	}
 	request(p, int(leader), verificationTimeout, func(dst *process, answer func(any)) {
@@ -68,12 +68,12 @@ func (p *process) verifyTransaction(add transaction.Add, done func(storage.TxnID
 		}, answer)
 	}, func(answer any, ok bool) {
 		switch got := answer.(type) {
-		case storage.TxnID:
+		case producers.TxnID:
 			done(got, nil)
 		case error:
-			done(storage.TxnID{}, got)
+			done(producers.TxnID{}, got)
 		default:
-			done(storage.TxnID{}, kerr.CoordinatorNotAvailable)
+			done(producers.TxnID{}, kerr.CoordinatorNotAvailable)
 		}
 	})
 }

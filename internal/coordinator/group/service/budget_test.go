@@ -16,7 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -47,7 +47,7 @@ func storeClassic(ctx context.Context, c *cluster, id string) int16 {
 func storeTxnOffset(ctx context.Context, c *cluster, id string) int16 {
 	return c.TxnOffsetCommit(ctx, &kmsg.TxnOffsetCommitRequest{Group: id, Generation: -1, ProducerID: 7, Topics: []kmsg.TxnOffsetCommitRequestTopic{{
 		Topic: "t", Partitions: []kmsg.TxnOffsetCommitRequestTopicPartition{{Metadata: new(strings.Repeat("m", 4000))}},
-	}}}, func(context.Context) (storage.TxnID, error) { return storage.TxnID{}, nil }).Topics[0].Partitions[0].ErrorCode
+	}}}, func(context.Context) (producers.TxnID, error) { return producers.TxnID{}, nil }).Topics[0].Partitions[0].ErrorCode
 }
 
 // fill stores groups as a user until that is refused, and returns their number.

@@ -17,7 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -235,7 +235,7 @@ func txnRequest(version int16, at int64) *kmsg.TxnOffsetCommitRequest {
 }
 
 // verified is a VerifyTxn that accepts every request, with the same transaction id.
-func verified(context.Context) (storage.TxnID, error) { return storage.TxnID{}, nil }
+func verified(context.Context) (producers.TxnID, error) { return producers.TxnID{}, nil }
 
 func wantCode(t testing.TB, got int16, want *kerr.Error) {
 	t.Helper()

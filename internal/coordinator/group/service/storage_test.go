@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -106,7 +107,7 @@ func testTransactionsInARealLog(t *testing.T) {
 			t.Errorf("code %d, unstable %t", got, unstable)
 		}
 	}
-	refused := func(context.Context) (storage.TxnID, error) { return storage.TxnID{}, kerr.InvalidTxnState }
+	refused := func(context.Context) (producers.TxnID, error) { return producers.TxnID{}, kerr.InvalidTxnState }
 	resp := s.TxnOffsetCommit(t.Context(), txnRequest(3, 1), refused)
 	wantCode(t, resp.Topics[0].Partitions[0].ErrorCode, kerr.InvalidTxnState)
 	want(-1, false)

@@ -10,30 +10,30 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // addResponse is the response to an Add from another node: the transaction's id, or a Kafka error code.
 type addResponse struct {
-	Txn  storage.TxnID
+	Txn  producers.TxnID
 	Code int16
 }
 
 // AddAtCoordinator is Add at the transactional id's coordinator, whichever node that is. The leader of a partition calls it
 // before it accepts a transaction's first batch.
-func (c *Coordinator) AddAtCoordinator(ctx context.Context, r transaction.Add) (storage.TxnID, error) {
+func (c *Coordinator) AddAtCoordinator(ctx context.Context, r transaction.Add) (producers.TxnID, error) {
 	topic, err := c.stateTopic(ctx)
 	if err != nil {
-		return storage.TxnID{}, err
+		return producers.TxnID{}, err
 	}
 	if topic == nil {
-		return storage.TxnID{}, kerr.InvalidProducerIDMapping // nobody has initialised an id
+		return producers.TxnID{}, kerr.InvalidProducerIDMapping // nobody has initialised an id
 	}
 	shard := coordinator.PartitionFor(r.ID, len(topic.Partitions))
 	txn, err := c.addAt(ctx, topic.Partitions[shard].Leader, r)
 	if refusal, ok := errors.AsType[*kerr.Error](err); ok && !refusal.Retriable && c.mayHaveSuccessor(ctx, topic, shard) {
-		return storage.TxnID{}, kerr.CoordinatorNotAvailable
+		return producers.TxnID{}, kerr.CoordinatorNotAvailable
 	}
 	return txn, err
 }
@@ -49,21 +49,21 @@ func (c *Coordinator) mayHaveSuccessor(ctx context.Context, topic *meta.Topic, s
 	return now != nil && now.Partitions[shard].LeaderEpoch > topic.Partitions[shard].LeaderEpoch
 }
 
-func (c *Coordinator) addAt(ctx context.Context, leader model.NodeID, r transaction.Add) (storage.TxnID, error) {
+func (c *Coordinator) addAt(ctx context.Context, leader model.NodeID, r transaction.Add) (producers.TxnID, error) {
 	if leader == c.relay.Node {
 		return c.Add(ctx, r)
 	}
 	answer, err := c.relay.Send(ctx, model.Protocol3, leader, membership.KindAddToTransaction, encodeAdd(r))
 	if err != nil {
 		c.logger.Debug("a transaction's coordinator does not answer", "node", leader, "error", err)
-		return storage.TxnID{}, kerr.CoordinatorNotAvailable
+		return producers.TxnID{}, kerr.CoordinatorNotAvailable
 	}
 	a, err := decodeAddResponse(answer)
 	switch {
 	case err != nil:
-		return storage.TxnID{}, err
+		return producers.TxnID{}, err
 	case a.Code != 0:
-		return storage.TxnID{}, kerr.ErrorForCode(a.Code)
+		return producers.TxnID{}, kerr.ErrorForCode(a.Code)
 	}
 	return a.Txn, nil
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/codec"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // The encoding of the requests between nodes. Numbers are zig-zag varints, a bool is 0 or 1, and strings and lists
@@ -37,8 +37,8 @@ func readProducer(r *codec.Reader) transaction.Producer {
 	return transaction.Producer{ID: model.ProducerID(r.Varint()), Epoch: model.ProducerEpoch(r.Varint())}
 }
 
-func readTxn(r *codec.Reader) storage.TxnID {
-	return storage.TxnID{CoordinatorEpoch: int32(r.Varint()), Number: r.Varint()}
+func readTxn(r *codec.Reader) producers.TxnID {
+	return producers.TxnID{CoordinatorEpoch: int32(r.Varint()), Number: r.Varint()}
 }
 
 func readPartition(r *codec.Reader) model.TopicPartition {

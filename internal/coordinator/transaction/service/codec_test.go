@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/codec"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // encodedAs returns a test that a message has exactly these bytes, and is refused with fewer or more.
@@ -37,7 +37,7 @@ func encodedAs[T any](want string, m T, encode func(T) []byte, decode func([]byt
 // Release 0.3 sends and expects the first four messages. Their bytes must not change while a cluster may have such a node.
 func TestBytesOfMessages(t *testing.T) {
 	producer := transaction.Producer{ID: math.MaxInt64, Epoch: math.MaxInt16}
-	txn := storage.TxnID{CoordinatorEpoch: math.MaxInt32, Number: math.MinInt64}
+	txn := producers.TxnID{CoordinatorEpoch: math.MaxInt32, Number: math.MinInt64}
 	name := model.TopicPartition{Topic: "a", Partition: 300}
 	markers := func(want string, m markersRequest, withIDs bool) func(*testing.T) {
 		return encodedAs(want, m, func(m markersRequest) []byte { return encodeMarkers(m, withIDs) },

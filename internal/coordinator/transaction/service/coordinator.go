@@ -18,7 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -162,11 +162,11 @@ func withProducerID(
 }
 
 // Add adds partitions to a transaction that this node coordinates, or verifies that they are in it.
-func (c *Coordinator) Add(ctx context.Context, r transaction.Add) (storage.TxnID, error) {
+func (c *Coordinator) Add(ctx context.Context, r transaction.Add) (producers.TxnID, error) {
 	if !r.VerifyOnly {
 		c.catchUpIfUnknown(ctx, r.Partitions)
 	}
-	return ask[storage.TxnID](ctx, c, r.ID, func(s *machine, now time.Time, w *waiter) outcome { return s.Add(now, w, r) })
+	return ask[producers.TxnID](ctx, c, r.ID, func(s *machine, now time.Time, w *waiter) outcome { return s.Add(now, w, r) })
 }
 
 // catchUpIfUnknown fetches the newest metadata if a topic is unknown here: its leader may have learned of it

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // hangingCheckInterval is how often this node looks for hanging transactions. They have blocked consumers for a
@@ -38,8 +38,8 @@ func (c *Coordinator) watchHanging(ctx context.Context) {
 
 // openTransactions yields the open transactions of each partition that this node leads and that has any.
 // Those of a read-only topic are its source's.
-func (c *Coordinator) openTransactions(yield func(model.TopicPartition, []storage.OpenTxn) bool) {
-	var open []storage.OpenTxn
+func (c *Coordinator) openTransactions(yield func(model.TopicPartition, []producers.OpenTxn) bool) {
+	var open []producers.OpenTxn
 	for p := range c.relay.Partitions.All() {
 		if open = p.OpenTransactions(open[:0]); len(open) > 0 && !p.State().ReadOnly() && !yield(p.Name(), open) {
 			return
@@ -49,7 +49,7 @@ func (c *Coordinator) openTransactions(yield func(model.TopicPartition, []storag
 
 // logHanging logs the hanging transactions that are not in logged, and returns all current ones.
 func (c *Coordinator) logHanging(
-	now time.Time, logged map[hanging]bool, open iter.Seq2[model.TopicPartition, []storage.OpenTxn],
+	now time.Time, logged map[hanging]bool, open iter.Seq2[model.TopicPartition, []producers.OpenTxn],
 ) map[hanging]bool {
 	found := make(map[hanging]bool)
 	for name, transactions := range open {

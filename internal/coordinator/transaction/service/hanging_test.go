@@ -8,7 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // A hanging transaction is logged once, with the command that aborts it. One that is within its timeout is not logged.
@@ -17,8 +17,8 @@ func TestHangingTransactionsAreLoggedOnce(t *testing.T) {
 	c := &Coordinator{options: Options{Config: transaction.DefaultConfig()}, logger: slog.New(slog.NewTextHandler(&log, nil))}
 	now := time.UnixMilli(1_700_000_000_000)
 	late, young := now.Add(-c.options.Config.LateAfter()), now.Add(-c.options.Config.TimeoutMax)
-	open := func(yield func(model.TopicPartition, []storage.OpenTxn) bool) {
-		yield(model.TopicPartition{Topic: "a", Partition: 2}, []storage.OpenTxn{
+	open := func(yield func(model.TopicPartition, []producers.OpenTxn) bool) {
+		yield(model.TopicPartition{Topic: "a", Partition: 2}, []producers.OpenTxn{
 			{Producer: 7, First: 40, Since: model.TimestampOf(late)}, {Producer: 8, First: 50, Since: model.TimestampOf(young)},
 		})
 	}
@@ -28,7 +28,7 @@ func TestHangingTransactionsAreLoggedOnce(t *testing.T) {
 		!strings.Contains(log.String(), "abort --topic a --partition 2 --start-offset 40") {
 		t.Errorf("%v, and the log has\n%s", logged, log.String())
 	}
-	if logged = c.logHanging(now, logged, func(func(model.TopicPartition, []storage.OpenTxn) bool) {}); len(logged) != 0 {
+	if logged = c.logHanging(now, logged, func(func(model.TopicPartition, []producers.OpenTxn) bool) {}); len(logged) != 0 {
 		t.Errorf("%v has ended", logged)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // markersRequest asks a node to write a transaction's markers to partitions that it leads.
@@ -16,7 +16,7 @@ type markersRequest struct {
 	Producer   transaction.Producer
 	Commit     bool
 	Raised     bool
-	Txn        storage.TxnID
+	Txn        producers.TxnID
 	Partitions []markerTarget
 }
 

@@ -8,7 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 )
 
 // WriteMarker serves an operator's WriteTxnMarkers for a partition that this node leads. Nothing is written unless
@@ -54,7 +54,7 @@ func (c *Coordinator) WriteMarker(ctx context.Context, name model.TopicPartition
 
 // checkOperatorMarker checks an operator's marker against the producer's state in the partition, which is nil if
 // there is none. As in Kafka, a marker without an open transaction passes: it may be a retry.
-func checkOperatorMarker(m partition.Marker, producer *storage.ProducerState) error {
+func checkOperatorMarker(m partition.Marker, producer *producers.State) error {
 	switch {
 	case m.Producer < 0:
 		return kerr.InvalidRecord

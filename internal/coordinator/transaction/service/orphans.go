@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -41,7 +41,7 @@ func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done b
 	}
 	done = true
 	replaced := replacedStateTopicIsSoftDeleted(image)
-	var open []storage.OpenTxn
+	var open []producers.OpenTxn
 	for p := range c.relay.Partitions.All() {
 		done = done && !p.State().Refilling // it will begin to lead without a new image
 		open = p.OpenTransactions(open[:0])
@@ -88,7 +88,7 @@ func replacedStateTopicIsSoftDeleted(image *meta.Image) bool {
 
 // endOrphan aborts a transaction that no coordinator knows. One that a coordinator knows is left to it; if abort
 // is set, that coordinator aborts it unless its outcome is decided. After a recovery, a lost commit marker is written again.
-func (c *Coordinator) endOrphan(ctx context.Context, p *partition.Partition, t storage.OpenTxn, abort, recovered bool) error {
+func (c *Coordinator) endOrphan(ctx context.Context, p *partition.Partition, t producers.OpenTxn, abort, recovered bool) error {
 	producer, seen, err := producerState(p, t.Producer)
 	if err != nil || producer == nil || producer.TxnStartOffset != t.First {
 		return err
@@ -130,12 +130,12 @@ type logEnd struct {
 }
 
 // producerState returns a producer's state in a partition, or nil, and where the log ended just before.
-func producerState(p *partition.Partition, id model.ProducerID) (*storage.ProducerState, logEnd, error) {
+func producerState(p *partition.Partition, id model.ProducerID) (*producers.State, logEnd, error) {
 	seen := logEnd{epoch: p.State().LeaderEpoch, end: p.Offsets().End}
-	producers, err := p.Producers()
-	for i := range producers {
-		if producers[i].ProducerID == id {
-			return &producers[i], seen, nil
+	states, err := p.Producers()
+	for i := range states {
+		if states[i].ProducerID == id {
+			return &states[i], seen, nil
 		}
 	}
 	return nil, seen, err

@@ -12,8 +12,8 @@ import (
 	"github.com/chronik/chronik/internal/kafka/codec"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
-	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -27,7 +27,7 @@ type kafka struct {
 	leaderEpoch                 model.LeaderEpoch
 	value                       kmsg.TxnMetadataValue
 	states, log                 []record.Batch
-	producer                    storage.ProducerState
+	producer                    producers.State
 	written                     model.Timestamp // if not 0, the time of the last segment's file
 	steps                       int
 }
@@ -35,7 +35,7 @@ type kafka struct {
 func newKafka(t testing.TB, version int16) *kafka {
 	k := &kafka{t: t, version: version, now: 1e12, value: kmsg.NewTxnMetadataValue()}
 	k.value.Version, k.value.ProducerID, k.value.TimeoutMillis = min(version, 1), 7, 60_000
-	k.producer = storage.ProducerState{ProducerID: 7, CoordinatorEpoch: -1, TxnStartOffset: model.NoOffset}
+	k.producer = producers.State{ProducerID: 7, CoordinatorEpoch: -1, TxnStartOffset: model.NoOffset}
 	return k.state(transaction.Empty)
 }
 
@@ -189,7 +189,7 @@ func (k *kafka) decide() Decision {
 		States States
 	}
 	var err error
-	read.Open, err = ReadOpen(fsys, "t-0", []storage.ProducerState{k.producer})
+	read.Open, err = ReadOpen(fsys, "t-0", []producers.State{k.producer})
 	require.NoError(k.t, err)
 	for i := range read.Open {
 		read.Open[i].Written = k.written

@@ -8,8 +8,8 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
-	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -57,9 +57,9 @@ const (
 
 // ReadOpen describes the open transactions of the replica in dir, oldest first. producers is the replica's producer
 // state at the log end offset. If no producer has an open transaction, ReadOpen reads no file.
-func ReadOpen(fsys vfs.FS, dir string, producers []storage.ProducerState) ([]OpenTransaction, error) {
+func ReadOpen(fsys vfs.FS, dir string, states []producers.State) ([]OpenTransaction, error) {
 	var open []OpenTransaction
-	for _, p := range producers {
+	for _, p := range states {
 		if p.TxnStartOffset >= 0 {
 			open = append(open, OpenTransaction{
 				Producer: p.ProducerID, Epoch: p.ProducerEpoch, Offset: p.TxnStartOffset, CoordinatorEpoch: p.CoordinatorEpoch,

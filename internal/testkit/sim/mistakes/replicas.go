@@ -166,7 +166,7 @@ func clients() []Mistake {
 			Edit{simDir + "/serve.go", `hw := h.machine.HighWatermark()`, `hw := h.log.EndOffset()`},
 		),
 		simulated("sequence-window-of-one", "remembers one batch per producer, not five (KIP-98)",
-			Edit{storageDir + "/producers.go", `p.contiguous = min(p.contiguous+int64(s.offsetDelta)+1, contiguousMax)`,
+			Edit{producersDir + "/producer.go", `p.contiguous = min(p.contiguous+int64(s.offsetDelta)+1, contiguousMax)`,
 				`p.windowLen, p.contiguous = 0, int64(s.offsetDelta)+1`},
 		),
 	}

@@ -3,6 +3,7 @@ package mistakes
 // Packages that the simulator does not run. Their own tests find mistakes in them.
 const (
 	storageDir     = "internal/log/storage"
+	producersDir   = "internal/log/producers"
 	partitionDir   = "internal/cluster/partition"
 	replicationDir = "internal/cluster/replication"
 	coordinatorDir = "internal/coordinator"

@@ -8,6 +8,7 @@ import (
 	"syscall"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -65,7 +66,7 @@ type snapshots struct {
 }
 
 // from returns the first intact snapshot at or above an offset, with the transactions that were open there, or NoOffset.
-func (s *snapshots) from(offset model.Offset) (model.Offset, []storage.OpenTxn) {
+func (s *snapshots) from(offset model.Offset) (model.Offset, []producers.OpenTxn) {
 	first, _ := slices.BinarySearch(s.offsets, offset)
 	for _, at := range s.offsets[first:] {
 		if open, err := storage.ReadOpenTransactions(s.fs, filepath.Join(s.dir, segmentName(at, ".snapshot"))); err == nil {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
-	"github.com/chronik/chronik/internal/log/storage"
 )
 
 // A marker ends all of its producer's records since the marker before. So if an abort marker is lost, the producer's next commit
@@ -40,7 +40,7 @@ type openTransactions struct {
 }
 
 // begin adds the transactions that were open where the first segment begins.
-func (o *openTransactions) begin(open []storage.OpenTxn) {
+func (o *openTransactions) begin(open []producers.OpenTxn) {
 	for _, t := range open {
 		o.addRecords(t.Producer, t.Epoch, Range{t.First, t.First})
 	}
@@ -90,7 +90,7 @@ func (o *openTransactions) crossing() []*transaction {
 type witnesses struct {
 	aborts         []segment.TxnEntry // by the offset of the marker
 	listsAllAborts func(from, to model.Offset) bool
-	snapshotFrom   func(model.Offset) (at model.Offset, open []storage.OpenTxn)
+	snapshotFrom   func(model.Offset) (at model.Offset, open []producers.OpenTxn)
 }
 
 // outcome is what became of a transaction in a hole.
@@ -123,7 +123,7 @@ func (w witnesses) outcomeAt(t *transaction, h *hole, lastHole bool) outcome {
 		}
 	}
 	endedBefore, open := w.snapshotFrom(h.to)
-	if slices.ContainsFunc(open, func(o storage.OpenTxn) bool { return o.Producer == t.producer && o.First < h.from }) {
+	if slices.ContainsFunc(open, func(o producers.OpenTxn) bool { return o.Producer == t.producer && o.First < h.from }) {
 		return goesOn
 	}
 	if lastHole && t.marker != model.NoOffset && !t.aborted && w.listsAllAborts(h.from, h.to) {

@@ -1,4 +1,4 @@
-package storage
+package producers
 
 import (
 	"errors"
@@ -16,20 +16,21 @@ import (
 // ErrProducersFull means that the node has no room for the state of another producer (POLICY_VIOLATION).
 var ErrProducersFull = errors.New("too many producers")
 
-// ProducerStateBytes is the memory that one producer's state in one log counts as.
-const ProducerStateBytes = 256
+// StateBytes is the memory that one producer's state in one log counts as.
+const StateBytes = 256
 
-// ProducerBudget bounds the producer states of all logs of a node, and divides them among users. It only refuses new
-// ones: dropping the state of a producer that may still retry could cause a duplicate. Reclaim drops the others.
+// Budget bounds the producer states of all logs of a node, and divides them among users. It only refuses new
+// ones: dropping the state of a producer that may still retry could cause a duplicate. Table.ForgetIdle drops the others.
 //
 // A user reserves a state before its first batch or transaction in a partition, and the log takes the reservation over
 // when it creates the state. Followers and recovery create states without one. Those cannot be refused, and count for
 // every user who has a state in the same topic, so that neither a restart nor a new leader gives a user a new share.
 //
-// A nil ProducerBudget has no limit. It may be used concurrently, and takes no other lock under its own.
-type ProducerBudget struct {
+// A nil Budget has no limit. It may be used concurrently, and takes no other lock under its own.
+type Budget struct {
 	limit                int64 // states of one user
 	replicas             func(model.TopicPartition) []model.NodeID
+	clock                func() time.Time
 	logger               *slog.Logger
 	crowded, roomChanged chan struct{}
 
@@ -60,11 +61,13 @@ type reservation struct {
 	used  model.Timestamp
 }
 
-// NewProducerBudget returns a budget in which one user can hold userBytesMax, and all together twice as much. replicas
-// returns the nodes of a partition, and must not block.
-func NewProducerBudget(userBytesMax int64, replicas func(model.TopicPartition) []model.NodeID, logger *slog.Logger) *ProducerBudget {
-	return &ProducerBudget{
-		limit: userBytesMax / ProducerStateBytes, replicas: replicas, logger: logger,
+// NewBudget returns a budget in which one user can hold userBytesMax, and all together twice as much. replicas
+// returns the nodes of a partition, and must not block. clock tells when the reports of other nodes expire.
+func NewBudget(
+	userBytesMax int64, replicas func(model.TopicPartition) []model.NodeID, clock func() time.Time, logger *slog.Logger,
+) *Budget {
+	return &Budget{
+		limit: userBytesMax / StateBytes, replicas: replicas, clock: clock, logger: logger,
 		crowded: make(chan struct{}, 1), roomChanged: make(chan struct{}, 1),
 		users: make(map[model.Principal]map[string]*userAccount), unowned: make(map[string]int64),
 		reserved: make(map[reservationKey]reservation), others: make(map[model.NodeID]reportedRoom),
@@ -73,7 +76,7 @@ func NewProducerBudget(userBytesMax int64, replicas func(model.TopicPartition) [
 
 // Reserve makes room for a producer's state in a partition, or returns an ErrProducersFull. The partition may be on other
 // nodes only: a transaction's marker creates a state there, and only its coordinator can refuse that.
-func (b *ProducerBudget) Reserve(user model.Principal, tp model.TopicPartition, now model.Timestamp, ids ...model.ProducerID) error {
+func (b *Budget) Reserve(user model.Principal, tp model.TopicPartition, now model.Timestamp, ids ...model.ProducerID) error {
 	if b == nil {
 		return nil
 	}
@@ -99,7 +102,7 @@ func (b *ProducerBudget) Reserve(user model.Principal, tp model.TopicPartition, 
 }
 
 // checkRoom returns an ErrProducersFull unless this node and the partition's other replicas have room for another state of a user.
-func (b *ProducerBudget) checkRoom(user model.Principal, tp model.TopicPartition, now model.Timestamp) error {
+func (b *Budget) checkRoom(user model.Principal, tp model.TopicPartition, now model.Timestamp) error {
 	b.forgetExpiredRooms()
 	if b.total < b.limit && len(b.others) == 0 {
 		return nil
@@ -116,7 +119,7 @@ func (b *ProducerBudget) checkRoom(user model.Principal, tp model.TopicPartition
 	return nil
 }
 
-func (b *ProducerBudget) holdingOf(user model.Principal, topic string) holding {
+func (b *Budget) holdingOf(user model.Principal, topic string) holding {
 	var own, elsewhere int64
 	here := b.unowned[topic]
 	for _, t := range b.users[user] {
@@ -130,21 +133,21 @@ func (b *ProducerBudget) holdingOf(user model.Principal, topic string) holding {
 	return holding{own: own, claim: quota.Claim(here+elsewhere, elsewhere)}
 }
 
-func (b *ProducerBudget) refuse(user model.Principal, topic, node string, now model.Timestamp) error {
+func (b *Budget) refuse(user model.Principal, topic, node string, now model.Timestamp) error {
 	const remedy = "reuse producers instead of creating new ones, shorten producer.id.expiration.ms, " +
 		"or raise producer.state.max.bytes.per.user"
 	b.refusals++
 	if now.Time().Sub(b.logged.Time()) >= time.Minute {
 		b.logged = now
 		b.logger.Warn("Refused a new producer: "+remedy,
-			"principal", user.String(), "topic", topic, "no_room_on", node, "all_users_bytes", b.total*ProducerStateBytes)
+			"principal", user.String(), "topic", topic, "no_room_on", node, "all_users_bytes", b.total*StateBytes)
 	}
 	b.ExpireSoon()
 	return fmt.Errorf("%w: %s remembers each producer in each of its partitions, and has no more memory for those of %s: %s",
 		ErrProducersFull, node, user, remedy)
 }
 
-func (b *ProducerBudget) accountOf(user model.Principal, topic string) *userAccount {
+func (b *Budget) accountOf(user model.Principal, topic string) *userAccount {
 	if b.users[user] == nil {
 		b.users[user] = make(map[string]*userAccount)
 	}
@@ -157,7 +160,7 @@ func (b *ProducerBudget) accountOf(user model.Principal, topic string) *userAcco
 }
 
 // add counts n more states of a topic, or fewer. owner is nil if it is unknown. The caller holds mu.
-func (b *ProducerBudget) add(owner *userAccount, topic string, n int64) {
+func (b *Budget) add(owner *userAccount, topic string, n int64) {
 	b.total += n
 	if n > 0 && b.crowdedLocked() {
 		b.ExpireSoon()
@@ -183,7 +186,7 @@ func (b *ProducerBudget) add(owner *userAccount, topic string, n int64) {
 }
 
 // count counts a state that a log has created, for the user who has reserved it.
-func (b *ProducerBudget) count(tp model.TopicPartition, p *producer) {
+func (b *Budget) count(tp model.TopicPartition, p *producer) {
 	if b == nil {
 		return
 	}
@@ -199,7 +202,7 @@ func (b *ProducerBudget) count(tp model.TopicPartition, p *producer) {
 }
 
 // release undoes count.
-func (b *ProducerBudget) release(tp model.TopicPartition, p *producer) {
+func (b *Budget) release(tp model.TopicPartition, p *producer) {
 	if b == nil {
 		return
 	}
@@ -210,7 +213,7 @@ func (b *ProducerBudget) release(tp model.TopicPartition, p *producer) {
 }
 
 // ExpireReservations gives up the reservations that were not used for some time.
-func (b *ProducerBudget) ExpireReservations(now model.Timestamp, after time.Duration) {
+func (b *Budget) ExpireReservations(now model.Timestamp, after time.Duration) {
 	if b == nil {
 		return
 	}
@@ -229,7 +232,7 @@ func (b *ProducerBudget) ExpireReservations(now model.Timestamp, after time.Dura
 }
 
 // Crowded receives when expired and idle states should be removed before their regular time, because the room is needed.
-func (b *ProducerBudget) Crowded() <-chan struct{} {
+func (b *Budget) Crowded() <-chan struct{} {
 	if b == nil {
 		return nil
 	}
@@ -237,21 +240,29 @@ func (b *ProducerBudget) Crowded() <-chan struct{} {
 }
 
 // ExpireSoon makes Crowded receive.
-func (b *ProducerBudget) ExpireSoon() { signal(b.crowded) }
+func (b *Budget) ExpireSoon() { signal(b.crowded) }
 
-// ProducerBudgetStats are the figures of a ProducerBudget. Nobody is refused while Bytes stays below UserBytesMax on every node.
-type ProducerBudgetStats struct {
+// BudgetStats are the figures of a Budget. Nobody is refused while Bytes stays below UserBytesMax on every node.
+type BudgetStats struct {
 	Bytes        int64 // of all users
 	UserBytesMax int64
 	Refusals     int64
 }
 
-// Stats returns the current figures, or zeros for a nil ProducerBudget.
-func (b *ProducerBudget) Stats() ProducerBudgetStats {
+// Stats returns the current figures, or zeros for a nil Budget.
+func (b *Budget) Stats() BudgetStats {
 	if b == nil {
-		return ProducerBudgetStats{}
+		return BudgetStats{}
 	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return ProducerBudgetStats{Bytes: b.total * ProducerStateBytes, UserBytesMax: b.limit * ProducerStateBytes, Refusals: b.refusals}
+	return BudgetStats{Bytes: b.total * StateBytes, UserBytesMax: b.limit * StateBytes, Refusals: b.refusals}
+}
+
+// signal wakes the receiver of a channel of capacity 1, without blocking. Signals coalesce.
+func signal(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
 }

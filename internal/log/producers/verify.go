@@ -1,4 +1,4 @@
-package storage
+package producers
 
 import (
 	"errors"
@@ -82,7 +82,7 @@ type Verified struct {
 
 // checkBegin returns an UnverifiedError if a client's batch would begin a transaction that is not
 // verified. p is nil if the producer is unknown.
-func (t *producerTable) checkBegin(p *producer, b record.Batch, a *Append, end model.Offset) error {
+func (t *Table) checkBegin(p *producer, b record.Batch, a *Append, end model.Offset) error {
 	if a.Origin != FromClient || a.SkipVerification || !b.Attributes().Transactional() || p != nil && p.continues(b) {
 		return nil
 	}
@@ -103,9 +103,9 @@ func (p *producer) continues(b record.Batch) bool {
 	return p.txnFirst != model.NoOffset && b.ProducerEpoch() == p.epoch
 }
 
-// noteAppended records what only the arguments of an append tell: the transaction's id, or that a marker's epoch was
+// NoteAppended records what only the arguments of an append tell: the transaction's id, or that a marker's epoch was
 // not bumped. b is the append's first batch.
-func (t *producerTable) noteAppended(b record.Batch, a *Append) {
+func (t *Table) NoteAppended(b record.Batch, a *Append) {
 	switch {
 	case b.Attributes().Control() && !a.Marker.Raised:
 		t.getOrCreate(b.ProducerID()).sameEpochMarker = b.LastOffset()

@@ -1,4 +1,4 @@
-package storage
+package producers
 
 import (
 	"fmt"
@@ -36,7 +36,7 @@ func (e MarkerInfo) isOutdated(p *producer) bool {
 //     marker: then the marker is in the log already, or a later transaction is
 //   - the coordinator's id of the open transaction is later than the marker's
 //   - it is not from a coordinator, and the transaction has changed since the sender inspected it
-func (t *producerTable) checkMarker(p *producer, b record.Batch, ending MarkerInfo, end model.Offset) (*originalBatch, error) {
+func (t *Table) checkMarker(p *producer, b record.Batch, ending MarkerInfo, end model.Offset) (*Original, error) {
 	m, isMarker, err := b.Marker()
 	if err != nil || !isMarker {
 		return nil, err
@@ -52,13 +52,13 @@ func (t *producerTable) checkMarker(p *producer, b record.Batch, ending MarkerIn
 	if p.marker != model.NoOffset {
 		end = p.marker + 1
 	}
-	return &originalBatch{model.NoOffset, end, model.NoTimestamp}, nil
+	return &Original{model.NoOffset, end, model.NoTimestamp}, nil
 }
 
-// lostMarker returns an abort marker if a valid batch begins a transaction while the producer's previous one is still
+// LostMarker returns an abort marker if a valid batch begins a transaction while the producer's previous one is still
 // open here; otherwise nil. A coordinator lets a producer begin a transaction only after all partitions have the
 // previous marker. So this partition had that marker and lost it, and nobody will send it again.
-func (t *producerTable) lostMarker(b record.Batch, a *Append) record.Batch {
+func (t *Table) LostMarker(b record.Batch, a *Append) record.Batch {
 	if b.Attributes().Control() || !b.Attributes().Transactional() {
 		return nil
 	}
@@ -73,7 +73,7 @@ func (t *producerTable) lostMarker(b record.Batch, a *Append) record.Batch {
 
 // addMarker applies an end-transaction marker that is in the log. It returns the transaction if
 // that was aborted.
-func (t *producerTable) addMarker(b record.Batch, m record.Marker, now model.Timestamp) (aborted segment.TxnEntry, ok bool) {
+func (t *Table) addMarker(b record.Batch, m record.Marker, now model.Timestamp) (aborted segment.TxnEntry, ok bool) {
 	p := t.getOrCreate(b.ProducerID())
 	p.setEpoch(b.ProducerEpoch())
 	p.coordinatorEpoch, p.lastTimestamp, p.seen, p.marker = m.CoordinatorEpoch, b.MaxTimestamp(), now, b.LastOffset()

@@ -1,4 +1,4 @@
-package storage
+package producers
 
 import (
 	"maps"
@@ -7,13 +7,13 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// How a ProducerBudget bounds the states that its node copies as a follower. A follower cannot refuse them, so a node that holds more
+// How a Budget bounds the states that its node copies as a follower. A follower cannot refuse them, so a node that holds more
 // than one user's limit tells the others how much room it has left. They admit a producer to one of its partitions only if that
 // room would admit it too. Each leader lets a user hold as much as is free there, so the follower stays below twice the limit, plus
 // each user's Least.
 
-// ProducerRoom is the room that a node has for more states of producers. Nodes send it to each other as JSON.
-type ProducerRoom struct {
+// Room is the room that a node has for more states of producers. Nodes send it to each other as JSON.
+type Room struct {
 	// Free is how many more states all users together may add. It may be negative.
 	Free int64 `json:"free"`
 	// Least is how many states a user may hold however many have no known user, since those may all be somebody else's.
@@ -29,21 +29,21 @@ type holding struct {
 }
 
 // admits reports whether a user may have another state.
-func (r ProducerRoom) admits(h holding) bool { return h.claim < r.Free || h.own < r.Least }
+func (r Room) admits(h holding) bool { return h.claim < r.Free || h.own < r.Least }
 
 // reportedRoom is the room of another node, and until when it counts.
 type reportedRoom struct {
-	ProducerRoom
+	Room
 	until time.Time
 }
 
 // room returns this node's room for its own users. The caller holds mu.
-func (b *ProducerBudget) room() ProducerRoom {
-	return ProducerRoom{Free: 2*b.limit - b.total, Least: min(b.limit/16, 2*b.limit-b.owned)}
+func (b *Budget) room() Room {
+	return Room{Free: 2*b.limit - b.total, Least: min(b.limit/16, 2*b.limit-b.owned)}
 }
 
 // RoomForLeaders returns what this node tells each other node of a cluster, or nil if it has room for everybody.
-func (b *ProducerBudget) RoomForLeaders(nodes int) *ProducerRoom {
+func (b *Budget) RoomForLeaders(nodes int) *Room {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.total <= b.limit {
@@ -55,11 +55,11 @@ func (b *ProducerBudget) RoomForLeaders(nodes int) *ProducerRoom {
 }
 
 // RoomChanged receives when the result of RoomForLeaders may have changed.
-func (b *ProducerBudget) RoomChanged() <-chan struct{} { return b.roomChanged }
+func (b *Budget) RoomChanged() <-chan struct{} { return b.roomChanged }
 
 // SetRoomOf records the result of another node's RoomForLeaders. It counts until the given time, since that node may have restarted
 // or left by then.
-func (b *ProducerBudget) SetRoomOf(node model.NodeID, room *ProducerRoom, until time.Time) {
+func (b *Budget) SetRoomOf(node model.NodeID, room *Room, until time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if room == nil {
@@ -70,6 +70,6 @@ func (b *ProducerBudget) SetRoomOf(node model.NodeID, room *ProducerRoom, until 
 }
 
 // forgetExpiredRooms removes the reports that no longer count. The caller holds mu.
-func (b *ProducerBudget) forgetExpiredRooms() {
-	maps.DeleteFunc(b.others, func(_ model.NodeID, r reportedRoom) bool { return time.Now().After(r.until) })
+func (b *Budget) forgetExpiredRooms() {
+	maps.DeleteFunc(b.others, func(_ model.NodeID, r reportedRoom) bool { return b.clock().After(r.until) })
 }

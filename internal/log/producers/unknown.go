@@ -1,4 +1,4 @@
-package storage
+package producers
 
 import (
 	"fmt"
@@ -22,7 +22,7 @@ import (
 const awaitedRetriesMax = 4096
 
 // checkUnknownProducer refuses a batch of an unknown producer if an earlier batch may be missing.
-func (t *producerTable) checkUnknownProducer(b record.Batch, a *Append) error {
+func (t *Table) checkUnknownProducer(b record.Batch, a *Append) error {
 	if !a.RecentLeaderChange {
 		t.awaitedRetries = nil
 	}
