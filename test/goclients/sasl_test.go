@@ -41,7 +41,8 @@ func startSASLBroker(t *testing.T, provider *oauthtest.Server) *brokertest.Broke
 	ctx := brokertest.Context(t)
 	client := b.Client(asAlice())
 	for _, m := range []kadm.ScramMechanism{kadm.ScramSha256, kadm.ScramSha512} {
-		altered, err := client.Admin.AlterUserSCRAMs(ctx, nil, []kadm.UpsertSCRAM{{User: "alice", Mechanism: m, Iterations: 4096, Password: saslPassword}})
+		altered, err := client.Admin.AlterUserSCRAMs(ctx, nil,
+			[]kadm.UpsertSCRAM{{User: "alice", Mechanism: m, Iterations: 4096, Password: saslPassword}})
 		require.NoError(t, errors.Join(err, altered.Error()))
 	}
 	client.CreateTopic("t", 1, 1)

@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
@@ -33,7 +34,7 @@ func brokersListed(t *testing.T, node *virtual.Node, library string, topics []km
 
 func TestWhomACutOffNodeTurnsAway(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		cluster := virtual.StartCluster(t, logger(t), nil)
+		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
 		cluster.Client().EnsureTopic("t", 1, 3)
 		cutOff(cluster, 3, true)
 		defer cutOff(cluster, 3, false)
@@ -55,7 +56,7 @@ func TestWhomACutOffNodeTurnsAway(t *testing.T) {
 // librdkafka's transactions can hang once a broker has left the list, which with Kafka does not happen in a short pause.
 func TestLibrdkafkaSeesASilentBrokerForAsLongAsWithKafka(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		cluster := virtual.StartCluster(t, logger(t), nil)
+		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
 		listed := func(library string) int {
 			n, _ := brokersListed(t, cluster.Nodes[0], library, nil)
 			return n
@@ -81,7 +82,7 @@ func TestLibrdkafkaSeesASilentBrokerForAsLongAsWithKafka(t *testing.T) {
 // Sarama looks for another coordinator only after an answer, so one that can commit nothing must not stay silent.
 func TestACutOffCoordinatorAnswersACommit(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		cluster := virtual.StartCluster(t, logger(t), nil)
+		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
 		client := cluster.Client(kgo.RequestTimeoutOverhead(time.Minute))
 		admin := client.Admin
 		client.EnsureTopic("t", 1, 3)
@@ -113,7 +114,7 @@ func TestACutOffCoordinatorAnswersACommit(t *testing.T) {
 // A librdkafka transaction can hang after three answers without a coordinator, which Kafka does not give in a short outage.
 func TestLibrdkafkaFindsACoordinatorThroughoutAShortOutage(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		cluster := virtual.StartCluster(t, logger(t), nil)
+		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
 		client := cluster.Client(kgo.SoftwareNameAndVersion("librdkafka", "1"))
 		require.Eventually(t, func() error { return client.Admin.FindGroupCoordinators(t.Context(), "g").Error() })
 		ticker := time.NewTicker(50 * time.Millisecond)

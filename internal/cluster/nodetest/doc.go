@@ -1,6 +1,6 @@
-// Package nodetest has the tests of bootstrap, restorepoint, restore, full disks, cold reads and cut-off nodes that need whole nodes.
-// It has no code.
+// Package nodetest has the tests of a cluster that need whole nodes: how it begins, grows and is recovered, how partitions move,
+// and how it outlasts crashes, sick disks and cut-off nodes. It has no code.
 //
-// They are not in those packages, which also have internal tests: Go would compile everything between such a package and the
-// broker once more for each of them.
+// They are not in the packages that they test, which also have internal tests: Go would compile everything between such
+// a package and the broker once more for each of them.
 package nodetest

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/logtest"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -77,7 +78,7 @@ func TestANodeThatIsStuckHandsOverUntilItRecovers(t *testing.T) {
 			if led := ledByFirst(t, c, "old"); led != 1 {
 				t.Errorf("after its recovery it leads %d partitions", led)
 			}
-			c.Client(producing()...).WriteToEach("new", 3, "x")
+			c.Client(testclient.Prompt()...).WriteToEach("new", 3, "x")
 		})
 	}
 	f("an operation hangs", func(ended <-chan struct{}) error { <-ended; return nil })
@@ -115,7 +116,7 @@ func TestALogThatCannotBeOpenedHandsOverAlone(t *testing.T) {
 				return nil
 			})
 		}, "leader.imbalance.check.interval.seconds=5")
-		client := c.Nodes[1].Client(producing()...)
+		client := c.Nodes[1].Client(testclient.Prompt()...)
 		client.CreateTopic("old", 3, 3)
 		go client.Admin.CreateTopic(t.Context(), 3, 3, nil, "new")
 		for range 4 {
@@ -146,7 +147,7 @@ func TestOneFullDirectoryOfTwoHandsOverOnlyItsPartitions(t *testing.T) {
 		var full atomic.Bool
 		c := startWithDisk(t, new(logtest.Buffer), func(disk vfs.FS) vfs.FS { return fullDirectory{disk, &full} },
 			"log.dirs=/first,/second", "log.dir.reserve.bytes=1000000")
-		client := c.Client(producing()...)
+		client := c.Client(testclient.Prompt()...)
 		client.CreateTopic("t", 24, 3)
 		full.Store(true)
 		for range 2 {

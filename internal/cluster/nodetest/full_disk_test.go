@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/logtest"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -30,7 +31,7 @@ func startWithFullDisks(t *testing.T, log *logtest.Buffer, full ...int) *virtual
 func TestNoLeaderIsPlacedOnAFullDisk(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := startWithFullDisks(t, new(logtest.Buffer), 1)
-		client := c.Client(producing()...)
+		client := c.Client(testclient.Prompt()...)
 		time.Sleep(time.Second) // the quorum may have a new leader
 		for i := range 3 {
 			topic := fmt.Sprint("t", i)

@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
@@ -41,7 +42,7 @@ func startHandoverCluster(t *testing.T) *handoverCluster {
 	c.leader, c.follower = c.controller%3+1, (c.controller+1)%3+1
 	client.CreateTopicOn("t", [][]int32{{int32(c.leader), int32(c.follower)}}, "min.insync.replicas=2")
 
-	producer := c.Client(producing(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())...)
+	producer := c.Client(testclient.Prompt(kgo.RequiredAcks(kgo.LeaderAck()), kgo.DisableIdempotentWrite())...)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan map[string]bool, 1)
 	go func() {

@@ -2,10 +2,12 @@ package nodetest_test
 
 import (
 	"errors"
-	"fmt"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -15,8 +17,12 @@ import (
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
+	"github.com/chronik/chronik/internal/testkit/testclient"
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
+
+// logDir is the log directory of the single nodes here.
+const logDir = "/logs"
 
 const possibleLossPath = virtual.Dir + "/" + datadir.PossibleLossFile
 
@@ -60,7 +66,7 @@ func TestAnOnlyReplicaOnAnOldCopyIsReportedUntilTheLossIsAccepted(t *testing.T) 
 			client := c.Client()
 			client.CreateTopic("t", 1, 1)
 			client.CreateTopic("replicated", 1, 3)
-			c.Client(producing()...).WriteUnique("t", "first")
+			c.Client(testclient.Prompt()...).WriteUnique("t", "first")
 			id := int(c.Nodes[0].Image().Topics.ByName("t").Partitions[0].Replicas[0])
 			restart := func(meanwhile func(disk vfs.FS)) {
 				c.Stop(id)
@@ -70,19 +76,23 @@ func TestAnOnlyReplicaOnAnOldCopyIsReportedUntilTheLossIsAccepted(t *testing.T) 
 			old := vfs.NewMem()
 			restart(func(disk vfs.FS) { removeMatching(t, virtual.CopyDir(t, old, disk, virtual.Dir), without...) })
 			wantFault(t, c.Nodes[id-1], "")
-			wantOffset(t, c.Client(producing()...).WriteUnique("t", "lost"), 1)
+			wantOffset(t, c.Client(testclient.Prompt()...).WriteUnique("t", "lost"), 1)
 
 			restart(func(disk vfs.FS) { virtual.CopyDir(t, disk, old, virtual.Dir) })
 			wantFault(t, c.Nodes[id-1], "old copy")
 			restart(func(vfs.FS) {})
 			wantFault(t, c.Nodes[id-1], "old copy")
-			wantReadable(t, c.Nodes[id-1], fmt.Sprintf("0:first %d:new", 1+storage.SkippedOffsets))
+			reader := c.Nodes[id-1].Client(testclient.Prompt(kgo.ConsumeTopics("t"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))...)
+			wantOffset(t, reader.WriteUnique("t", "new"), 1+storage.SkippedOffsets)
+			if got := reader.Read(2); !slices.Equal(testclient.Values(got), []string{"first", "new"}) || got[0].Offset != 0 {
+				t.Fatalf("got %q from offset %d on", testclient.Values(got), got[0].Offset)
+			}
 
 			require.NoError(t, c.Nodes[id-1].Disk.Remove(possibleLossPath))
 			wantFault(t, c.Nodes[id-1], "")
 			restart(func(vfs.FS) {})
 			wantFault(t, c.Nodes[id-1], "")
-			wantOffset(t, c.Client(producing()...).WriteUnique("t", "next"), 2+storage.SkippedOffsets)
+			wantOffset(t, c.Client(testclient.Prompt()...).WriteUnique("t", "next"), 2+storage.SkippedOffsets)
 		})
 	}
 }
@@ -101,12 +111,12 @@ func newLastRun(t *testing.T, settings ...string) lastRun {
 	r := lastRun{stopped: vfs.NewMem()}
 	n := startOn(t, r.stopped)
 	n.Client().CreateTopic("t", 1, 1, settings...)
-	n.Client(producing()...).WriteUnique("t", "first")
-	n.Client(producing()...).WriteUnique("t", "second")
+	n.Client(testclient.Prompt()...).WriteUnique("t", "first")
+	n.Client(testclient.Prompt()...).WriteUnique("t", "second")
 	n.Stop()
 	r.earlier = virtual.CopyDir(t, vfs.NewMem(), r.stopped, logDir)
 	n = startOn(t, r.stopped)
-	n.Client(producing()...).WriteUnique("t", "third")
+	n.Client(testclient.Prompt()...).WriteUnique("t", "third")
 	r.killed, r.powerLost = r.stopped.Clone(), r.stopped.Crash()
 	require.NoError(t, vfs.WriteFileAtomically(r.powerLost, virtual.Dir+"/"+datadir.BootFile, []byte("an earlier boot")))
 	n.Stop()
@@ -122,7 +132,7 @@ func TestASingleNodeReportsTheLossesThatItCanKnowOf(t *testing.T) {
 			for i := range model.Offset(2) {
 				n := startOn(t, disk)
 				wantFault(t, n, fault)
-				wantOffset(t, n.Client(producing()...).WriteUnique("t", "new"), next+i)
+				wantOffset(t, n.Client(testclient.Prompt()...).WriteUnique("t", "new"), next+i)
 				disk = disk.Clone() // as after a kill
 				n.Stop()
 			}
@@ -159,7 +169,7 @@ func TestASingleNodeReportsTheLossesThatItCanKnowOf(t *testing.T) {
 	})
 	f("the log directory is lost", "declared lost", skipped, func(t *testing.T, r lastRun) *vfs.Mem {
 		require.NoError(t, errors.Join(r.stopped.RemoveAll(logDir), r.stopped.MkdirAll(logDir)))
-		(&soleNode{t: t, disk: r.stopped}).replaceInFile(virtual.Dir+"/"+datadir.MetaFile, logDir, "lost")
+		virtual.ReplaceInFile(t, r.stopped, virtual.Dir+"/"+datadir.MetaFile, logDir, "lost")
 		return r.stopped
 	})
 }
@@ -171,7 +181,7 @@ func TestAKilledNodeNeedsItsJournal(t *testing.T) {
 		disk := vfs.NewMem()
 		n := startOn(t, disk)
 		n.Client().CreateTopic("t", 1, 1)
-		client := n.Client(producing()...)
+		client := n.Client(testclient.Prompt()...)
 		for range records {
 			client.WriteUnique("t", "deferred")
 		}
@@ -180,13 +190,13 @@ func TestAKilledNodeNeedsItsJournal(t *testing.T) {
 
 		n = startOn(t, whole)
 		wantFault(t, n, "")
-		wantOffset(t, n.Client(producing()...).WriteUnique("t", "new"), records)
+		wantOffset(t, n.Client(testclient.Prompt()...).WriteUnique("t", "new"), records)
 		n.Stop()
 
 		removeMatching(t, without, logDir+"/"+journal.Dir)
 		n = startOn(t, without)
 		wantFault(t, n, "The journal of")
-		wantOffset(t, n.Client(producing()...).WriteUnique("t", "new"), 1+storage.SkippedOffsets)
+		wantOffset(t, n.Client(testclient.Prompt()...).WriteUnique("t", "new"), 1+storage.SkippedOffsets)
 	})
 }
 
@@ -199,6 +209,6 @@ func TestRelaxedFlushingLosesRecordsWithoutAnAlarm(t *testing.T) {
 		require.NoError(t, errors.Join(err, vfs.WriteFileAtomically(r.powerLost, path, noted)))
 		n := startOn(t, r.powerLost)
 		wantFault(t, n, "")
-		wantOffset(t, n.Client(producing()...).WriteUnique("t", "new"), 2)
+		wantOffset(t, n.Client(testclient.Prompt()...).WriteUnique("t", "new"), 2)
 	})
 }

@@ -34,7 +34,7 @@ type segmented struct {
 func newSegmented(t *testing.T, store objstore.Store, replicas []int32, topicSettings ...string) *segmented {
 	logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	c := &segmented{Cluster: virtual.StartCluster(t, logger, store, "log.scrub.interval.ms=2000", "remote.storage.lag.max.ms=1000"), t: t}
-	c.client = c.Client(producing()...)
+	c.client = c.Client(testclient.Prompt()...)
 	c.client.EnsureTopicOn("t", [][]int32{replicas}, append(topicSettings, "segment.ms=1000")...)
 	for range 4 {
 		time.Sleep(1100 * time.Millisecond)

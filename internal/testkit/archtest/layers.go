@@ -79,7 +79,7 @@ func restrictions() []Restriction {
 		{
 			Imports: []string{"net/http"},
 			Except: []string{"internal/security/sasl/oauth", "internal/client", "internal/gateway", "internal/node/admin",
-				"internal/node/httpapi", "internal/node/httpserver",
+				"internal/node/httpapi", "internal/node/httpserver", "internal/testkit/brokertest",
 				"internal/tools/cli", "internal/tools/kubernetes", "test", stores + "azurestore", stores + "httpstore", stores + "open",
 				stores + "s3store"},
 			Why: "only the HTTP listeners, the gateways, their clients, OAuth, object stores and the chart's pods speak HTTP",

@@ -1,5 +1,7 @@
 // Package brokertest runs real brokers for tests: inside the test's process, on free loopback ports
 // and a real directory, or as child processes where a test must kill them. All stop when the test ends.
+//
+// It is only a kit. The tests lie with their subjects, most of them in the packages named nodetest.
 package brokertest
 
 import (
@@ -24,6 +26,7 @@ import (
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
@@ -35,8 +38,8 @@ const startMax = 90 * time.Second
 type Broker struct {
 	Addr string // host:port of its first listener
 	Dir  string
+	T    testing.TB // the test that it belongs to
 
-	t       testing.TB
 	running *broker.Broker
 	stop    context.CancelFunc
 	done    chan error
@@ -46,7 +49,13 @@ type Broker struct {
 // name=value, as for --override. Its files are on a CachedDisk.
 func Start(t testing.TB, dir string, settings ...string) *Broker {
 	t.Helper()
-	return start(t, dir, logger(t), settings...)
+	return StartLogged(t, dir, Logger(t), settings...)
+}
+
+// StartLogged is Start for a test that looks at the broker's log, or does not want it.
+func StartLogged(t testing.TB, dir string, logger *slog.Logger, settings ...string) *Broker {
+	t.Helper()
+	return StartWith(t, dir, broker.Options{Logger: logger}, settings...)
 }
 
 // StoreURL is the remote.storage.url of brokers that are given a store.
@@ -55,33 +64,22 @@ const StoreURL = "file:///brokertest"
 // StartTiered is Start for a broker with an object store, such as a memstore.
 func StartTiered(t testing.TB, dir string, store objstore.Store, settings ...string) *Broker {
 	t.Helper()
-	return StartWith(t, dir, broker.Options{Logger: logger(t), Store: store}, settings...)
+	return StartWith(t, dir, broker.Options{Logger: Logger(t), Store: store}, settings...)
 }
 
 // StartWith is Start with all options but the Config.
 func StartWith(t testing.TB, dir string, o broker.Options, settings ...string) *Broker {
 	t.Helper()
-	b := launchWith(t, dir, o, settings...)
-	b.awaitReady()
+	b := LaunchWith(t, dir, o, settings...)
+	b.AwaitReady()
 	return b
-}
-
-func start(t testing.TB, dir string, logger *slog.Logger, settings ...string) *Broker {
-	t.Helper()
-	return StartWith(t, dir, broker.Options{Logger: logger}, settings...)
-}
-
-// launch starts a broker without waiting until it is ready.
-func launch(t testing.TB, dir string, logger *slog.Logger, settings ...string) *Broker {
-	t.Helper()
-	return launchWith(t, dir, broker.Options{Logger: logger}, settings...)
 }
 
 // fewOffsetsPartitions replaces the default of 50, which a test would pay for with its first group.
 const fewOffsetsPartitions = "offsets.topic.num.partitions=3"
 
-// launchWith is launch with all options but the Config.
-func launchWith(t testing.TB, dir string, o broker.Options, settings ...string) *Broker {
+// LaunchWith is StartWith, but does not wait until the broker is ready.
+func LaunchWith(t testing.TB, dir string, o broker.Options, settings ...string) *Broker {
 	t.Helper()
 	args := []string{"--data-dir", dir, "--override", fewOffsetsPartitions}
 	if o.FS == nil {
@@ -108,9 +106,9 @@ func launchWith(t testing.TB, dir string, o broker.Options, settings ...string) 
 	running, err := broker.New(o)
 	must(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
-	b := &Broker{Dir: dir, t: t, running: running, stop: cancel, done: make(chan error, 1)}
+	b := &Broker{Dir: dir, T: t, running: running, stop: cancel, done: make(chan error, 1)}
 	go func() { b.done <- running.Run(ctx) }()
-	atEnd(t, func() {
+	AtEnd(t, func() {
 		if b.done != nil {
 			b.Stop()
 		}
@@ -118,19 +116,26 @@ func launchWith(t testing.TB, dir string, o broker.Options, settings ...string) 
 	return b
 }
 
-// awaitReady waits until the broker serves clients.
-func (b *Broker) awaitReady() {
-	b.t.Helper()
+// AwaitReady waits until the broker serves clients.
+func (b *Broker) AwaitReady() {
+	b.T.Helper()
 	select {
 	case <-b.running.Ready():
 	case err := <-b.done:
 		b.done = nil
-		b.t.Fatalf("the broker did not start: %v", err)
+		b.T.Fatalf("the broker did not start: %v", err)
 	case <-time.After(startMax):
-		b.t.Fatal("the broker did not start in time")
+		b.T.Fatal("the broker did not start in time")
 	}
 	e := b.running.Endpoints()[0]
 	b.Addr = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
+}
+
+// Ended waits until the broker has ended by itself, and returns why.
+func (b *Broker) Ended() error {
+	err := <-b.done
+	b.done = nil
+	return err
 }
 
 // Image is the metadata as the broker has it.
@@ -144,23 +149,23 @@ func (b *Broker) HTTPURL() string { return b.running.HTTPURL() }
 
 // Stop shuts the broker down gracefully. An error fails the test.
 func (b *Broker) Stop() {
-	b.t.Helper()
+	b.T.Helper()
 	b.stop()
 	select {
 	case err := <-b.done:
 		if err != nil {
-			b.t.Errorf("the broker did not stop cleanly: %v", err)
+			b.T.Errorf("the broker did not stop cleanly: %v", err)
 		}
 	case <-time.After(startMax):
-		b.t.Fatal("the broker did not stop in time")
+		b.T.Fatal("the broker did not stop in time")
 	}
 	b.done = nil
 }
 
 // Client is a client of the broker, closed with the test.
 func (b *Broker) Client(opts ...kgo.Opt) *testclient.Client {
-	b.t.Helper()
-	return Client(b.t, b.Addr, opts...)
+	b.T.Helper()
+	return Client(b.T, b.Addr, opts...)
 }
 
 // metadataAge is how long clients cache metadata. It is short because tests poll for changes.
@@ -175,12 +180,16 @@ func backoff(failures int) time.Duration {
 // Client is a client of the node at an address, closed with the test.
 func Client(t testing.TB, addr string, opts ...kgo.Opt) *testclient.Client {
 	t.Helper()
-	defaults := []kgo.Opt{kgo.SeedBrokers(addr), kgo.MetadataMinAge(metadataAge), kgo.RetryBackoffFn(backoff)}
-	return testclient.New(t, append(defaults, opts...)...)
+	return testclient.New(t, ClientOptions(addr, opts...)...)
 }
 
-// logger writes INFO and above to the test's log.
-func logger(t testing.TB) *slog.Logger {
+// ClientOptions returns the options of Client, for a test that makes its own kind of client.
+func ClientOptions(addr string, opts ...kgo.Opt) []kgo.Opt {
+	return append([]kgo.Opt{kgo.SeedBrokers(addr), kgo.MetadataMinAge(metadataAge), kgo.RetryBackoffFn(backoff)}, opts...)
+}
+
+// Logger writes INFO and above to the test's log.
+func Logger(t testing.TB) *slog.Logger {
 	return slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelInfo}))
 }
 
@@ -192,9 +201,9 @@ func Context(t testing.TB) context.Context {
 	return ctx
 }
 
-// atEnd is t.Cleanup that lets go of f afterwards. Package testing keeps a parallel test's cleanups until all tests have
+// AtEnd is t.Cleanup that lets go of f afterwards. Package testing keeps a parallel test's cleanups until all tests have
 // ended, and with them every broker that has ever run.
-func atEnd(t testing.TB, f func()) {
+func AtEnd(t testing.TB, f func()) {
 	t.Cleanup(func() {
 		f()
 		f = nil
@@ -208,3 +217,11 @@ func must(t testing.TB, err error) {
 		t.Fatal(err)
 	}
 }
+
+// StrictLogger writes to the test's log, and fails the test if a node logs an error.
+func StrictLogger(t testing.TB) *slog.Logger {
+	return logtest.OnError(Logger(t), func(r slog.Record) { t.Errorf("logged as an error: %s", r.Message) })
+}
+
+// PlainUsers is the start of the setting that lists the PLAIN users of the listener SASL_PLAINTEXT.
+const PlainUsers = "listener.name.sasl_plaintext.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required"

@@ -16,35 +16,35 @@ import (
 	"github.com/chronik/chronik/internal/testkit/testclient"
 )
 
-// clusterSize is how many nodes the clusters of tests have.
-const clusterSize = 3
+// ClusterSize is how many nodes the clusters of tests have.
+const ClusterSize = 3
 
-// longSessionTimeout keeps nodes on a busy machine from being fenced for late heartbeats. Tests do not need the timeout: a
+// LongSessionTimeout keeps nodes on a busy machine from being fenced for late heartbeats. Tests do not need the timeout: a
 // killed process is noticed by its closed connections.
-const longSessionTimeout = "broker.session.timeout.ms=9000"
+const LongSessionTimeout = "broker.session.timeout.ms=9000"
 
-// layout holds the directories and Raft ports of a cluster's nodes, indexed by id - 1.
-type layout struct {
-	dirs [clusterSize]string
-	raft [clusterSize]string // ports of the loopback address
+// Layout holds the directories and Raft ports of a cluster's nodes, indexed by id - 1.
+type Layout struct {
+	Dirs [ClusterSize]string
+	Raft [ClusterSize]string // ports of the loopback address
 }
 
-// newLayout reserves ports: nodes have to know each other's before they start.
-func newLayout(t testing.TB) layout {
+// NewLayout reserves ports: nodes have to know each other's before they start.
+func NewLayout(t testing.TB) Layout {
 	t.Helper()
-	var l layout
+	var l Layout
 	root := t.TempDir()
-	for i := range l.dirs {
-		l.dirs[i] = filepath.Join(root, fmt.Sprint("node", i+1))
-		l.raft[i] = FreePort(t)
+	for i := range l.Dirs {
+		l.Dirs[i] = filepath.Join(root, fmt.Sprint("node", i+1))
+		l.Raft[i] = FreePort(t)
 	}
 	return l
 }
 
-// peers returns the value of a node's peers setting.
-func (l *layout) peers(id int) string {
+// Peers returns the value of a node's peers setting.
+func (l *Layout) Peers(id int) string {
 	var peers []string
-	for i, port := range l.raft {
+	for i, port := range l.Raft {
 		if i+1 != id {
 			peers = append(peers, fmt.Sprintf("%d@127.0.0.1:%s", i+1, port))
 		}
@@ -54,23 +54,24 @@ func (l *layout) peers(id int) string {
 
 // Cluster is a cluster of three brokers in the test's process.
 type Cluster struct {
-	Nodes [clusterSize]*Broker // nil: not started
+	Nodes [ClusterSize]*Broker // nil: not started
 	// Stores has the object store that each node gets at its next start; nil: none, unless a setting names one.
-	Stores [clusterSize]objstore.Store
+	Stores [ClusterSize]objstore.Store
 	// Disks has the file system that each node gets at its next start; nil: a CachedDisk.
-	Disks [clusterSize]vfs.FS
+	Disks [ClusterSize]vfs.FS
+	// Layout has the directories and ports. It, the settings and the logger apply from each node's next start on.
+	Layout   Layout
+	Settings []string
+	Logger   *slog.Logger
 
-	t        testing.TB
-	layout   layout
-	settings []string
-	logger   *slog.Logger
+	t testing.TB
 }
 
 // StartCluster starts the nodes in some order, and returns when all serve clients. They
 // stop with the test.
 func StartCluster(t testing.TB, logger *slog.Logger, order []int, settings ...string) *Cluster {
 	t.Helper()
-	c := &Cluster{t: t, layout: newLayout(t), settings: settings, logger: logger}
+	c := &Cluster{t: t, Layout: NewLayout(t), Settings: settings, Logger: logger}
 	c.Start(order...)
 	return c
 }
@@ -88,14 +89,14 @@ func StartTieredCluster(t testing.TB, logger *slog.Logger, store objstore.Store,
 func (c *Cluster) Start(ids ...int) {
 	c.t.Helper()
 	for _, id := range ids {
-		o := broker.Options{Logger: c.logger.With("on", id), Store: c.Stores[id-1], FS: c.Disks[id-1]}
-		c.Nodes[id-1] = launchWith(c.t, c.layout.dirs[id-1], o, append([]string{
-			"node.id=" + strconv.Itoa(id), "raft.addr=127.0.0.1:" + c.layout.raft[id-1], "peers=" + c.layout.peers(id), "bootstrap=true",
-			longSessionTimeout,
-		}, c.settings...)...)
+		o := broker.Options{Logger: c.Logger.With("on", id), Store: c.Stores[id-1], FS: c.Disks[id-1]}
+		c.Nodes[id-1] = LaunchWith(c.t, c.Layout.Dirs[id-1], o, append([]string{
+			"node.id=" + strconv.Itoa(id), "raft.addr=127.0.0.1:" + c.Layout.Raft[id-1], "peers=" + c.Layout.Peers(id), "bootstrap=true",
+			LongSessionTimeout,
+		}, c.Settings...)...)
 	}
 	for _, id := range ids {
-		c.Nodes[id-1].awaitReady()
+		c.Nodes[id-1].AwaitReady()
 	}
 }
 
@@ -120,4 +121,10 @@ func (c *Cluster) Client(opts ...kgo.Opt) *testclient.Client {
 		}
 	}
 	return Client(c.t, "", append(opts, kgo.SeedBrokers(seeds...))...)
+}
+
+// StartThreeNodes starts a cluster whose nodes must not log an error.
+func StartThreeNodes(t *testing.T, settings ...string) *Cluster {
+	t.Helper()
+	return StartCluster(t, StrictLogger(t), []int{1, 2, 3}, settings...)
 }

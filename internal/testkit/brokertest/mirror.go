@@ -17,22 +17,22 @@ func Mirrors(t testing.TB, addrs ...string) mirrors.Client {
 	t.Helper()
 	cluster, err := client.New(client.Options{Servers: addrs})
 	must(t, err)
-	atEnd(t, cluster.Close)
+	AtEnd(t, cluster.Close)
 	return mirrors.Client{Cluster: cluster}
 }
 
 // Mirror creates a mirror of another cluster, which has its topics when this returns. The spec's source and interval may
 // be left out.
 func (b *Broker) Mirror(name string, source *Broker, spec model.MirrorSpec) mirrors.Client {
-	b.t.Helper()
+	b.T.Helper()
 	if spec.Source == nil {
 		spec.Source = []string{source.Addr}
 	}
 	if spec.IntervalMs == 0 {
 		spec.IntervalMs = mirrorIntervalMs
 	}
-	mirrors := Mirrors(b.t, b.Addr)
-	_, err := mirrors.Create(Context(b.t), name, mirrorjob.Create{Spec: spec}, nil)
-	must(b.t, err)
+	mirrors := Mirrors(b.T, b.Addr)
+	_, err := mirrors.Create(Context(b.T), name, mirrorjob.Create{Spec: spec}, nil)
+	must(b.T, err)
 	return mirrors
 }

@@ -64,9 +64,10 @@ func FreePort(t testing.TB) string {
 
 // Process is one run of chronik-server, which is killed when the test ends.
 type Process struct {
-	t       testing.TB
+	T  testing.TB     // the test that it belongs to
+	OS *nodes.Process // for signals
+
 	command string
-	process *nodes.Process
 }
 
 // Launch starts a process with a literal command line, and does not wait for it. A test that fails shows its log.
@@ -75,7 +76,7 @@ func Launch(t testing.TB, binary string, args ...string) *Process {
 	spec := cluster.Spec{LogPath: filepath.Join(t.TempDir(), "node.log")}
 	node := cluster.ProgramNode(spec, append([]string{binary}, args...)...)
 	must(t, node.Start())
-	p := &Process{t: t, command: node.CommandLine(), process: node.Process()}
+	p := &Process{T: t, command: node.CommandLine(), OS: node.Process()}
 	t.Cleanup(func() {
 		p.Kill()
 		if t.Failed() {
@@ -89,38 +90,42 @@ func Launch(t testing.TB, binary string, args ...string) *Process {
 func StartProcess(t testing.TB, binary string, args ...string) *Process {
 	t.Helper()
 	p := Launch(t, binary, args...)
-	p.Await(readyMessage)
+	p.AwaitReady()
 	return p
 }
 
-const readyMessage = cluster.ReadyMessage
+// AwaitReady waits until the process says that it serves clients.
+func (p *Process) AwaitReady() {
+	p.T.Helper()
+	p.Await(cluster.ReadyMessage)
+}
 
 // Await waits until the process has logged a line that contains text.
 func (p *Process) Await(text string) {
-	p.t.Helper()
+	p.T.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), startMax)
 	defer cancel()
-	if err := p.process.AwaitLog(ctx, text); err != nil {
-		p.t.Fatalf("%s: %v", p.command, err)
+	if err := p.OS.AwaitLog(ctx, text); err != nil {
+		p.T.Fatalf("%s: %v", p.command, err)
 	}
 }
 
 // Log is what the process has written.
 func (p *Process) Log() string {
-	p.t.Helper()
-	log, err := p.process.Log()
-	must(p.t, err)
+	p.T.Helper()
+	log, err := p.OS.Log()
+	must(p.T, err)
 	return strings.TrimSuffix(log, "\n")
 }
 
 // Kill is kill -9; it returns when the process is gone.
 func (p *Process) Kill() {
-	_ = p.process.Kill() // it may have ended by itself
+	_ = p.OS.Kill() // it may have ended by itself
 }
 
 // Interrupt is Ctrl+C; it returns the process's exit error once it is gone.
 func (p *Process) Interrupt(ctx context.Context) error {
-	if err := p.process.Interrupt(); err != nil {
+	if err := p.OS.Interrupt(); err != nil {
 		return err
 	}
 	return p.Ended(ctx)
@@ -129,8 +134,8 @@ func (p *Process) Interrupt(ctx context.Context) error {
 // Ended waits until the process is gone, and returns its exit error.
 func (p *Process) Ended(ctx context.Context) error {
 	select {
-	case <-p.process.Ended():
-		if state := p.process.State(); !state.Success() {
+	case <-p.OS.Ended():
+		if state := p.OS.State(); !state.Success() {
 			return &exec.ExitError{ProcessState: state}
 		}
 		return nil

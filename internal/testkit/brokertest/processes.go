@@ -1,6 +1,7 @@
 package brokertest
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -12,12 +13,12 @@ import (
 // Processes is a cluster of three chronik-server processes, with the command line that
 // the documentation names. They are killed when the test ends.
 type Processes struct {
-	Nodes [clusterSize]*Process // nil: not started
+	Nodes  [ClusterSize]*Process // nil: not started
+	Binary string                // the path of chronik-server
+	Specs  []cluster.Spec        // by id - 1; a change applies from the next start on
 
-	t      testing.TB
-	binary string
-	specs  []cluster.Spec // by id - 1; a change applies from the next start on
-	all    []*Process     // that were ever started
+	t   testing.TB
+	all []*Process // that were ever started
 }
 
 // NewProcesses makes a cluster of processes that are not started yet. Settings are
@@ -25,23 +26,23 @@ type Processes struct {
 func NewProcesses(t testing.TB, settings ...string) *Processes {
 	t.Helper()
 	binary := Build(t)
-	specs, err := cluster.NewSpecs(clusterSize, t.TempDir())
+	specs, err := cluster.NewSpecs(ClusterSize, t.TempDir())
 	must(t, err)
 	for i := range specs {
 		specs[i].Flags = []string{"--admin-addr", "none", "--log-format", "text"}
-		specs[i].Settings = append([]string{longSessionTimeout}, settings...)
+		specs[i].Settings = append([]string{LongSessionTimeout}, settings...)
 	}
-	return &Processes{t: t, binary: binary, specs: specs}
+	return &Processes{t: t, Binary: binary, Specs: specs}
 }
 
 // Arguments is a node's command line.
-func (c *Processes) Arguments(id int) []string { return c.specs[id-1].ChronikArgs() }
+func (c *Processes) Arguments(id int) []string { return c.Specs[id-1].ChronikArgs() }
 
 // Launch starts nodes, one right after the other.
 func (c *Processes) Launch(ids ...int) {
 	c.t.Helper()
 	for _, id := range ids {
-		c.Nodes[id-1] = Launch(c.t, c.binary, c.Arguments(id)...)
+		c.Nodes[id-1] = Launch(c.t, c.Binary, c.Arguments(id)...)
 		c.all = append(c.all, c.Nodes[id-1])
 	}
 }
@@ -50,7 +51,7 @@ func (c *Processes) Launch(ids ...int) {
 func (c *Processes) Await(ids ...int) {
 	c.t.Helper()
 	for _, id := range ids {
-		c.Nodes[id-1].Await(readyMessage)
+		c.Nodes[id-1].AwaitReady()
 	}
 }
 
@@ -69,10 +70,22 @@ func (c *Processes) Kill(ids ...int) {
 }
 
 // Addr is where clients find a node.
-func (c *Processes) Addr(id int) string { return c.specs[id-1].Addr() }
+func (c *Processes) Addr(id int) string { return c.Specs[id-1].Addr() }
 
 // Client is a client that knows all nodes; closed with the test.
 func (c *Processes) Client(opts ...kgo.Opt) *testclient.Client {
 	c.t.Helper()
 	return Client(c.t, "", append(opts, kgo.SeedBrokers(c.Addr(1), c.Addr(2), c.Addr(3)))...)
+}
+
+// ExpectNoErrors fails the test if any run of a node has logged an error or a panic.
+func (c *Processes) ExpectNoErrors(t *testing.T) {
+	t.Helper()
+	for _, p := range c.all {
+		for line := range strings.Lines(p.Log()) {
+			if strings.Contains(line, " ERR ") || strings.Contains(line, "panic") {
+				t.Errorf("%s: %s", p.command, line)
+			}
+		}
+	}
 }

@@ -17,7 +17,10 @@ const ballastBytes = 48 << 20
 func Main(m *testing.M) {
 	flag.Parse()
 	if flag.Lookup("test.bench").Value.String() == "" {
-		defer runtime.KeepAlive(make([]byte, ballastBytes))
+		defer runtime.KeepAlive(Ballast())
 	}
 	m.Run()
 }
+
+// Ballast returns the unused allocation, for a TestMain that cannot call Main. It counts for as long as it is kept alive.
+func Ballast() []byte { return make([]byte, ballastBytes) }

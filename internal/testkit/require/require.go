@@ -3,6 +3,7 @@
 package require
 
 import (
+	"fmt"
 	"os"
 	"testing"
 )
@@ -18,6 +19,14 @@ func NoError(t T, err error) {
 	if err != nil {
 		t.Helper()
 		t.Fatal(err)
+	}
+}
+
+// Equal ends the test if two values differ.
+func Equal[V comparable](t T, got, want V) {
+	if got != want {
+		t.Helper()
+		t.Fatal(fmt.Sprintf("got %v, want %v", got, want))
 	}
 }
 

@@ -52,3 +52,13 @@ func New(t testing.TB, opts ...kgo.Opt) *Client {
 func (c *Client) context() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(c.t.Context(), c.Timeout)
 }
+
+// Prompt returns the options of a producer that sends each record at once and uncompressed, to the partition that the record names.
+// It retries soon, and also waits for a topic that it does not know yet.
+func Prompt(more ...kgo.Opt) []kgo.Opt {
+	return append([]kgo.Opt{
+		kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerBatchCompression(kgo.NoCompression()), kgo.ProducerLinger(0),
+		kgo.MetadataMinAge(10 * time.Millisecond), kgo.UnknownTopicRetries(-1),
+		kgo.RetryBackoffFn(func(int) time.Duration { return 20 * time.Millisecond }),
+	}, more...)
+}

@@ -1,6 +1,7 @@
 package virtual
 
 import (
+	"bytes"
 	"math"
 	"path"
 	"strings"
@@ -46,4 +47,12 @@ func CopyDir(t *testing.T, to, from vfs.FS, dir string) vfs.FS {
 		require.NoError(t, vfs.WriteFile(to, name, data))
 	}
 	return to
+}
+
+// ReplaceInFile replaces a text wherever a file has it.
+func ReplaceInFile(t *testing.T, disk vfs.FS, name, old, with string) {
+	t.Helper()
+	data, err := vfs.ReadFile(disk, name, math.MaxInt32)
+	require.NoError(t, err)
+	require.NoError(t, vfs.WriteFileAtomically(disk, name, bytes.ReplaceAll(data, []byte(old), []byte(with))))
 }

@@ -43,7 +43,7 @@ func (p prometheus) rulesHaveSeries(c *harness.Check) {
 	for _, rule := range data.Groups[0].Rules {
 		c.Matches(rule.Query, selector.String())
 		for _, series := range selector.FindAllString(rule.Query, -1) {
-			// This cluster has no mirror. brokertest's TestMirrorAlertsHaveSeries checks those.
+			// This cluster has no mirror. TestMirrorAlertsHaveSeries in mirror/nodetest checks those.
 			if !strings.HasPrefix(series, "chronik_mirror_") {
 				p.finds(c, series, namings()...)
 			}

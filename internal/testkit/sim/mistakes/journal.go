@@ -1,8 +1,8 @@
 package mistakes
 
 const (
-	journalDir    = "internal/log/journal"
-	brokertestDir = "internal/testkit/brokertest"
+	journalDir   = "internal/log/journal"
+	nodeTestsDir = "internal/node/nodetest"
 	// journalCrashTest loses power before the file operations of logs with a journal.
 	journalCrashTest = "TestTheJournalLosesNothingAndBringsNothingBack"
 )
@@ -56,7 +56,7 @@ func journals() []Mistake {
 			Edit{storageDir + "/write_buffer.go", `w.ring.marked = 0`, ``},
 		),
 		tested("journal-before-its-version", "uses the journal while the cluster can go back to a release that ignores it",
-			brokertestDir, "TestTheJournalWaitsForItsMetadataVersion",
+			nodeTestsDir, "TestTheJournalWaitsForItsMetadataVersion",
 			Edit{"internal/node/broker/logdirs.go", `if image.Version < meta.Version4 {`, `if image.Version < meta.Version3 {`},
 		),
 	}
