@@ -4,6 +4,7 @@
 //   - segment reads one segment and its indexes over an io.ReaderAt, wherever they are stored.
 //   - journal has the files of the redo log that the partitions of a log directory share.
 //   - producers decides whether a batch is new, a retry or out of order, and knows the open transactions. It is pure.
+//   - durability decides how far a log is durable, from its appends, its syncs and the journal's commits.
 //   - storage is one partition's log: append, fsync, recovery, truncation, retention and compaction.
 //   - tier writes logs as objects and manifests, and reads them through a cache (docs/internals/objects.md).
 //   - datadir locks and identifies the data directory and the log directories.

@@ -88,9 +88,9 @@ func (l *Log) markClosed(deleted bool) {
 		l.flushTimer.Stop()
 		l.flushTimer = nil
 	}
-	if l.syncedChanged != nil {
-		close(l.syncedChanged)
-		l.syncedChanged = nil
+	if l.syncEnded != nil {
+		close(l.syncEnded)
+		l.syncEnded = nil
 	}
 	dirty := l.sealedDirty
 	l.sealedDirty = nil

@@ -140,7 +140,7 @@ func (d *Disk) endClosing(all []*closingLog) error {
 	for i, c := range all {
 		logs[i] = c.Log
 		c.mu.Lock()
-		c.setSyncedLocked(c.unsynced.end)
+		c.noteSyncedLocked(c.unsynced.end)
 		c.mu.Unlock()
 		c.saved.setManifest(c.saved.manifest)
 		if err := c.saved.endCheckpoint(&c.checkpoint); err != nil {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/durability"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -21,15 +22,12 @@ type commitState struct {
 	// closing wait for a sync under way. Order: write, syncing, mu.
 	syncing sync.Mutex
 
-	synced       model.Offset // everything below has been synced in the segments
-	journaledEnd model.Offset // of the last append that has been synced in the journal
-	bypassEnd    model.Offset // of the last append that has bypassed the journal
-	durableEnd   model.Offset // last value reported to Options.Durable
+	offsets durability.Offsets
 
 	queued          bool       // the log is in Disk.commit's queue, or will be after the current commit
 	committing      bool       // a commit is under way
 	inReportQueue   bool       // the log is in Disk.report's queue
-	unreported      bool       // durableEnd has grown, and Options.Durable was not called yet
+	unreported      bool       // the durable end has grown, and Options.Durable was not called yet
 	sealedDirty     []*handle  // sealed segments that are not synced yet, oldest first
 	dirDirty        bool       // a segment's name is not durable, and no sync under way includes it
 	dirSyncing      bool       // a sync under way includes it
@@ -39,7 +37,7 @@ type commitState struct {
 	syncBytes       int64      // the most that a recent sync had of appends that bypassed the journal
 	journaledBytes  int64      // what has gone to the journal since the last sync
 	flushTimer      *time.Timer
-	syncedChanged   chan struct{} // closed when synced changes; nil if nobody waits
+	syncEnded       chan struct{} // closed when a sync ends; nil if nobody waits
 
 	eviction evictionState
 	appended appendRate
@@ -54,7 +52,7 @@ type commitState struct {
 func (l *Log) DurableEnd() model.Offset {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.durableEnd
+	return l.offsets.DurableEnd()
 }
 
 // publish makes written records readable, and has them synced: by the journal if they suit it and it has room, otherwise in
@@ -73,6 +71,7 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 	due := l.saved.addUncheckedLocked(bytes)
 	s.size.Add(bytes)
 	l.end = end
+	l.offsets.Appended(end, added)
 	commit, tell := !added || l.journaledBytes >= writeBehindBytes, false
 	if c.Relaxed() {
 		tell = !l.inReportQueue
@@ -99,7 +98,6 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 // noteBypassLocked counts an append that only a sync of its segment makes durable.
 func (l *Log) noteBypassLocked(bytes int64, end model.Offset, c *Config) {
 	l.unsyncedCount += int64(end - l.end)
-	l.bypassEnd = end
 	if l.nextCommit.since.IsZero() && !c.Relaxed() {
 		l.nextCommit.since = time.Now()
 	}
@@ -154,7 +152,7 @@ type unsynced struct {
 // commit.
 func (l *Log) takeUnsyncedLocked() unsynced {
 	u := unsynced{sealed: l.sealedDirty, dir: l.dirDirty, end: l.end, commitSize: l.nextCommit}
-	if l.synced < l.end {
+	if l.offsets.SyncedEnd() < l.end {
 		s := l.active()
 		u.active, u.base, u.size = s.file.acquire(), s.base, s.size.Load()
 	}
@@ -233,9 +231,8 @@ func (l *Log) endCommit(u unsynced, synced bool) {
 	grown, end := false, model.NoOffset
 	if synced {
 		l.mu.Lock()
-		l.setSyncedLocked(u.end)
-		end = l.stableEndLocked()
-		grown = l.raiseDurableLocked(end)
+		grown = l.noteSyncedLocked(u.end)
+		end = l.offsets.DurableEnd()
 		l.mu.Unlock()
 		l.evictFollowerPages(&u)
 	}
@@ -254,34 +251,15 @@ func (l *Log) endCommit(u unsynced, synced bool) {
 	}
 }
 
-// setSyncedLocked moves synced up after a sync. The caller has held syncing since it took what
-// was synced.
-func (l *Log) setSyncedLocked(end model.Offset) {
+// noteSyncedLocked takes note of a sync that has succeeded, and reports whether the durable end has grown. The caller has held
+// syncing since takeUnsyncedLocked, so no truncation has given end another meaning.
+func (l *Log) noteSyncedLocked(end model.Offset) (grown bool) {
 	l.dirSyncing = false
-	if end <= l.synced {
-		return
+	if l.syncEnded != nil {
+		close(l.syncEnded)
+		l.syncEnded = nil
 	}
-	l.synced = end
-	if l.syncedChanged != nil {
-		close(l.syncedChanged)
-		l.syncedChanged = nil
-	}
-}
-
-// stableEndLocked returns the end of what a power loss leaves. Appends in the journal count only if all before them are stable.
-func (l *Log) stableEndLocked() model.Offset {
-	if l.synced < l.bypassEnd {
-		return l.synced
-	}
-	return max(l.synced, l.journaledEnd)
-}
-
-func (l *Log) raiseDurableLocked(end model.Offset) bool {
-	if l.durableEnd >= end {
-		return false
-	}
-	l.durableEnd = end
-	return true
+	return l.offsets.Synced(end)
 }
 
 // Flush waits until everything appended so far is synced in the segments.
@@ -295,14 +273,14 @@ func (l *Log) Flush(ctx context.Context) error {
 			l.mu.Unlock()
 			return fmt.Errorf("flush %s: %w", l.tp, ErrClosed)
 		}
-		if l.synced >= min(want, l.end) { // l.end is less after a truncation
+		if l.offsets.SyncedEnd() >= min(want, l.end) { // l.end is less after a truncation
 			l.mu.Unlock()
 			return l.disk.Err()
 		}
-		if l.syncedChanged == nil {
-			l.syncedChanged = make(chan struct{})
+		if l.syncEnded == nil {
+			l.syncEnded = make(chan struct{})
 		}
-		changed := l.syncedChanged
+		changed := l.syncEnded
 		l.mu.Unlock()
 		l.requestSync()
 		select {
@@ -331,12 +309,10 @@ func (l *Log) syncAll() error {
 		return l.disk.fail("sync "+l.tp.String(), err)
 	}
 	l.mu.Lock()
-	l.setSyncedLocked(u.end)
-	grown := l.durableEnd < l.stableEndLocked() && !l.inReportQueue
-	l.inReportQueue = l.inReportQueue || grown
+	grown := l.noteSyncedLocked(u.end)
 	l.mu.Unlock()
 	if grown {
-		l.disk.report.add(l)
+		l.reportLater()
 	}
 	l.evictFollowerPages(&u)
 	return nil

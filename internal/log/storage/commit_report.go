@@ -44,23 +44,27 @@ func reportEach(grown []logEnd) {
 	}
 }
 
-// reportLater leaves report to the disk's goroutine, for callers that hold locks.
-func reportLater(grown []logEnd) {
-	for _, g := range grown {
-		l := g.log
-		l.mu.Lock()
-		l.unreported = true
-		add := !l.inReportQueue
-		l.inReportQueue = true
-		l.mu.Unlock()
-		if add {
-			l.disk.report.add(l)
-		}
+// reportLater leaves the report of a log's durable end to the disk's goroutine. It is for callers that hold locks, which
+// Options.Durable may need.
+func (l *Log) reportLater() {
+	l.mu.Lock()
+	l.unreported = true
+	add := !l.inReportQueue
+	l.inReportQueue = true
+	l.mu.Unlock()
+	if add {
+		l.disk.report.add(l)
 	}
 }
 
-// reportQueued reports first and all other logs in the queue d.report as one batch. Logs are queued by reportLater, by
-// appends with relaxed flush settings, and by syncs outside a commit.
+func reportLater(grown []logEnd) {
+	for _, g := range grown {
+		g.log.reportLater()
+	}
+}
+
+// reportQueued reports first and all other logs in the queue d.report as one batch. Logs are queued by reportLater, and by
+// appends with relaxed flush settings.
 func (d *Disk) reportQueued(first *Log) {
 	var room [64]logEnd
 	grown := first.appendUnreported(room[:0])
@@ -74,12 +78,8 @@ func (d *Disk) reportQueued(first *Log) {
 func (l *Log) appendUnreported(grown []logEnd) []logEnd {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	end := l.stableEndLocked()
-	if l.config().Relaxed() {
-		end = l.end
-	}
-	if !l.closed && l.disk.Err() == nil && (l.raiseDurableLocked(end) || l.unreported) {
-		grown = append(grown, logEnd{l, l.durableEnd})
+	if !l.closed && l.disk.Err() == nil && (l.config().Relaxed() && l.offsets.Waived() || l.unreported) {
+		grown = append(grown, logEnd{l, l.offsets.DurableEnd()})
 	}
 	l.inReportQueue = false
 	l.unreported = false

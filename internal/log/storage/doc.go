@@ -17,6 +17,21 @@
 // (RetentionStart, Clean, LastStableOffset). Options.Durable reports what is durable.
 // docs/internals/format.md has the files.
 //
+// # Invariants
+//
+// These hold whenever Log.mu is free. A build with the tag "invariants" checks them each time that it is released (check.go).
+//
+//  1. Segments ascend by base offset, and first base ≤ start ≤ end. The start may pass the durable end, since other replicas can
+//     commit what this one has not synced yet.
+//  2. Leader epochs ascend, and so do their start offsets.
+//  3. recovery point ≤ synced end ≤ durable end ≤ end. Package durability has the rules for the two in the middle.
+//  4. No record counts as synced while the name of its segment may be lost.
+//  5. No record counts as synced while it is only in the write buffer.
+//  6. Only the active segment has a file for writing. A log that has closed it, for lack of open files, is synced.
+//  7. If an append waits for a sync of its segment, the log is queued for one.
+//  8. The journal's writes are not cancelled while records are durable only through them.
+//  9. Unless Log.generation is increased, a log only grows: its start and end do not fall, and its segments stay.
+//
 // # Goroutines
 //
 // Disk.Run owns all of them:

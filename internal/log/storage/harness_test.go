@@ -207,11 +207,11 @@ func (l *Log) Retain(now model.Timestamp, highWatermark model.Offset) (Retained,
 	return l.RemoveBelowStart()
 }
 
-// SyncedEnd returns the end (exclusive) of what a power loss leaves.
+// SyncedEnd returns the end (exclusive) of what is synced in the segments.
 func (l *Log) SyncedEnd() model.Offset {
 	l.mu.RLock()
 	defer l.mu.RUnlock()
-	return l.synced
+	return l.offsets.SyncedEnd()
 }
 
 // FirstUnstableOffset returns where the oldest open transaction begins.

@@ -217,9 +217,8 @@ func (d *Disk) writeJournal(c *journalCommit, grown []logEnd) []logEnd {
 	for _, e := range c.ends {
 		l := e.log
 		l.mu.Lock()
-		l.journaledEnd = e.end
-		if end := l.stableEndLocked(); !l.closed && l.raiseDurableLocked(end) {
-			grown = append(grown, logEnd{l, end})
+		if !l.closed && l.offsets.Journaled(e.end) { // a log that was deleted meanwhile acknowledges nothing
+			grown = append(grown, logEnd{l, l.offsets.DurableEnd()})
 		}
 		l.mu.Unlock()
 	}
@@ -248,16 +247,11 @@ func (d *Disk) cancelJournalWrites(below model.Offset, logs ...*Log) error {
 // leaveJournal syncs a log that has writes in the journal, and cancels them. Afterwards no commit of the journal that is under
 // way concerns the log. The caller holds write and syncing.
 func (l *Log) leaveJournal() error {
-	if l.disk.journal.hasWrites(l) {
-		if err := l.syncAll(); err != nil {
-			return err
-		}
-		if err := l.disk.cancelJournalWrites(allSegments, l); err != nil {
-			return err
-		}
+	if !l.disk.journal.hasWrites(l) {
+		return nil
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.journaledEnd, l.bypassEnd = 0, 0 // a truncation may lower the end below them
-	return nil
+	if err := l.syncAll(); err != nil {
+		return err
+	}
+	return l.disk.cancelJournalWrites(allSegments, l)
 }

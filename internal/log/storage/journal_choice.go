@@ -86,7 +86,7 @@ func (l *Log) tryJournalLocked(s *logSegment, batches []byte, end model.Offset) 
 	if l.dirDirty || l.dirSyncing || l.queued && l.nextCommit.appends > 0 || l.syncBytes >= worthwhileSyncBytes {
 		return false
 	}
-	w := journal.Write{Log: l.name, Segment: s.base, Position: s.size.Load(), Batches: batches, Tentative: l.synced < l.bypassEnd}
+	w := journal.Write{Log: l.name, Segment: s.base, Position: s.size.Load(), Batches: batches, Tentative: l.offsets.WaitsForSync()}
 	if !l.disk.journal.add(l, w, end) {
 		l.disk.commits.lastOverflow.Store(time.Now().UnixNano())
 		l.disk.commits.journalOverflows.Add(1)

@@ -17,8 +17,7 @@ import (
 // Log is one partition's log: segments of record batches in [StartOffset, EndOffset). All methods
 // may be called concurrently.
 //
-// Invariants: start ≤ durable ≤ end, and segments ascend by base. The last segment is active, the others are sealed.
-// The first segment's base is at most start.
+// The package's comment lists its invariants, and check.go checks them.
 type Log struct {
 	fs       vfs.FS
 	disk     *Disk
@@ -60,7 +59,7 @@ type Log struct {
 
 	// mu guards what readers see. It is never held during I/O, except for renames
 	// (compact_swap.go).
-	mu sync.RWMutex
+	mu checkedMutex
 	published
 	commitState
 	cursors cursors

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/durability"
 	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 )
@@ -59,6 +60,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		}
 	}
 	l.countSmallSegmentsLocked() // nobody else knows the log yet
+	l.startChecking()
 	if err := o.Disk.register(l); err != nil {
 		l.abandon()
 		return nil, r.found, err
@@ -214,7 +216,7 @@ func (r *recovery) create(start model.Offset) error {
 		return r.failed("create segment", err)
 	}
 	l.segments = []*logSegment{s}
-	l.start, l.end, l.synced, l.durableEnd, l.saved.recoveryPoint = start, start, start, start, start
+	l.start, l.end, l.saved.recoveryPoint, l.offsets = start, start, start, durability.At(start)
 	l.dirDirty = true // durable with the first records
 	if err := l.dropAllSnapshots(); err != nil {
 		return err

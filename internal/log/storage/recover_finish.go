@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/durability"
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
@@ -114,8 +115,8 @@ func (r *recovery) finish(drop int) error {
 	l.saved.recoveryPoint = min(r.checkedPoint(), l.end)
 	r.found.Clean = r.cleanShutdown && r.found.BytesCut == 0
 	r.found.ProducersLoaded = l.write.producers.Len()
+	l.offsets = durability.At(l.end) // nobody learns of it unless the sync below succeeds
 	if r.cleanShutdown || l.disk.syncedAtStart && !r.changedFiles() {
-		l.synced, l.durableEnd = l.end, l.end
 		return nil
 	}
 	u := unsynced{sealed: l.sealedDirty, active: l.active().file.acquire(), dir: true}
@@ -124,7 +125,6 @@ func (r *recovery) finish(drop int) error {
 	if err := u.sync(l.fs, l.dir); err != nil {
 		return r.failed("sync "+l.tp.String(), err)
 	}
-	l.synced, l.durableEnd = l.end, l.end
 	return nil
 }
 

@@ -19,7 +19,7 @@ type savedPoints struct {
 //
 // Invariants:
 //
-//   - recoveryPoint ≤ Log.synced. It rises only after the manifest that lists everything below it is durable, and is durably lowered
+//   - recoveryPoint is at most the synced end. It rises only after the manifest that lists everything below it is durable, and is durably lowered
 //     before a record below it is removed.
 //   - Whatever a crash leaves has at least what manifest lists.
 //   - revision is that of the manifest in the file. It only grows.
@@ -59,7 +59,7 @@ func (st *savedState) update(r *logRecord) {
 	defer l.mu.RUnlock()
 	points := savedPoints{Start: l.start, Recovery: st.recoveryPoint, Cleaned: l.compactor.cleanedTo}
 	if !st.cutting {
-		r.ledger = ledgerEntry{Revision: st.revision, savedPoints: points, Synced: l.synced}
+		r.ledger = ledgerEntry{Revision: st.revision, savedPoints: points, Synced: l.offsets.SyncedEnd()}
 	}
 	// Kafka's file omits a start that the first segment's name gives. That name is not enough while it may be lost in a crash, or
 	// while removed segments may come back. Therefore each of these flags stays set until the directory's sync has returned, and

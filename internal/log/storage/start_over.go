@@ -7,6 +7,7 @@ import (
 	"log/slog"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/durability"
 	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -135,7 +136,7 @@ func (l *Log) replaceAll(start model.Offset) error {
 	}
 	l.segments = []*logSegment{s}
 	l.countSmallSegmentsLocked()
-	l.start, l.end, l.synced, l.durableEnd, l.saved.recoveryPoint = start, start, start, start, start
+	l.start, l.end, l.saved.recoveryPoint, l.offsets = start, start, start, durability.At(start)
 	l.sealedDirty, l.dirDirty, l.dirSyncing = nil, false, true
 	return nil
 }

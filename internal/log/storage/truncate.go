@@ -156,7 +156,7 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 	l.mu.Lock()
 	l.generation++
 	l.end, l.start = cut.end, min(l.start, cut.end)
-	l.synced, l.durableEnd = min(l.synced, cut.end), min(l.durableEnd, cut.end)
+	l.offsets.Truncated(cut.end)
 	s.size.Store(cut.position)
 	s.truncations++
 	active.file = nil

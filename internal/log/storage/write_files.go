@@ -266,4 +266,4 @@ func (l *Log) needsSync() bool {
 	return l.needsSyncLocked()
 }
 
-func (l *Log) needsSyncLocked() bool { return l.synced < l.end || len(l.sealedDirty) > 0 }
+func (l *Log) needsSyncLocked() bool { return l.offsets.SyncedEnd() < l.end || len(l.sealedDirty) > 0 }

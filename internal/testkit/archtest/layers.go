@@ -18,7 +18,7 @@ func layers() [][]string {
 		folder("kafka", "codec isr model", "history loss record settings wire", "extension"),
 		folder("schema"),
 		folder("security", "acl certificate credential proxy quota sealing", "sasl"),
-		folder("log", "journal pacing segment", "producers", "storage tier", "datadir"),
+		folder("log", "durability journal pacing segment", "producers", "storage tier", "datadir"),
 		folder("metadata", "balance meta", "controller", "kraft quorum"),
 		folder("cluster", "lifecycle peer replica throttle tierpolicy", "partition", "membership replication", "balancer bootstrap relay",
 			"repair"),

@@ -15,7 +15,7 @@ func purePackages() []string {
 		"internal/kafka/codec", "internal/kafka/history", "internal/kafka/isr", "internal/kafka/loss",
 		"internal/kafka/model", "internal/kafka/settings",
 		"internal/security/acl", "internal/security/credential", "internal/security/quota",
-		"internal/log/pacing", "internal/log/producers",
+		"internal/log/durability", "internal/log/pacing", "internal/log/producers",
 		"internal/metadata/balance", "internal/metadata/controller", "internal/metadata/meta",
 		"internal/cluster/lifecycle", "internal/cluster/replica",
 		"internal/bucket/restorepoint/rules", "internal/cluster/throttle", "internal/cluster/tierpolicy",
