@@ -12,6 +12,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/invariants"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -308,6 +309,17 @@ func TestPanicCostsOneConnection(t *testing.T) {
 			f.wantClosed(t, ClosedPanic, 1)
 		})
 	}
+}
+
+func TestABrokenInvariantIsNotSurvived(t *testing.T) {
+	defer func() {
+		if _, ok := recover().(invariants.Breach); !ok {
+			t.Error("the breach was swallowed")
+		}
+	}()
+	var err error
+	defer new(conn).recoverPanic(&Request{}, &err)
+	invariants.Must(errors.New("off by one"))
 }
 
 // Frames end anywhere in the read buffer, which a connection gets in the middle of this stream.
