@@ -9,13 +9,7 @@
 //   - tier writes logs as objects and manifests, and reads them through a cache (docs/internals/objects.md).
 //   - datadir locks and identifies the data directory and the log directories.
 //
-// # Group commit
-//
-// An append writes to the page cache. A small one is also copied to the disk's journal, which one goroutine writes and syncs
-// for all logs (ADR 33). Any other queues its log for an fsync: eight goroutines per disk sync one log each (ADR 9). Either
-// way, what arrives during an fsync waits for the next one, so batches form without a timer. Small writes overwrite zeros
-// that were written ahead, so that their fsync does not extend the file (ADR 8). After an fsync the log tells its partition
-// how far it is durable. That call may come before Append has returned.
+// The top of storage/commit.go tells how an append becomes durable, and that of storage/recover.go what follows a crash.
 //
 // # Checkpoints
 //

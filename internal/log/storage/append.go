@@ -18,14 +18,12 @@ import (
 // compression.type or the timestamp type requires it.
 //
 // Several batches are appended all or none. They can be read when Append returns, and are durable
-// when Options.Durable has reported EndOffset. The slice is not kept.
-//
-// Crash points: until the group commit's sync has returned, recovery may find any prefix of the
-// batches. None of them was acknowledged.
+// when Options.Durable has reported EndOffset. That report may come before Append has returned. The top of commit.go tells
+// what happens in between. The slice is not kept.
 func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 	c := l.config()
 	a.Now = nowOr(a.Now)
-	batches, err := l.validate(batches, c, a)
+	batches, err := l.validate(batches, c, a) // without a lock: it may decompress, and other appends need not wait for that
 	if err != nil {
 		l.logIfTooLarge(err, a.Now)
 		return Appended{}, fmt.Errorf("append to %s: %w", l.tp, err)
@@ -58,6 +56,7 @@ func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *produ
 	if err := l.checkUsable(); err != nil {
 		return Appended{}, nil, err
 	}
+	// Replicas find where their logs diverge by leader epochs, which works only if those never go back.
 	if last, ok := l.epochs.latest(); ok && a.LeaderEpoch < last.epoch {
 		return Appended{}, nil, fmt.Errorf("append to %s in epoch %d after %d: %w", l.tp, a.LeaderEpoch, last.epoch, ErrEpochBackwards)
 	}
@@ -87,7 +86,7 @@ func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *produ
 	if err != nil {
 		return Appended{}, nil, err
 	}
-	if len(r.batches) < len(batches) {
+	if len(r.batches) < len(batches) { // too many offsets for one segment, and two writes would not be all or none
 		return Appended{}, nil, fmt.Errorf("append to %s: %w", l.tp, ErrRecordListTooLarge)
 	}
 	if err := l.addRun(r, a.Now); err != nil {
@@ -144,6 +143,9 @@ func assignOffsets(batches []byte, base model.Offset, epoch model.LeaderEpoch, l
 
 // addRun writes batches that have their offsets to the active segment, or to a new one if they do not fit, and makes
 // them readable. They are already validated, so only the disk can fail.
+//
+// The order matters. The write comes first, since a full disk may refuse it, and then nothing else has to be undone. publish
+// comes last, so that a reader who sees the new end also finds the records' index entries and transactions.
 func (l *Log) addRun(r batchRun, now model.Timestamp) error {
 	if err := l.activeEnd.needFile(); err != nil {
 		return err
@@ -175,7 +177,8 @@ func (l *Log) addRun(r batchRun, now model.Timestamp) error {
 	return nil
 }
 
-// addBatch updates indexes, epochs and producers for a batch that is in the file.
+// addBatch updates indexes, epochs and producers for a batch that is written. An acknowledgement waits for none of their files:
+// recovery derives all three from the batches above the recovery point.
 func (l *Log) addBatch(s *logSegment, b record.Batch, position int64, now model.Timestamp) error {
 	if err := s.add(l.fs, b, position, l.config().IndexIntervalBytes); err != nil {
 		return l.disk.fail("write index of "+s.logPath, err)

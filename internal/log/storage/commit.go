@@ -12,11 +12,68 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// commitState tracks how much of a log is durable, and what waits for a sync. "Commit" in this package means a group
-// commit to the disk, not a replicated record. Log.mu guards everything but the atomics.
+// # How an append becomes durable
 //
-// Invariant: savedState.recoveryPoint ≤ synced ≤ stable ≤ end, where stable is what a power loss leaves (stableEndLocked). Without
-// relaxation (Config.Relaxed) durableEnd follows stable; with it, end.
+// An append has two moments. When Append returns, its records have offsets and can be read, so followers copy them while this
+// disk still works. When Options.Durable reports their end, they survive a power loss, and only then does this replica count
+// towards acknowledging them. In between lies one fsync, which many appends share. "Commit" in this package means such a shared
+// fsync, not that a record is replicated.
+//
+// There are three write paths (journal_choice.go chooses):
+//
+//	path       is for                     Append puts the bytes in     durable after an fsync of
+//	bypassing  large appends, busy logs   the segment's file           the segment
+//	journaled  small appends              the file and the journal     the journal
+//	deferred   small, frequent appends    the write buffer and         the journal
+//	                                      the journal
+//
+// Bypassing is the plain way. It costs an fsync for each log, which is made cheaper by zeros that were written ahead, so that
+// the file need not grow (zeros_ahead.go). Still, with hundreds of logs that get a few records each, the disk would do nothing
+// else. So the logs of a disk share a journal (journal.go): one write and one fsync make all their small appends durable, and
+// their segments are synced much later. The price is that the bytes are written twice, which is why large appends bypass it.
+//
+// Deferring also saves the system call that writes the segment: the write buffer gathers about 64 KiB in memory first, and
+// serves readers meanwhile. Even a kill of the process loses that memory. It does no harm, since the next start writes the
+// journal to the segments again.
+//
+// The journal may refuse an append, for example when it is full (tryJournalLocked). That append then bypasses it, wherever its
+// bytes are: a sync of a segment empties the write buffer first.
+//
+// So a log has two sources of durability, which finish in any order. Recovery ends a log at its first hole, so
+//
+//	a record is durable when it, and every record before it, is synced in its segment or in the journal.
+//
+// durability.Offsets applies that rule. Here is a log that is synced up to offset 100, and gets four appends of ten records:
+//
+//	                                                        end  synced  journaled  durable
+//	1. A is journaled                                       110    100      100       100
+//	2. B follows at once, and is deferred                   120    100      100       100
+//	3. the journal commits A, B and other logs' appends     120    100      120       120
+//	4. C bypasses the journal; a sync of the segment begins 130    100      120       120
+//	5. D goes to the journal, which commits it              140    100      140       120
+//	6. the sync of step 4 ends                              140    130      140       140
+//	7. the journal's file is full: the segment is synced    140    140      140       140
+//
+// After step 3, A and B are acknowledged, although the segment on the disk may have neither. After step 5, D is safe but not
+// durable: a power loss could tear C, and recovery would then cut off D too (recover.go goes on from there). The sync in step 6
+// counts only up to 130, where the log ended when it began. Step 7 acknowledges nothing. It lets the journal forget.
+//
+// Who does the work:
+//
+//   - The appending goroutine writes, and then asks for a commit (publish). It does not wait for it.
+//   - One goroutine of the disk commits the journal (Disk.serveJournal).
+//   - syncsAtOnce goroutines each take the log that has waited longest, and sync it (Log.commit): sealed segments that are not
+//     synced yet, the active one, and the directory if a segment is new. If very many logs wait, one sync of the file system
+//     serves them all (commit_volume.go).
+//
+// No timer gathers appends, since it would delay a lone producer every time. A commit begins at once, and what arrives during
+// it shares the next one. So commits grow with the load by themselves.
+//
+// There are two exceptions. If flush.messages or flush.ms relax a log (Config.Relaxed), its appends bypass the journal, and
+// count as durable as soon as they are written. And if a write or an fsync fails, the disk is fenced (see Disk): no commit
+// begins any more, and the appends of the failed one are never reported.
+
+// commitState tracks how much of a log is durable, and what waits for a sync. Log.mu guards everything but the atomics.
 type commitState struct {
 	// syncing is held while the log's files are synced, so that truncating and
 	// closing wait for a sync under way. Order: write, syncing, mu.
@@ -56,7 +113,8 @@ func (l *Log) DurableEnd() model.Offset {
 }
 
 // publish makes written records readable, and has them synced: by the journal if they suit it and it has room, otherwise in
-// their segment.
+// their segment. The copy to the journal and the new end share one hold of mu, so the journal's commit cannot report
+// records that the log does not have yet.
 func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 	bytes, end := int64(len(r.batches)), r.last+1
 	l.mu.Lock()
@@ -72,8 +130,11 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 	s.size.Add(bytes)
 	l.end = end
 	l.offsets.Appended(end, added)
+	// A journaled append needs no sync of its segment. But one is due now and then, so that the journal's checkpoint finds
+	// little to write.
 	commit, tell := !added || l.journaledBytes >= writeBehindBytes, false
 	if c.Relaxed() {
+		// The records count as durable now. The disk's goroutine says so, since the caller holds locks.
 		tell = !l.inReportQueue
 		l.inReportQueue = true
 		commit = c.FlushMessages > 1 && c.FlushMessages != never && l.unsyncedCount >= c.FlushMessages
@@ -148,8 +209,8 @@ type unsynced struct {
 	commitSize
 }
 
-// takeUnsyncedLocked returns everything written until now. Later appends belong to the next
-// commit.
+// takeUnsyncedLocked returns everything written until now. Later appends belong to the next commit, even if they reach the
+// file before the fsync does: nobody could tell which of them it has covered.
 func (l *Log) takeUnsyncedLocked() unsynced {
 	u := unsynced{sealed: l.sealedDirty, dir: l.dirDirty, end: l.end, commitSize: l.nextCommit}
 	if l.offsets.SyncedEnd() < l.end {
@@ -158,6 +219,7 @@ func (l *Log) takeUnsyncedLocked() unsynced {
 	}
 	if u.appends > 0 {
 		l.syncs.Add(1)
+		// The peak fades by an eighth with each sync, so one small sync does not send a busy log back to the journal.
 		l.syncBytes = max(u.bytes, l.syncBytes-l.syncBytes/8)
 	}
 	l.sealedDirty, l.dirDirty, l.unsyncedCount, l.nextCommit, l.journaledBytes = nil, false, 0, commitSize{}, 0
@@ -165,8 +227,8 @@ func (l *Log) takeUnsyncedLocked() unsynced {
 	return u
 }
 
-// sync syncs the files, and then the directory with their names. A segment counts only when its
-// name is durable too.
+// sync syncs the files, and then the directory with their names. A segment counts only when its name is durable too: a crash
+// that loses the name loses the content, and recovery then removes the later segments.
 func (u *unsynced) sync(fs vfs.FS, dir string) error {
 	for _, h := range u.sealed {
 		if err := h.Sync(); err != nil { // not SyncData, since sealing may have made the file shorter
@@ -195,7 +257,8 @@ func (u *unsynced) release() {
 	}
 }
 
-// commit makes everything durable that was appended before it began.
+// commit makes everything durable that was appended before it began. It holds neither write nor mu during the sync, so appends
+// and reads go on.
 func (l *Log) commit() {
 	l.syncing.Lock()
 	u, some := l.beginCommit()
@@ -218,8 +281,8 @@ func (l *Log) beginCommit() (u unsynced, some bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.disk.cold.beginCommit()
-	l.queued, l.committing = false, true
-	if l.closed || l.disk.Err() != nil {
+	l.queued, l.committing = false, true // an append from now on asks for another commit
+	if l.closed || l.disk.Err() != nil { // after a failed sync, the success of another one would prove nothing
 		return unsynced{}, false
 	}
 	return l.takeUnsyncedLocked(), true
@@ -238,7 +301,7 @@ func (l *Log) endCommit(u unsynced, synced bool) {
 	}
 	u.release()
 	l.disk.cold.endCommit(u.since)
-	l.syncing.Unlock()
+	l.syncing.Unlock() // before the report: its receiver may wait for a lock whose holder is truncating this log
 	if grown {
 		report([]logEnd{{l, end}})
 	}
@@ -262,7 +325,8 @@ func (l *Log) noteSyncedLocked(end model.Offset) (grown bool) {
 	return l.offsets.Synced(end)
 }
 
-// Flush waits until everything appended so far is synced in the segments.
+// Flush waits until everything appended so far is synced in the segments. That is more than durable: the journal does not
+// count, and neither do relaxed settings.
 func (l *Log) Flush(ctx context.Context) error {
 	l.mu.RLock()
 	want := l.end

@@ -68,10 +68,7 @@ const syncsAtOnce = 8
 // Disk owns what the logs of one data directory share: the group commit, the checkpoint files, the files opened for
 // reading, and the fence.
 //
-// Group commit: small appends of all logs share a sync of the journal (diskJournal). Logs with other unsynced bytes wait in a
-// queue. A few committers take one log each, sync its files, call its Options.Durable, and take the next. There is no timer: a
-// single append is synced at once. Under load, appends gather for the next sync while the log is being synced and waits for a
-// committer.
+// The top of commit.go explains the group commit.
 //
 // The fence: after a failed write or sync nobody knows what is on the disk. Linux may drop the
 // dirty pages and report success the next time (Rebello et al., "Can Applications Recover from

@@ -87,22 +87,10 @@
 // Each step is durable before the next begins. The list says what a crash after it leaves.
 // The code of an operation may say more.
 //
-// Append (append.go, commit.go):
+// Append: see the top of commit.go. Crash: all that was reported as durable, and any prefix of the rest. Truncation, Clean, Move,
+// Close and soft deletion begin by cancelling the log's writes in the journal, once their segments are synced; Delete ends with it.
 //
-//  1. The batches are written, and can be read. Crash: any part of them is there, with zeros in between or after.
-//     Recovery keeps the batches before the first torn one; none of them was acknowledged.
-//  2. Sealed segments that were not synced yet are synced, oldest first, then the last one.
-//     Crash: as before. If a segment's name is lost, its content is lost too, and later
-//     segments are removed.
-//  3. The directory is synced if a segment was created. Only now is the append durable, and
-//     Durable called.
-//
-// An append that goes to the journal (journal.go) is durable instead when its frame is synced, and all before it is durable.
-// It may then still be in the write buffer alone (write_buffer.go). Crash, also of the process only: ReplayJournal writes it to its segment, before
-// Open. Truncation, Clean, Move, Close and soft deletion begin by cancelling such writes, once their segments are synced;
-// Delete ends with it.
-//
-// Roll (roll.go) syncs nothing: the sealed file and the new name are part of the next steps 2 and 3. Indexes and
+// Roll (roll.go) syncs nothing: the sealed file and the new name are part of the next commit. Indexes and
 // snapshot are above the recovery point, so recovery does not trust them.
 //
 // Checkpoint (checkpoint_log.go) makes durable, in this order and as of one offset: indexes of sealed
@@ -128,10 +116,7 @@
 // are recorded, before its name says so. That name is durable before the segments that it replaces
 // are renamed away. Crash: the old segments, or a swap that recovery finishes.
 //
-// Open (recover.go): the files are compared with the manifest and the ledger (recover_expected.go). A log that lacks records does not
-// open, and keeps its files; what can be derived is rebuilt (recover_derived.go). The torn end is cut off, indexes and epochs are adapted to the rest, and all
-// of it is synced before any of it is reported as durable. Crash: the next Open finds the same, or
-// less of the torn end.
+// Open: see the top of recover.go. Crash: the next Open finds the same, or less of the torn end.
 //
 // Close: the last file is truncated to its batches and synced, then a checkpoint is made. With
 // Disk.Checkpoint after it, and the mark that the whole directory was closed (package datadir), the

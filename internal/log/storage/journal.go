@@ -22,9 +22,13 @@ const (
 	allSegments = model.Offset(math.MaxInt64)
 )
 
-// diskJournal makes the small appends of all logs of a disk durable together, with one write and one sync (ADR 33). An append
-// is written to its segment or its write buffer, and copied to the journal's next commit. Checkpoints sync the segments later
-// (journal_checkpoint.go), and after a crash the journal is written to them again (journal_replay.go).
+// diskJournal is the redo log that the logs of a disk share (ADR 33); the top of commit.go says which appends use it. An entry
+// is no more than "these bytes belong at this position of this segment". So readers, indexes and recovery need not know the
+// journal: after a crash its entries are written to the segments again, before any log is opened (journal_replay.go).
+//
+// Appends gather in memory, in the next commit. A commit becomes one frame in the journal's file. The frames of one file are a
+// generation. When the file is full, a new generation begins in the other file, the segments that the old one covers are synced,
+// and it is retired, which means that it is never replayed (journal_checkpoint.go).
 //
 // Invariants:
 //
@@ -32,9 +36,10 @@ const (
 //     ends when the log is deleted.
 //   - Replaying a write that was not cancelled changes nothing that matters: its segment still has the same name, and these
 //     bytes at this position, or the file is gone. So whoever truncates, replaces or renames segments, or closes the log, first
-//     cancels its writes durably (Log.leaveJournal).
+//     cancels its writes durably (Log.leaveJournal). Otherwise a follower that truncates to offset 110 and gets other records
+//     would find the old ones written over them after a crash.
 //
-// An append never waits for the journal. If there is no room, it bypasses it.
+// An append never waits for room in the journal, but bypasses it. So a checkpoint that lags costs speed, and stops nobody.
 type diskJournal struct {
 	enabled  atomic.Bool
 	manyLogs atomic.Bool // recentLogs is above fewLogs
@@ -105,7 +110,8 @@ func (d *Disk) EnableJournal() {
 func (j *diskJournal) add(l *Log, w journal.Write, end model.Offset) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	// While the generation before is not retired, this one cannot end. Otherwise it is about to, and gets an eighth more.
+	// A full generation cannot end while the one before is not retired, since there are only two files. Otherwise it is about to
+	// end, and may grow by an eighth meanwhile.
 	if j.bytes >= j.bytesMax && (j.oldest < j.generation || j.bytes >= j.bytesMax+j.bytesMax/8) ||
 		len(j.next.entries) >= journalCommitBytesMax {
 		return false
@@ -117,12 +123,12 @@ func (j *diskJournal) add(l *Log, w journal.Write, end model.Offset) bool {
 	}
 	c.appends++
 	c.bytes += int64(len(w.Batches))
-	if e.commit != j.commits {
+	if e.commit != j.commits { // the log's first append in this commit; only the end of its last one is reported
 		e.commit, e.index = j.commits, len(c.ends)
 		c.ends = append(c.ends, logEnd{log: l})
 	}
 	c.ends[e.index].end = end
-	if e.generation != j.generation {
+	if e.generation != j.generation { // the log has to be synced before this generation is retired
 		j.logs = append(j.logs, l)
 	}
 	e.generation, e.cancelled = j.generation, false
@@ -156,7 +162,8 @@ func (j *diskJournal) hasWrites(l *Log) bool {
 	return j.hasWritesLocked(l)
 }
 
-// takeLocked returns the next commit, and begins another. The caller also holds writing.
+// takeLocked returns the next commit, and begins another in the memory of the last, so that a busy journal allocates nothing.
+// The caller also holds writing, so the last one is no longer in use.
 func (j *diskJournal) takeLocked() journalCommit {
 	c := j.next
 	j.next, j.spare = journalCommit{entries: j.spare.entries[:0], ends: j.spare.ends[:0]}, c
@@ -164,8 +171,7 @@ func (j *diskJournal) takeLocked() journalCommit {
 	return c
 }
 
-// serveJournal commits the journal whenever it has entries, until done is closed. There is no timer: appends gather for the
-// next commit while one is being synced.
+// serveJournal commits the journal whenever it has entries, until done is closed, and then once more for those that are left.
 func (d *Disk) serveJournal(done <-chan struct{}) {
 	var grown []logEnd
 	for stopping := false; !stopping; {
@@ -194,7 +200,8 @@ func (d *Disk) commitJournal(grown []logEnd) []logEnd {
 	return d.writeJournal(&c, grown)
 }
 
-// writeJournal writes and syncs a commit. The caller holds writing.
+// writeJournal writes and syncs a commit, and tells its logs. The caller holds writing until they all know. So they learn of
+// commits in order, and a truncation, which commits a cancellation first, is not followed by news of the records that it removes.
 func (d *Disk) writeJournal(c *journalCommit, grown []logEnd) []logEnd {
 	defer clear(c.ends)
 	if len(c.entries) == 0 || d.Err() != nil {
@@ -204,6 +211,8 @@ func (d *Disk) writeJournal(c *journalCommit, grown []logEnd) []logEnd {
 	began := d.progress.begin()
 	err := d.journal.writer.Commit(c.entries)
 	if err == nil && c.cancels {
+		// Segments are about to change. A copy of the journal without this frame has to be recognized as incomplete, or its
+		// replay would write the cancelled bytes.
 		err = d.journal.writer.Pin()
 	}
 	took := d.progress.end(began)

@@ -7,23 +7,48 @@ import (
 	"github.com/chronik/chronik/internal/log/segment"
 )
 
-// recovery makes a log from the files that a crash has left.
+// # How a log is recovered
 //
-// Everything below the recovery point was synced with its indexes, leader epochs and a producer snapshot before the
-// point was written (savedState.checkpoint), so it is trusted. From the last index entry below the point on, each batch is
-// checked: frame, CRC, ascending offsets, and epochs that do not go back. The first batch that fails, and everything
-// after it, is torn: it was never synced, so never acknowledged. It is cut off, with the segments behind it. Indexes,
-// epochs and producers are rebuilt from the good batches.
+// A crash may leave any part of what was not synced: the end of a file missing, zeros in its middle, a file without its name.
+// Recovery has to keep every record that was reported as durable, and to end the log after a whole batch. Its hard question is
+// what an invalid batch means. A torn write was never acknowledged, and is cut off. Damage may have hit acknowledged records:
+// cutting it off would lose them silently, so Open fails with a CorruptError and keeps the files.
 //
-// Damage that a crash cannot explain is corruption, and is not truncated. Open fails with a CorruptError if:
+// Two offsets decide. Below the recovery point, records were synced together with their indexes, leader epochs and a producer
+// snapshot (savedState.checkpoint), so they are trusted and not checked again. And the log is known to have been durable up to
+// expectation.durable, which may be higher. That is a lower bound: recording each acknowledgement would take a second fsync.
 //
-//   - a batch fails, or the log ends, below the recovery point;
-//   - either happens below expectation.durable, an offset that the log is known to have made durable;
-//   - an invalid batch was written whole and has changed since (segment.TornEnd.Damaged);
-//   - the segments are not as the manifest lists them.
+//  1. Once for the whole disk, the journal is written to the segments, which are synced (Disk.ReplayJournal). From here on the
+//     segments have every durable record, whichever path it took.
+//  2. The log's manifest and the disk's checkpoint files give the two offsets, and the segments that must exist
+//     (recover_expected.go). A compaction that was interrupted is finished or undone. Indexes that differ from the manifest are
+//     rebuilt (recover_derived.go).
+//  3. The newest producer snapshot at or below the recovery point is loaded, and the batches from there on are read
+//     (recover_load.go). Those above the point are checked: length, CRC, ascending offsets, and epochs that do not go back. Each
+//     good batch goes into indexes, epochs and producers, as it did when it was appended.
+//  4. The first invalid batch ends the log (recover_finish.go). It is damage if it lies below one of the two offsets, or if it
+//     was written whole and has changed since, which no crash does. So is a log that simply ends too early. Otherwise it is
+//     cut off with all behind it. Valid batches among that are kept in a file for a while, in case this was wrong (recover_torn.go).
+//  5. What remains is synced, unless step 1 has done that, and only then counts as durable. After a kill, rather than a power
+//     loss, it may have been in the page cache only.
 //
-// What remains is synced before it is reported as durable: after a kill (rather than a power
-// loss) it may have been in the page cache only. The replay of the journal may have done that for all logs.
+// After a clean shutdown the whole log is below the recovery point, so there is nothing to replay, check or sync.
+//
+// Take the example in commit.go, with the recovery point at 100, and let the power fail after its step 5. A and B (offsets 100
+// to 119) were acknowledged. C (120 to 129) has bypassed the journal, and its sync has not ended. D (130 to 139) is in the
+// journal. Say that none of them has reached the segment:
+//
+//	                 100     110     120     130     140
+//	after the crash   │ nothing
+//	after step 1      │   A   │   B   │ zeros │   D   │
+//	after step 4      │   A   │   B   │
+//
+// Step 1 also records that the log was durable up to 120. D shows no more than that, since its entry says that an earlier
+// append was still waiting (journal.Write.Tentative). Step 3 accepts A and B. The zeros begin at 120, which is not below either
+// offset, so step 4 cuts there and sets D aside. Had C reached the disk, the log would end at 140: records may survive without
+// having been acknowledged. Had B been invalid, Open would fail, since 110 is below 120.
+
+// recovery is the state of one Open.
 type recovery struct {
 	log           *Log
 	point         model.Offset // the recovery point as read
@@ -60,7 +85,8 @@ type recovery struct {
 	epoch model.LeaderEpoch // of the last batch that was read
 }
 
-// checkedPoint returns the offset below which an invalid batch is corruption rather than a torn write.
+// checkedPoint returns the recovery point that is in force: batches below it are not checked, and an invalid one there is
+// damage rather than a torn write.
 func (r *recovery) checkedPoint() model.Offset {
 	if r.cleanShutdown {
 		return cleanShutdownPoint
@@ -102,6 +128,7 @@ func (r *recovery) loadIndexes(i int, found *dirListing, faults indexFaults) err
 	return nil
 }
 
+// dropIndexes removes a segment's offset and time indexes, which are then rebuilt from its batches.
 func (r *recovery) dropIndexes(s *logSegment) error {
 	r.found.IndexesRebuilt++
 	for _, x := range []*indexFile{&s.offsets, &s.times.indexFile} {
