@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/platform/invariants"
 )
 
 // Apply returns the image after the records of the log entry at index, and the delta to it. i is not modified. An
@@ -49,13 +48,7 @@ func (i *Image) afterAll(records iter.Seq2[Record, error], index uint64) (*Image
 		}
 		n++
 	}
-	next := e.finish()
-	if invariants.Enabled {
-		if err := next.Check(); err != nil {
-			invariants.Must(fmt.Errorf("metadata entry %d: %w", index, err))
-		}
-	}
-	return next, nil
+	return e.finish(), nil
 }
 
 // Build returns the image that results from records, for tests. Its index is 1, or the greatest broker epoch among the

@@ -8,6 +8,8 @@ import (
 	"go.etcd.io/raft/v3"
 	"go.etcd.io/raft/v3/raftpb"
 	"google.golang.org/protobuf/proto"
+
+	"github.com/chronik/chronik/internal/platform/invariants"
 )
 
 // Advance performs steps 5 and 6 (see the package comment) for a Ready whose Steps are done: it applies the committed
@@ -111,6 +113,11 @@ func (m *Machine) applyCommands(e *raftpb.Entry) error {
 	next, err := m.image.After(records, e.GetIndex())
 	if err != nil {
 		return err
+	}
+	if invariants.Enabled {
+		if err := next.Check(); err != nil {
+			invariants.Must(fmt.Errorf("metadata entry %d with %v: %w", e.GetIndex(), commands, err))
+		}
 	}
 	// Each command is worth one line in the cluster. On the other nodes it would bury what they have to say themselves.
 	level := slog.LevelDebug
