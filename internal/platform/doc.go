@@ -9,6 +9,7 @@
 //   - logging has the loggers' names and levels; histogram counts latencies; release has the version.
 //   - bounded, loopback, plaintext, printable, properties and units handle input that others have chosen.
 //   - turns shares a bounded resource among users; retry has sleeps and backoff; jobs runs work that a client polls.
+//   - timeout is a wait for others that does not count this process's own pause against them.
 //   - headroom decides how many connections fit into the memory that is left.
 //   - tokens is the token bucket that limits the rates of copying and reading.
 //   - radix is an immutable map that is cheap to change; pattern matches regular expressions at a bounded cost.

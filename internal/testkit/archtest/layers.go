@@ -13,7 +13,7 @@ import (
 func layers() [][]string {
 	return slices.Concat(
 		folder("platform", "bounded errno fips headroom histogram jobs logging loopback plaintext pattern printable release retry "+
-			"sendfile tokens tuning turns",
+			"sendfile timeout tokens tuning turns",
 			"units vfs", "host objstore properties"),
 		folder("kafka", "codec isr model", "history loss record settings wire", "extension"),
 		folder("schema"),

@@ -11,7 +11,7 @@ import (
 // simulator can drive them and a seed gives the same run every time.
 func purePackages() []string {
 	return []string{
-		"internal/platform/radix", "internal/platform/tokens", "internal/platform/vfs/diskwatch/health",
+		"internal/platform/radix", "internal/platform/timeout", "internal/platform/tokens", "internal/platform/vfs/diskwatch/health",
 		"internal/kafka/codec", "internal/kafka/history", "internal/kafka/isr", "internal/kafka/loss",
 		"internal/kafka/model", "internal/kafka/settings",
 		"internal/security/acl", "internal/security/credential", "internal/security/quota",
