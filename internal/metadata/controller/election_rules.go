@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // choose returns the member to elect, or nil if the election has to wait. elections.go explains the terms. candidates is empty
@@ -118,13 +119,18 @@ func (e *election) preferredAmong(members []*member) *member {
 	return nil
 }
 
-// waitsUntil reports whether a deadline is still ahead. If so, the elections are looked at again by then.
-func (s *Supervisor) waitsUntil(now, deadline time.Time) bool {
-	if !now.Before(deadline) {
+// waitsFor reports whether a wait still lasts. If so, the elections are looked at again in time.
+func (s *Supervisor) waitsFor(now time.Time, wait *timeout.Timeout) bool {
+	if wait.Expired(now) {
 		return false
 	}
-	s.retryBy(deadline)
+	s.retryBy(wait.Due())
 	return true
+}
+
+// waitsUntil is waitsFor with a plain deadline, for the brief waits that a pause of this process may end.
+func (s *Supervisor) waitsUntil(now, deadline time.Time) bool {
+	return s.waitsFor(now, new(timeout.At(deadline)))
 }
 
 // best returns the member with the best log. Among equals it prefers one that is not leaving, the fittest, and the first.
@@ -159,11 +165,7 @@ func (s *Supervisor) bestCandidate(now time.Time, e *election, candidates []mode
 			answered = append(answered, m)
 		}
 	}
-	deadline := e.unclean.askedAt.Add(s.timing.Retry)
-	if p := e.state(); len(p.Lost) == len(p.ISR) { // the logs may be far apart, so a late answer is worth more
-		deadline = deadline.Add(s.timing.Restart)
-	}
-	if len(answered) < len(candidates) && s.waitsUntil(now, deadline) || len(answered) == 0 {
+	if len(answered) < len(candidates) && s.waitsFor(now, &e.unclean.answers) || len(answered) == 0 {
 		return nil
 	}
 	return best(answered)
@@ -206,14 +208,10 @@ func (s *Supervisor) awaitsFormerLeader(now time.Time, e *election) bool {
 		if !suspected || m.answered || !mayLead(s.image, p, m.node) {
 			continue
 		}
-		deadline := e.opened.Add(formerLeaderWait)
-		if s.isUnfit(partitionKey{e.topic.ID, e.partition}, p, m.node) {
-			if !servesFollowers(m.grade) {
-				continue
-			}
-			deadline = e.opened.Add(unfitLeaderWait)
+		if !s.isUnfit(partitionKey{e.topic.ID, e.partition}, p, m.node) {
+			return s.waitsFor(now, &h.answer)
 		}
-		if s.waitsUntil(now, deadline) {
+		if servesFollowers(m.grade) && s.waitsUntil(now, e.opened.Add(unfitLeaderWait)) {
 			return true
 		}
 	}
@@ -240,28 +238,39 @@ func (t *tally) answerTimeout(e *election) time.Duration {
 
 // Rule 5.
 
-// memberWait is an election's wait for the rest of the ISR after a crash.
+// memberWait is an election's wait for the rest of the ISR after a crash. It is zero while rule 5 does not apply.
 type memberWait struct {
-	// since is when the answers became a quorum, or zero while they are none.
+	// since is when the wait began or, if that is later, the last sign that an awaited member is recovering its logs.
 	since time.Time
-	// recovering is set once an awaited member was seen to recover its logs.
-	recovering bool
+	// next is Timing.Restart from since on, and all is the limit for the whole wait.
+	next, all timeout.Timeout
 }
 
-// awaitsMembersAfterCrash reports whether the election still waits for a member of missingAfterCrash.
+// awaitsMembersAfterCrash reports whether the election still waits for a member of missingAfterCrash. One that is recovering its logs
+// is going to answer, so it prolongs the wait, but only while its process is known to run: it may have died again.
 func (s *Supervisor) awaitsMembersAfterCrash(now time.Time, e *election) bool {
-	missing := s.missingAfterCrash(e)
+	missing, wait := s.missingAfterCrash(e), &e.wait
 	if len(missing) == 0 {
 		return false
 	}
-	if e.wait.since.IsZero() {
-		e.wait.since = now
+	renew := func(at time.Time) {
+		if at.After(wait.since) {
+			wait.since, wait.next = at, timeout.Start(at, s.timing.Restart)
+		}
 	}
-	e.wait.recovering = e.wait.recovering || slices.ContainsFunc(missing, s.isRecovering)
-	if e.wait.recovering {
-		return s.waitsUntil(now, e.wait.since.Add(s.timing.Recovery))
+	if wait.since.IsZero() {
+		wait.all = timeout.Start(now, max(s.timing.Recovery, s.timing.Restart))
+		renew(now)
 	}
-	return s.waitsUntil(now, e.wait.since.Add(s.timing.Restart))
+	for _, m := range missing {
+		if w := s.brokers[m.node]; s.isRecovering(m) {
+			renew(w.heard) // its registration, at first: it sends no heartbeat before it has recovered
+			renew(w.listened)
+			s.probe(now, m.node, w)
+			s.retryBy(now.Add(s.timing.Retry))
+		}
+	}
+	return s.waitsFor(now, &wait.all) && s.waitsFor(now, &wait.next)
 }
 
 // missingAfterCrash returns the members of the ISR that have not answered, unless the confirmed answers are a quorum. One more answer

@@ -169,7 +169,7 @@ func (s *Supervisor) partitionChanged(now time.Time, old *meta.Image, t *meta.To
 	}
 	if e == nil || e.epoch != p.LeaderEpoch {
 		s.electionEnded(key)
-		e = &election{partition: partition, epoch: p.LeaderEpoch, opened: now, handover: s.openHandover(old, key, p)}
+		e = &election{partition: partition, epoch: p.LeaderEpoch, opened: now, handover: s.openHandover(now, old, key, p)}
 		s.elections[key] = e
 	}
 	e.topic = t

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // A handover is an election whose former leader is still up. If the rules elect that leader again, to keep what it has acknowledged
@@ -36,6 +37,8 @@ type handover struct {
 	// former is the former leader while it can answer, and otherwise NoNode. known is false if this controller has not seen it lead.
 	former model.NodeID
 	known  bool
+	// answer is the wait for the former leader's answer.
+	answer timeout.Timeout
 	// before is the catch-up that has preceded the election, and next the one that follows the submitted command. Both may be nil.
 	before, next *catchUp
 }
@@ -56,8 +59,8 @@ type catchUp struct {
 }
 
 // openHandover returns the handover of an election that has just begun. old is the previous image.
-func (s *Supervisor) openHandover(old *meta.Image, key partitionKey, p *meta.Partition) handover {
-	h := handover{former: model.NoNode}
+func (s *Supervisor) openHandover(now time.Time, old *meta.Image, key partitionKey, p *meta.Partition) handover {
+	h := handover{former: model.NoNode, answer: timeout.Start(now, formerLeaderWait)}
 	if was := findPartition(old, key); was != nil && was.Leader != model.NoNode {
 		h.former, h.known = was.Leader, true
 	}

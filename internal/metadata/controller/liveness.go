@@ -5,6 +5,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/timeout"
 	"github.com/chronik/chronik/internal/platform/vfs/diskwatch/health"
 )
 
@@ -25,7 +26,10 @@ type brokerSession struct {
 	leaving  bool // it shuts down
 	fitness  fitnessSession
 	yield    yieldSession
+	// heard is when the last heartbeat arrived, and silence the session timeout from then on. Only hear sets them.
 	heard    time.Time
+	silence  timeout.Timeout
+	listened time.Time  // when it has last answered a probe
 	supports meta.Range // from the last heartbeat; zero before the first
 	// When each kind of command or probe was issued, if it has not taken effect yet; otherwise zero.
 	fencing, unfencing, leave, probing time.Time
@@ -76,11 +80,16 @@ type HeartbeatAnswer struct {
 	Verdict *Verdict `json:",omitempty"`
 }
 
+// hear begins a broker's session anew.
+func (s *Supervisor) hear(w *brokerSession, at time.Time) {
+	w.heard, w.silence = at, timeout.Start(at, s.timing.Session)
+}
+
 // HeartbeatArrived renews a broker's session before the quorum has confirmed the controller. If the confirmation is slow, the
 // broker gives up on the heartbeat, and a controller that stalls would then fence every broker. This grants no lease.
 func (s *Supervisor) HeartbeatArrived(now time.Time, h Heartbeat) {
 	if w := s.brokers[h.Node]; w != nil && w.epoch == h.BrokerEpoch && now.After(w.heard) {
-		w.heard = now
+		s.hear(w, now)
 	}
 }
 
@@ -119,7 +128,7 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 		return answer
 	}
 	if arrived.After(w.heard) {
-		w.heard = arrived
+		s.hear(w, arrived)
 	}
 	w.supports = h.Supports
 	if w.supports.IsZero() {
@@ -168,7 +177,13 @@ func (s *Supervisor) leave(now time.Time, b *meta.Broker, w *brokerSession) (don
 // ConnectionLost requests a probe of a broker. A closed connection does not prove that the broker is dead, but waiting
 // for the session timeout would be slow.
 func (s *Supervisor) ConnectionLost(now time.Time, node model.NodeID) {
-	if w := s.brokers[node]; w != nil && !w.fenced && s.due(now, w.probing) {
+	if w := s.brokers[node]; w != nil && !w.fenced {
+		s.probe(now, node, w)
+	}
+}
+
+func (s *Supervisor) probe(now time.Time, node model.NodeID, w *brokerSession) {
+	if s.due(now, w.probing) {
 		w.probing = now
 		s.probes = append(s.probes, node)
 	}
@@ -189,18 +204,18 @@ func (s *Supervisor) ProbeRefused(now time.Time, node model.NodeID, epoch model.
 
 // ProbeAnswered notes that something listens at a broker's address. That does not renew its session, since the kernel
 // accepts connections for a hung process.
-func (s *Supervisor) ProbeAnswered(_ time.Time, node model.NodeID) {
+func (s *Supervisor) ProbeAnswered(now time.Time, node model.NodeID) {
 	if w := s.brokers[node]; w != nil {
-		w.probing = time.Time{}
+		w.probing, w.listened = time.Time{}, now
 	}
 }
 
-// fenceAt returns when a broker is to be fenced, unless it sends a heartbeat first.
-func (s *Supervisor) fenceAt(w *brokerSession) time.Time {
+// checkAt returns when Tick has to check whether an unfenced broker is to be fenced.
+func (s *Supervisor) checkAt(w *brokerSession) time.Time {
 	if !w.fencing.IsZero() {
 		return w.fencing.Add(s.timing.Retry) // the first command had no effect
 	}
-	return w.heard.Add(s.timing.Session)
+	return w.silence.Due()
 }
 
 func (s *Supervisor) fence(now time.Time, node model.NodeID, w *brokerSession) {
@@ -220,12 +235,14 @@ func (s *Supervisor) brokerChanged(now time.Time, node model.NodeID) {
 		delete(s.questions, node)
 		return
 	case w == nil || w.epoch != b.Epoch:
-		w = &brokerSession{epoch: b.Epoch, heard: now}
+		w = &brokerSession{epoch: b.Epoch}
+		s.hear(w, now)
 		s.brokers[node] = w
 		s.setVerdict(node, Verdict{})
 		delete(s.questions, node) // they were for the previous incarnation
 	case w.fenced != b.Fenced:
-		w.fencing, w.unfencing, w.heard = time.Time{}, time.Time{}, now
+		w.fencing, w.unfencing = time.Time{}, time.Time{}
+		s.hear(w, now)
 		delete(s.questions, node)
 	}
 	if s.timing.Prefer > 0 && w.fenced && !b.Fenced {

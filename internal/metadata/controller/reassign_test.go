@@ -305,7 +305,7 @@ func TestPreferredReplicasLeadAgain(t *testing.T) {
 	}
 	must[ReassignmentsAltered](st.cluster, move)
 	st.newController()
-	if at, ok := st.s.NextTick(); !ok || at.Before(st.now.Add(session)) {
+	if at, ok := st.s.NextTick(); !ok || at.Before(st.now.Add(session/2)) {
 		t.Errorf("without being asked for it is done at %v", at)
 	}
 	st.s = NewSupervisor(st.image, st.now, Timing{Session: time.Hour, Retry: retry, Prefer: after}, Local{})

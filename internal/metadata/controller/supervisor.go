@@ -18,6 +18,8 @@ import (
 // lost, delayed or duplicated; they are reissued after Timing.Retry for as long as the image shows that they are
 // needed.
 //
+// The waits whose end fences a broker or may cost records are of type timeout.Timeout, so a pause of this process does not end them.
+//
 // Its memory and the cost of an event grow with the number of brokers, leaderless partitions and reassignments that
 // are ready for a step, not with the total number of partitions. It is not safe for concurrent use.
 type Supervisor struct {
@@ -70,8 +72,8 @@ type Timing struct {
 	// Unclean is how long a clean election must have been impossible before unclean.leader.election.enable allows an
 	// unclean one. It gives processes that died together time to restart.
 	Unclean time.Duration
-	// Restart is how long an election that depends on an unconfirmed answer waits for one more member of the ISR. Recovery replaces
-	// it if such a member has registered, and is recovering its logs.
+	// Restart is how long an election that depends on an unconfirmed answer waits for one more member of the ISR. The wait
+	// begins anew while such a member runs and is recovering its logs, up to Recovery in all.
 	Restart, Recovery time.Duration
 }
 
@@ -103,7 +105,7 @@ func NewSupervisor(image *meta.Image, now time.Time, t Timing, local Local) *Sup
 	s.Apply(meta.Diff(nil, image), image, now)
 	if t.First > 0 {
 		for _, w := range s.brokers {
-			w.heard = now.Add(t.First - t.Session)
+			s.hear(w, now.Add(t.First-t.Session))
 		}
 	}
 	return s
@@ -152,7 +154,7 @@ func (s *Supervisor) Apply(delta meta.Delta, image *meta.Image, now time.Time) {
 // Tick does what has become due.
 func (s *Supervisor) Tick(now time.Time) {
 	for _, node := range slices.Sorted(maps.Keys(s.brokers)) {
-		if w := s.brokers[node]; !w.fenced && !now.Before(s.fenceAt(w)) {
+		if w := s.brokers[node]; !w.fenced && (!w.fencing.IsZero() || w.silence.Expired(now)) {
 			s.fence(now, node, w)
 		}
 	}
@@ -177,7 +179,7 @@ func (s *Supervisor) NextTick() (at time.Time, ok bool) {
 	}
 	for _, w := range s.brokers {
 		if !w.fenced {
-			at = earliest(at, s.fenceAt(w))
+			at = earliest(at, s.checkAt(w))
 		}
 	}
 	return at, !at.IsZero()

@@ -197,7 +197,7 @@ func TestElectionsAreSafeAndEnd(t *testing.T) {
 				}
 			}
 		}
-		if at, _ := st.s.NextTick(); at.Before(st.now.Add(session)) {
+		if at, _ := st.s.NextTick(); at.Before(st.now.Add(session / 2)) { // sessions are looked at halfway
 			t.Fatalf("there is something to do in %s", at.Sub(st.now))
 		}
 	})

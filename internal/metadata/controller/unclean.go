@@ -6,16 +6,18 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // uncleanState is the part of an election's state that concerns an unclean election.
 type uncleanState struct {
 	// demanded is set if an operator has requested an unclean election.
 	demanded bool
-	// stuckSince is when a clean election became impossible, or zero if one is possible.
-	stuckSince time.Time
-	// askedAt is when the candidates were first asked, or zero.
-	askedAt time.Time
+	// stuck is the wait of Timing.Unclean since a clean election became impossible. It is zero while one is possible.
+	stuck timeout.Timeout
+	// answers is the wait for all candidates' answers, and answersMax its length. That is 0 until they are asked.
+	answers    timeout.Timeout
+	answersMax time.Duration
 	// chosen describes the winner in the submitted command, if any.
 	chosen *UncleanElection
 }
@@ -53,23 +55,21 @@ func (s *Supervisor) ElectUncleanly(now time.Time, partitions []PartitionRef) {
 func (s *Supervisor) candidates(now time.Time, e *election) []model.NodeID {
 	p, u := e.state(), &e.unclean
 	if cleanlyElectable(s.image, p) {
-		u.stuckSince, u.askedAt = time.Time{}, time.Time{}
+		u.stuck, u.answersMax = timeout.Timeout{}, 0
 		return nil
 	}
-	if u.stuckSince.IsZero() {
-		u.stuckSince = now
+	if u.stuck.Due().IsZero() {
+		u.stuck = timeout.Start(now, s.timing.Unclean)
 	}
-	if !u.demanded {
-		if !s.local.uncleanEnabled(s.image, e.topic) {
-			return nil
-		}
-		if s.waitsUntil(now, u.stuckSince.Add(s.timing.Unclean)) {
-			return nil
-		}
+	if !u.demanded && (s.waitsFor(now, &u.stuck) || !s.local.uncleanEnabled(s.image, e.topic)) {
+		return nil
 	}
-	candidates := uncleanCandidates(s.image, p)
-	if u.askedAt.IsZero() && len(candidates) > 0 {
-		u.askedAt = now
+	candidates, answersMax := uncleanCandidates(s.image, p), s.timing.Retry
+	if len(p.Lost) == len(p.ISR) { // the logs may be far apart, so a late answer is worth more
+		answersMax += s.timing.Restart
+	}
+	if u.answersMax < answersMax && len(candidates) > 0 {
+		u.answers, u.answersMax = timeout.Start(now, answersMax), answersMax
 	}
 	return candidates
 }

@@ -72,7 +72,7 @@ func elections() []Mistake {
 		simulated("unclean-while-clean", "holds an unclean election while a clean one is possible",
 			Edit{uncleanGo, `e != nil && !cleanlyElectable(s.image, e.state()) {`, `e != nil {`},
 			Edit{uncleanGo, `if cleanlyElectable(s.image, p) {`, `if false {`},
-			Edit{electionRulesGo, `len(answered) < len(candidates) && s.waitsUntil(now, deadline) || `, ``},
+			Edit{electionRulesGo, `len(answered) < len(candidates) && s.waitsFor(now, &e.unclean.answers) || `, ``},
 			Edit{outOfSyncGo, `if cleanlyElectable(image, p) {`, `if false {`},
 		),
 		simulated("unclean-out-of-sync", "elects a replica outside the ISR although an ISR member is available",
