@@ -129,6 +129,11 @@ func (s *Streams) Reconnect(leader model.NodeID) {
 	p.applyInMemoryLocked(StreamSends, now)
 }
 
+// Disconnected says that the stream from a follower has ended; see replica.Replica.Disconnected.
+func (s *Streams) Disconnected(follower model.NodeID) {
+	withReplica(s.p, func(r *replica.Replica, now time.Time) { r.Disconnected(follower, now) })
+}
+
 // Outgoing is one message to a follower, with its batches.
 type Outgoing struct {
 	Message replica.Message

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // Package explore searches all interleavings. For that it has to copy a replica, encode its state, and let time pass
@@ -26,7 +27,7 @@ func (r *Replica) Clone(log Log) *Replica {
 // the next event.
 func (r *Replica) Lapse(node model.NodeID) {
 	if p := r.progressOf(node); p != nil {
-		p.caughtUp = p.caughtUp.Add(-r.lagMax)
+		p.caughtUp, p.lag = p.caughtUp.Add(-r.lagMax), timeout.Timeout{}
 	}
 }
 
@@ -148,6 +149,8 @@ func (w *stateWriter) leading(l *leaderState, compacted bool) {
 		}
 		w.num(int64(p.next), int64(p.acked), int64(p.hwSent), int64(p.startSent), int64(p.markEnd))
 		w.age(p.caughtUp)
+		w.deadline(p.lag.Due())
+		w.num(int64(p.lag.Rest()))
 		w.age(p.mark)
 	}
 	w.flags(l.pending.open)

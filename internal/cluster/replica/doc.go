@@ -23,7 +23,8 @@
 //  4. Synced(end): every record below end is durable. A sync that began before a truncation is not reported after it,
 //     since other records may have those offsets by then.
 //  5. Send may be lost, delayed, duplicated and reordered. A message that is lost, or whose batches are refused
-//     (checksum, offsets), is a broken connection: the caller tells the follower with Reconnect.
+//     (checksum, offsets), is a broken connection: the caller tells the leader with Disconnected, and then the
+//     follower with Reconnect.
 //  6. Propose may be lost, or carried out any time later, or both. The answer is
 //     a View.
 //  7. A producer's batch is appended only while Leads is true, with no Apply in between: a log end that was reported

@@ -129,7 +129,7 @@ func (r *Replica) Unreadable(follower model.NodeID, now time.Time) {
 	}
 	p.ready = false
 	if !r.trusted(r.view.index(follower)) {
-		p.caughtUp = now.Add(-r.lagMax)
+		r.setLagging(p, now)
 		r.checkISR(now)
 	}
 }

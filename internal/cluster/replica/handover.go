@@ -207,7 +207,7 @@ func (r *Replica) successorCaughtUp() bool {
 func (r *Replica) expireFollowersBelow(end model.Offset, now time.Time) {
 	for i := range r.lead.progress {
 		if p := &r.lead.progress[i]; i != r.self && p.counted() < end {
-			p.caughtUp = now.Add(-r.lagMax)
+			r.setLagging(p, now)
 		}
 	}
 }

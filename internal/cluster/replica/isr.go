@@ -61,11 +61,11 @@ func (r *Replica) NextTick(now time.Time) (at time.Time, ok bool) {
 	end := r.log.EndOffset()
 	for i := range r.lead.progress {
 		p := &r.lead.progress[i]
-		if i == r.self || !r.view.Members[i].InSync || p.normal && p.acked >= end {
+		if i == r.self || !r.view.Members[i].InSync || p.agreed && p.has(end) {
 			continue
 		}
-		if lagging := p.caughtUp.Add(r.lagMax); lagging.After(now) && (!ok || lagging.Before(at)) {
-			at, ok = lagging, true
+		if due := p.lag.Due(); due.After(now) && (!ok || due.Before(at)) {
+			at, ok = due, true
 		}
 	}
 	return at, ok
@@ -146,16 +146,25 @@ func (r *Replica) belongsInISR(i int, now time.Time) bool {
 	case m.Removing && (!m.InSync || r.view.Replaced):
 		return false
 	case m.InSync:
-		return !m.Down && now.Sub(r.caughtUp(i, now)) < r.lagMax
+		return !m.Down && !r.lags(i, now)
 	default:
 		return r.mayJoin(i, now)
 	}
 }
 
-// mayJoin reports whether follower i has caught up, so that it may join the ISR or is no longer lost.
+// lags reports whether follower i has lacked records, or a stream, for replica.lag.time.max.ms. A pause of this process does not
+// make it lag.
+func (r *Replica) lags(i int, now time.Time) bool {
+	p := &r.lead.progress[i]
+	return !(p.agreed && p.has(r.log.EndOffset())) && p.lag.Expired(now)
+}
+
+// mayJoin reports whether follower i has caught up, so that it may join the ISR or is no longer lost. Having all committed records is not
+// enough. While the ISR is below min.insync.replicas nothing more is committed, so a follower that was dropped for its silence has them.
 func (r *Replica) mayJoin(i int, now time.Time) bool {
 	m, p := &r.view.Members[i], &r.lead.progress[i]
-	return !m.Down && p.stream.BrokerEpoch == m.BrokerEpoch && r.hasCommitted(i) && r.keepsUp(i, now)
+	recent := now.Sub(r.caughtUp(i, now)) < r.lagMax
+	return recent && !m.Down && p.stream.BrokerEpoch == m.BrokerEpoch && r.hasCommitted(i) && r.keepsUp(i, now)
 }
 
 // keepsUp reports whether follower i has the records that were acknowledged without a commit. The high watermark does not show that:
@@ -171,7 +180,7 @@ func (r *Replica) keepsUp(i int, now time.Time) bool {
 // caughtUp returns the last time that member i had all of the leader's records, which is now if it still has.
 func (r *Replica) caughtUp(i int, now time.Time) time.Time {
 	p := &r.lead.progress[i]
-	if p.normal && p.acked >= r.log.EndOffset() {
+	if p.has(r.log.EndOffset()) {
 		return now
 	}
 	return p.caughtUp

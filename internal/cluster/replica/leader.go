@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // leaderState is the state of a leader. It is discarded when the leader epoch ends.
@@ -30,8 +31,8 @@ type earlyPosition struct {
 // progress is what a leader knows about one follower from its current stream.
 type progress struct {
 	stream Stream
-	// agreed is set once the logs are known to match below next. ready is set once the follower has truncated the
-	// rest and acknowledged that; before then it would drop batches.
+	// agreed is set from when the logs are known to match below next, until the stream ends. ready is set once the follower has
+	// truncated the rest and acknowledged that; before then it would drop batches.
 	agreed, ready bool
 	// next is the offset to send next. acked is the follower's durable end.
 	// Invariant while agreed: acked ≤ next ≤ log end.
@@ -53,6 +54,8 @@ type progress struct {
 	// mark: once the follower acknowledges markEnd, it counts as caught up as of mark.
 	caughtUp, mark time.Time
 	markEnd        model.Offset
+	// lag is replica.lag.time.max.ms from caughtUp on; see Replica.lags.
+	lag timeout.Timeout
 	// measured is set once caughtUp comes from this stream: the follower has reached a mark.
 	measured bool
 	// stops is set by FollowerStops, until the follower's next run begins a stream.
@@ -70,6 +73,19 @@ func (p *progress) counted() model.Offset {
 	return 0
 }
 
+// has reports whether the follower is known to have all records below end.
+func (p *progress) has(end model.Offset) bool { return p.normal && p.acked >= end }
+
+// setCaughtUp notes a time at which a follower had all of the leader's records. Its lag counts from then.
+func (r *Replica) setCaughtUp(p *progress, at time.Time) {
+	p.caughtUp, p.lag = at, timeout.Start(at, r.lagMax)
+}
+
+// setLagging makes a follower that lacks records count as lagging at once.
+func (r *Replica) setLagging(p *progress, now time.Time) {
+	p.caughtUp, p.lag = now.Add(-r.lagMax), timeout.Timeout{}
+}
+
 func (r *Replica) becomeLeader(now time.Time) {
 	r.role, r.unconfirmed = leader, false
 	r.lead = leaderState{
@@ -78,7 +94,8 @@ func (r *Replica) becomeLeader(now time.Time) {
 		progress:   make([]progress, len(r.view.Members)),
 	}
 	for i := range r.lead.progress {
-		r.lead.progress[i].caughtUp, r.lead.progress[i].mark = now, now
+		r.lead.progress[i].mark = now
+		r.setCaughtUp(&r.lead.progress[i], now)
 	}
 	epoch := r.view.LeaderEpoch
 	granted := min(r.acks.granted, r.lead.electedEnd) // not 0 if this replica succeeds itself
@@ -117,12 +134,15 @@ func (r *Replica) viewChanged(old View, now time.Time) {
 		r.reorderProgress(old)
 	}
 	for i := range r.lead.progress {
-		m := &r.view.Members[i]
+		m, p := &r.view.Members[i], &r.lead.progress[i]
 		r.noteBrokerDown(i, now)
-		if was := old.index(m.Node); !m.InSync || was >= 0 && old.Members[was].InSync {
-			continue
+		was := old.index(m.Node)
+		joined := was < 0 || !old.Members[was].InSync
+		// A last follower has stayed in the ISR while its broker was down, and may need a moment for its new stream.
+		returned := !joined && old.Members[was].Down && !m.Down && p.has(r.log.EndOffset())
+		if m.InSync && (joined || returned) {
+			r.setCaughtUp(p, now)
 		}
-		r.lead.progress[i].caughtUp = now // it has just joined, so its lag counts from now
 	}
 	if r.lead.pending.change.PartitionEpoch < r.view.PartitionEpoch {
 		r.lead.pending = pendingISR{} // accepted, refused or outdated
@@ -175,8 +195,9 @@ func (r *Replica) Appended(now time.Time) {
 func (r *Replica) noteCaughtUp(now time.Time) {
 	end := r.log.EndOffset()
 	for i := range r.lead.progress {
-		if p := &r.lead.progress[i]; p.normal && p.acked >= r.lead.end {
-			p.caughtUp, p.mark, p.markEnd = now, now, end
+		if p := &r.lead.progress[i]; p.agreed && p.has(r.lead.end) {
+			r.setCaughtUp(p, now)
+			p.mark, p.markEnd = now, end
 		}
 	}
 	r.lead.end = end
@@ -210,12 +231,27 @@ func (r *Replica) receiveAck(from model.NodeID, m Message, now time.Time) {
 	p.measured = p.measured || p.acked >= p.markEnd
 	switch {
 	case p.acked >= end:
-		p.caughtUp, p.mark, p.markEnd = now, now, end
+		r.setCaughtUp(p, now)
+		p.mark, p.markEnd = now, end
 	case p.acked >= p.markEnd:
-		p.caughtUp, p.mark, p.markEnd = p.mark, now, end
+		r.setCaughtUp(p, p.mark)
+		p.mark, p.markEnd = now, end
 	}
 	r.advanceHighWatermark()
 	r.checkISR(now)
+}
+
+// Disconnected reports that the connection of a follower's stream has ended. The follower lags from now on at the latest, even if it
+// has every record: on an idle partition nothing else would show that it is silent. Its next Position is passed on only after this.
+func (r *Replica) Disconnected(node model.NodeID, now time.Time) {
+	p := r.progressOf(node)
+	if p == nil || !p.agreed {
+		return
+	}
+	if p.has(r.log.EndOffset()) {
+		r.setCaughtUp(p, now)
+	}
+	p.agreed = false
 }
 
 // Next returns the next Data message for a follower, with the high watermark and the log start offset. The caller

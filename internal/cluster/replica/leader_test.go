@@ -170,9 +170,9 @@ func TestAMemberThatLagsIsDropped(t *testing.T) {
 	s.syncs()
 	s.replicates(other, 1)
 	s.wantEffects("committed 1")
-	at := s.wantTickIn(lag)
-	s.now = at
-	s.r.Tick(s.now)
+	s.runFor(lag - 1)
+	s.wantEffects("")
+	s.runFor(1)
 	s.wantEffects("propose 0+1")
 }
 

@@ -20,8 +20,11 @@ func (r *Replica) receivePosition(from model.NodeID, m Message, now time.Time) {
 	// A follower that has restarted may have an old copy of its disk, of which the earlier stream has shown nothing.
 	sameLog := p.stream.BrokerEpoch == m.Stream.BrokerEpoch
 	wasComplete := p.ready || p.continues
+	if p.has(r.log.EndOffset()) {
+		r.setCaughtUp(p, now)
+	}
 	*p = progress{
-		stream: m.Stream, caughtUp: r.caughtUp(r.view.index(from), now), mark: now, markEnd: r.log.EndOffset(),
+		stream: m.Stream, caughtUp: p.caughtUp, lag: p.lag, mark: now, markEnd: r.log.EndOffset(),
 		hwSent: -1, startSent: -1, stops: p.stops && sameLog,
 		removals: removals, continues: sameLog && wasComplete && p.removals == removals, advanced: p.advanced,
 	}

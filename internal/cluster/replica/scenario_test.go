@@ -275,3 +275,13 @@ func (s *scenario) wantTickIn(d time.Duration) time.Time {
 	}
 	return at
 }
+
+// runFor lets time pass, with ticks exactly when the replica asks for them.
+func (s *scenario) runFor(d time.Duration) {
+	end := s.now.Add(d)
+	for at, ok := s.r.NextTick(s.now); ok && !at.After(end); at, ok = s.r.NextTick(s.now) {
+		s.now = at
+		s.r.Tick(at)
+	}
+	s.now = end
+}

@@ -95,6 +95,11 @@ func (f *leaderEnd) run(ctx context.Context) {
 	f.stream.Close() // or the writer might wait for a follower that does not read
 	<-written
 	f.sender.setStream(nil)
+	for p := range f.streams.options.Partitions.All() { // before ended is closed, and so before a newer stream's positions
+		if p.State().Leading && f.shard.has(p.TopicID(), p.Name().Partition) {
+			p.Streams.Disconnected(f.follower)
+		}
+	}
 	f.highWatermarkTimer.Stop()
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -93,6 +93,21 @@ func TestFollowerLeavesTheISRAndComesBack(t *testing.T) {
 	})
 }
 
+func TestFollowerWithoutAStreamLeavesTheISROfAnIdlePartition(t *testing.T) {
+	inCluster(t, 3, func(t *testing.T, c *cluster) {
+		c.create(1, 1, 2, 3)
+		<-time.After(time.Hour)
+		c.disconnect(3)
+		c.awaitISR(1, 0, 2)
+		<-time.After(time.Hour)
+		if isr := c.current().Topics.ByID(topicID).Partitions[0].ISR; len(isr) != 2 {
+			t.Errorf("the ISR is %v", isr)
+		}
+		c.connect(3)
+		c.awaitISR(1, 0, 3)
+	})
+}
+
 // Records that only a deposed leader has were not acknowledged, and are truncated.
 func TestDivergingLogsBecomeOne(t *testing.T) {
 	inCluster(t, 3, func(t *testing.T, c *cluster) {

@@ -97,7 +97,7 @@ func (n *network) onStream(follower, leader int, toLeader bool, do func(*process
 	})
 }
 
-// breakStream ends a stream. The follower notices after a while, and opens another.
+// breakStream ends a stream. The leader notices at once. The follower notices after a while, and opens another.
 func (n *network) breakStream(follower, leader int) {
 	s := &n.streams[follower][leader]
 	if !s.open {
@@ -105,6 +105,7 @@ func (n *network) breakStream(follower, leader int) {
 	}
 	s.open = false
 	n.c.stats.BrokenStreams++
+	n.w.after(0, func() { n.c.nodes[leader].deliver(func(p *process) { p.streamEnded(follower) }) })
 	n.reopen(follower, leader)
 }
 

@@ -371,6 +371,16 @@ func (p *process) streamOpened(leader int) {
 	}
 }
 
+// streamEnded tells the replicas that a follower's stream has broken.
+func (p *process) streamEnded(follower int) {
+	for i, h := range p.replicas {
+		if h != nil && !p.dead {
+			h.machine.Disconnected(model.NodeID(follower), p.clock())
+			p.performEffects(i)
+		}
+	}
+}
+
 // propose sends a leader's ISR change to the controller.
 func (p *process) propose(i int, change *replica.Change) {
 	topic := p.image.Topics.ByName(p.c.topics[i])
