@@ -133,6 +133,13 @@ func (d *Driver[M]) Advance(by time.Duration) {
 	d.T.Fatal("deadlines do not end")
 }
 
+// Pause moves the clock forward without a tick, as if the process had not run. Then it ticks for what is due.
+func (d *Driver[M]) Pause(length time.Duration) {
+	d.T.Helper()
+	d.Now = d.Now.Add(length)
+	d.Advance(0)
+}
+
 // Compact compacts the first end records of the log, and removes the tombstones among the first tombstonesEnd.
 func (d *Driver[M]) Compact(end, tombstonesEnd int) {
 	last := make(map[string]int)

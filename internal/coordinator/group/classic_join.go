@@ -142,7 +142,7 @@ func newMemberID(prefix, unique string) string {
 func (s *Groups) issueMemberID(now time.Time, c *classicGroup, w *waiter, j Join) outcome {
 	id := newMemberID(j.Client.ID, j.Unique)
 	c.pending[id] = struct{}{}
-	s.deadlines.Set(sessionKey(c, id), now.Add(millis(j.Request.SessionTimeoutMillis)))
+	s.deadlines.SetTimeout(sessionKey(c, id), now, millis(j.Request.SessionTimeoutMillis))
 	return answer(w, joinError(j.Request, id, kerr.MemberIDRequired))
 }
 
@@ -160,7 +160,7 @@ func (s *Groups) addClassicMember(now time.Time, c *classicGroup, id string, w *
 		c.protocolType = j.Request.ProtocolType
 	}
 	c.add(m)
-	s.deadlines.Set(sessionKey(c, id), now.Add(newMemberTimeout))
+	s.deadlines.SetTimeout(sessionKey(c, id), now, newMemberTimeout)
 	s.recordChange(now, c.id, m.change(history.Joined, ""))
 	return s.rebalance(now, c, "a member has joined")
 }

@@ -39,7 +39,7 @@ func (s *Groups) prepareRebalance(now time.Time, c *classicGroup, reason string)
 	if c.allJoined() {
 		return out.Join(s.completeJoin(now, c))
 	}
-	s.deadlines.Set(key, now.Add(c.rebalanceTimeout()))
+	s.deadlines.SetTimeout(key, now, c.rebalanceTimeout())
 	return out
 }
 
@@ -93,7 +93,7 @@ func (s *Groups) completeJoin(now time.Time, c *classicGroup) outcome {
 	}
 	if len(c.members) > 0 && !c.electJoined() {
 		// Only static members are left, and none has rejoined: wait until one does, or their sessions time out.
-		s.deadlines.Set(joinKey, now.Add(c.rebalanceTimeout()))
+		s.deadlines.SetTimeout(joinKey, now, c.rebalanceTimeout())
 		return outcome{}
 	}
 	c.generation++
@@ -118,7 +118,7 @@ func (s *Groups) completeJoin(now time.Time, c *classicGroup) outcome {
 		}
 	}
 	c.joined = 0
-	s.deadlines.Set(deadlineKey{kind: syncDeadline, group: c.id}, now.Add(c.rebalanceTimeout()))
+	s.deadlines.SetTimeout(deadlineKey{kind: syncDeadline, group: c.id}, now, c.rebalanceTimeout())
 	return out
 }
 

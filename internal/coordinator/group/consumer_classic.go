@@ -54,7 +54,7 @@ func (c *consumerGroup) classicJoin(now time.Time, w *waiter, j Join) outcome {
 		// The assignment interval is ignored: otherwise the member would have to stop for a second join.
 		return c.assignAndReconcile(now, m, claim.owned, 0).AndThen(func() outcome {
 			m.awaitingRejoin = true // it has to sync next
-			c.s.deadlines.Set(c.deadline(joinDeadline, m.id), now.Add(m.rebalanceTimeout))
+			c.s.deadlines.SetTimeout(c.deadline(joinDeadline, m.id), now, m.rebalanceTimeout)
 			resp := r.ResponseKind().(*kmsg.JoinGroupResponse)
 			resp.MemberID, resp.Generation, resp.ProtocolType, resp.Protocol = id, m.epoch, new(consumerProtocol), new(m.protocols[0].name)
 			return answer(w, resp)
@@ -114,7 +114,7 @@ func (c *consumerGroup) classicHeartbeat(now time.Time, w *waiter, r *kmsg.Heart
 		}
 		if !m.awaitingRejoin {
 			m.awaitingRejoin = true
-			c.s.deadlines.Set(c.deadline(joinDeadline, m.id), now.Add(m.rebalanceTimeout))
+			c.s.deadlines.SetTimeout(c.deadline(joinDeadline, m.id), now, m.rebalanceTimeout)
 		}
 		return answer(w, heartbeatResponse(r, kerr.RebalanceInProgress))
 	}).OrFail(w)

@@ -98,7 +98,7 @@ func (c *consumerGroup) leaveTemporarily(now time.Time, m *consumerMember) outco
 	change := m.change(history.Left, "a static member keeps its partitions for a session")
 	return c.writeAndRecord(now, change, c.currentRecord(m.id, &away)).AndThen(func() outcome {
 		c.markStopped(now, m.assigned)
-		c.setRevocationTimeout(m.id, m.state, now.Add(m.rebalanceTimeout))
+		c.setRevocationTimeout(now, m.id, m.state, m.rebalanceTimeout)
 		c.renewSession(now, m)
 		return outcome{}
 	})
@@ -112,7 +112,7 @@ func (c *consumerGroup) sessionTimeoutOf(m *consumerMember) time.Duration {
 }
 
 func (c *consumerGroup) renewSession(now time.Time, m *consumerMember) {
-	c.s.deadlines.Set(c.deadline(sessionDeadline, m.id), now.Add(c.sessionTimeoutOf(m)))
+	c.s.deadlines.SetTimeout(c.deadline(sessionDeadline, m.id), now, c.sessionTimeoutOf(m))
 }
 
 func (c *consumerGroup) loaded(now time.Time) {
@@ -128,7 +128,7 @@ func (c *consumerGroup) loaded(now time.Time) {
 			continue
 		}
 		c.renewSession(now, m)
-		c.setRevocationTimeout(m.id, m.state, now.Add(m.rebalanceTimeout))
+		c.setRevocationTimeout(now, m.id, m.state, m.rebalanceTimeout)
 	}
 }
 

@@ -40,7 +40,7 @@ func (c *consumerGroup) reconcile(now time.Time, m *consumerMember, owned partit
 	}
 	return outcome{Records: []coordinator.Record{c.currentRecord(m.id, &next)}, Then: func() outcome {
 		c.markStopped(now, before.assigned.without(next.assigned))
-		c.setRevocationTimeout(m.id, m.state, now.Add(m.rebalanceTimeout))
+		c.setRevocationTimeout(now, m.id, m.state, m.rebalanceTimeout)
 		c.markResumed(now, m)
 		return outcome{}
 	}}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -42,7 +41,7 @@ func newDriver(t testing.TB, change ...func(*Config)) *driver {
 // check verifies the invariants of every classic group.
 func (d *driver) check() {
 	d.T.Helper()
-	var due map[deadlineKey]time.Time
+	var due map[deadlineKey]bool
 	for id, group := range d.M.groups {
 		g := group.classic
 		joined, bytes, static := 0, 0, 0
@@ -81,14 +80,10 @@ func (d *driver) check() {
 }
 
 // deadlines returns all deadlines that the state machine has set.
-func (d *driver) deadlines() map[deadlineKey]time.Time {
-	all := make(map[deadlineKey]time.Time)
-	for at, ok := d.M.deadlines.First(); ok; at, ok = d.M.deadlines.First() {
-		key, _ := d.M.deadlines.TryPop(at)
-		all[key] = at
-	}
-	for key, at := range all {
-		d.M.deadlines.Set(key, at)
+func (d *driver) deadlines() map[deadlineKey]bool {
+	all := make(map[deadlineKey]bool)
+	for key := range d.M.deadlines.Keys() {
+		all[key] = true
 	}
 	return all
 }

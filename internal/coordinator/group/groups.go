@@ -217,5 +217,5 @@ func sessionKey(c *classicGroup, id string) deadlineKey {
 
 // renewSession restarts a member's session timeout.
 func (s *Groups) renewSession(now time.Time, c *classicGroup, m *classicMember) {
-	s.deadlines.Set(sessionKey(c, m.id), now.Add(m.sessionTimeout))
+	s.deadlines.SetTimeout(sessionKey(c, m.id), now, m.sessionTimeout)
 }

@@ -111,9 +111,9 @@ func (b *managedBase) deadline(kind deadlineKind, member string) deadlineKey {
 }
 
 // setRevocationTimeout starts the rebalance timeout of a member that has to revoke, and cancels that of any other.
-func (b *managedBase) setRevocationTimeout(member string, state memberState, end time.Time) {
+func (b *managedBase) setRevocationTimeout(now time.Time, member string, state memberState, length time.Duration) {
 	if state == unrevoked {
-		b.s.deadlines.Set(b.deadline(joinDeadline, member), end)
+		b.s.deadlines.SetTimeout(b.deadline(joinDeadline, member), now, length)
 	} else {
 		b.s.deadlines.Cancel(b.deadline(joinDeadline, member))
 	}

@@ -166,7 +166,7 @@ func (sg *streamsGroup) leave(now time.Time, m *streamsMember, r *streamsRequest
 	running, change := m.assigned[tasks.Active], m.change(history.Left, "a static member keeps its tasks for a session")
 	return sg.writeAndRecord(now, change, sg.currentRecord(m.id, &currentAssignment{epoch: staticLeaveEpoch})).AndThen(func() outcome {
 		sg.markStopped(now, running)
-		sg.setRevocationTimeout(m.id, m.state, now.Add(m.rebalanceTimeout))
+		sg.setRevocationTimeout(now, m.id, m.state, m.rebalanceTimeout)
 		sg.renewSession(now, m)
 		return outcome{}
 	})
@@ -185,7 +185,7 @@ func (sg *streamsGroup) remove(now, since time.Time, m *streamsMember, change hi
 }
 
 func (sg *streamsGroup) renewSession(now time.Time, m *streamsMember) {
-	sg.s.deadlines.Set(sg.deadline(sessionDeadline, m.id), now.Add(sg.settings().SessionTimeout))
+	sg.s.deadlines.SetTimeout(sg.deadline(sessionDeadline, m.id), now, sg.settings().SessionTimeout)
 }
 
 func (sg *streamsGroup) loaded(now time.Time) {
@@ -196,7 +196,7 @@ func (sg *streamsGroup) loaded(now time.Time) {
 			continue
 		}
 		sg.renewSession(now, m)
-		sg.setRevocationTimeout(m.id, m.state, now.Add(m.rebalanceTimeout))
+		sg.setRevocationTimeout(now, m.id, m.state, m.rebalanceTimeout)
 	}
 }
 

@@ -64,7 +64,7 @@ func (sg *streamsGroup) reconcile(now time.Time, m *streamsMember, owned *tasks.
 	_, lost := m.assigned.Split(next.assigned)
 	return outcome{Records: []coordinator.Record{sg.currentRecord(m.id, &next)}, Then: func() outcome {
 		sg.markStopped(now, lost[tasks.Active])
-		sg.setRevocationTimeout(m.id, m.state, now.Add(m.rebalanceTimeout))
+		sg.setRevocationTimeout(now, m.id, m.state, m.rebalanceTimeout)
 		sg.markResumed(now, m)
 		return outcome{}
 	}}

@@ -87,7 +87,7 @@ func (m *Manager) Begin(r Request) (*Call, error) {
 	if err != nil {
 		return nil, err
 	}
-	s.used = time.Now()
+	s.noteUseLocked()
 	s.addLocked(r.Add)
 	s.forgetLocked(r.Forget)
 	values := g.valuesLocked()
@@ -107,7 +107,7 @@ func (v *Call) End(closeSession bool) {
 	v.group.mu.Lock()
 	defer v.group.unlock()
 	s := v.session
-	s.used = time.Now()
+	s.noteUseLocked()
 	if s.fetch == v {
 		s.fetch, s.turn = nil, v.turn
 	}

@@ -206,3 +206,29 @@ func TestDeadLettersOutliveALeaderAndDoNotStopTheQueue(t *testing.T) {
 		}
 	})
 }
+
+// The timers of a process that is paused fire late.
+func TestAPausedLeaderKeepsSessionsAndLocks(t *testing.T) {
+	withLeader(t, func(t *testing.T, l *leader) {
+		a := l.member("a")
+		a.wantAcquired(10, "[{0 9 1}]")
+		g := l.allGroups()[0]
+		var timers []*time.Timer
+		g.mu.Lock()
+		for _, s := range g.sessions {
+			timers = append(timers, s.idle)
+		}
+		for _, sp := range g.partitions {
+			timers = append(timers, sp.expiry)
+		}
+		for _, timer := range timers {
+			timer.Reset(time.Hour)
+		}
+		g.unlock()
+		<-time.After(time.Hour + time.Second)
+		if s := l.Stats(); s.Sessions != 1 || s.Expired != 0 {
+			t.Fatalf("%+v", s)
+		}
+		a.acks(inflight.Accept, 0, 9)
+	})
+}

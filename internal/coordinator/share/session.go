@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/platform/timeout"
 	"github.com/chronik/chronik/internal/security/quota"
 )
 
@@ -46,7 +47,7 @@ type session struct {
 	connection context.Context // of the request that opened it
 	detach     func() bool     // stops watching connection
 	idle       *time.Timer
-	used       time.Time
+	unused     timeout.Timeout // since the last request
 }
 
 // openLocked opens a session. If the member already has one, that is reset and keeps its locks, as in Kafka.
@@ -57,7 +58,7 @@ func (g *group) openLocked(owner string, user model.Principal, connection contex
 			return nil, err
 		}
 		s = &session{group: g, owner: owner, user: user}
-		s.idle = time.AfterFunc(sessionIdleMax, s.closeIfIdle)
+		s.idle = time.AfterFunc(sessionIdleMax/2, s.closeIfIdle)
 		g.sessions[owner] = s
 	} else {
 		s.detach()
@@ -160,14 +161,18 @@ func (s *session) wakeLocked() {
 	}
 }
 
+func (s *session) noteUseLocked() {
+	s.unused = timeout.Start(time.Now(), sessionIdleMax+s.group.valuesLocked().LockDuration)
+}
+
 func (s *session) closeIfIdle() {
 	s.group.mu.Lock()
 	defer s.group.unlock()
 	if s.fetch != nil {
-		s.used = time.Now()
+		s.noteUseLocked()
 	}
-	if left := sessionIdleMax + s.group.valuesLocked().LockDuration - time.Since(s.used); left > 0 && !s.closed && s.lost.IsZero() {
-		s.idle.Reset(left)
+	if !s.closed && s.lost.IsZero() && !s.unused.Expired(time.Now()) {
+		s.idle.Reset(time.Until(s.unused.Due()))
 		return
 	}
 	s.closeLocked()

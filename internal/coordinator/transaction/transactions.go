@@ -108,18 +108,19 @@ func (s *Transactions) decide(next *txn) outcome {
 
 // install makes next the id's current state, and sets its timers.
 func (s *Transactions) install(next *txn) {
-	if old := s.ids[next.id]; old != nil {
+	old := s.ids[next.id]
+	if old != nil {
 		delete(s.open, old.producer.ID)
 	}
 	s.ids[next.id] = next
 	if next.state.ending() || next.state == Ongoing {
 		s.open[next.producer.ID] = next
 	}
-	ends := deadline{transactionTimeout, next.id}
-	if next.state == Ongoing {
-		s.due.Set(ends, next.started.Add(next.timeout))
-	} else {
+	switch ends := (deadline{transactionTimeout, next.id}); {
+	case next.state != Ongoing:
 		s.due.Cancel(ends)
+	case old == nil || old.state != Ongoing: // otherwise partitions were added, and the timeout runs on
+		s.due.SetTimeout(ends, next.started, next.timeout)
 	}
 	if written := (deadline{writeCompletion, next.id}); next.stale {
 		s.due.Set(written, next.updated.Add(staleMax))
@@ -144,6 +145,8 @@ func (s *Transactions) Loaded(now time.Time) outcome {
 		s.install(t)
 		if t.state.ending() {
 			out.Effects = append(out.Effects, s.markers(t))
+		} else { // only what is left, or each new coordinator would take the time before it for a pause
+			s.due.SetTimeout(deadline{transactionTimeout, t.id}, now, t.started.Add(t.timeout).Sub(now))
 		}
 	}
 	s.due.Set(deadline{kind: expireIDs}, now.Add(s.config.ExpiryCheckInterval))

@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // The types of acknowledgements, as they are on the wire.
@@ -119,7 +120,7 @@ func (w *Window) apply(now, failed time.Time, spans []span, kind int8) {
 			w.stopDelivery(s, true)
 		case Renew:
 			w.Counts.Renewed += s.length()
-			s.until = now.Add(w.rules.LockDuration)
+			s.lock = timeout.Start(now, w.rules.LockDuration)
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // overshootMax is how far a large batch may stretch the window beyond Rules.LocksMax. Each record
@@ -140,7 +141,7 @@ func (w *Window) lock(now time.Time, c *Claim, from, batchEnd model.Offset) {
 			c.isolatedEnd = isolatedEnd
 		}
 		s := &w.cut(first, end)[0]
-		s.deliveries, s.owner, s.until = deliveries+1, c.Member, now.Add(w.rules.LockDuration)
+		s.deliveries, s.owner, s.lock = deliveries+1, c.Member, timeout.Start(now, w.rules.LockDuration)
 		w.Counts.Delivered += s.length()
 		if deliveries > 0 {
 			w.Counts.Redelivered += s.length()

@@ -1,17 +1,19 @@
 package inflight
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 )
 
-// Deadline returns when the first lock, back-off or delay ends; false if there is none.
+// Deadline returns when Expire has to be called next for a lock, back-off or delay; false if there is none.
 func (w *Window) Deadline() (first time.Time, ok bool) {
 	first, ok = w.young.until, !w.young.until.IsZero()
 	for i := range w.spans {
-		if s := &w.spans[i]; !s.until.IsZero() && (!ok || s.until.Before(first)) {
-			first, ok = s.until, true
+		s := &w.spans[i]
+		if due := cmp.Or(s.lock.Due(), s.until); !due.IsZero() && (!ok || due.Before(first)) {
+			first, ok = due, true
 		}
 	}
 	return first, ok
@@ -31,10 +33,9 @@ func (w *Window) Locked() (records int64) {
 func (w *Window) Expire(now time.Time) {
 	for i := range w.spans {
 		switch s := &w.spans[i]; {
-		case s.until.IsZero() || s.until.After(now):
-		case s.owner == "":
+		case s.waiting() && !s.until.After(now):
 			s.until = time.Time{}
-		default:
+		case s.owner != "" && s.lock.Expired(now):
 			w.Counts.Expired += s.length()
 			w.release(s, now)
 		}

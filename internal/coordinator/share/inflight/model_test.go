@@ -1,7 +1,6 @@
 package inflight
 
 import (
-	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -11,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/platform/timeout"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -19,7 +19,7 @@ type modelRecord struct {
 	state      sharestate.DeliveryState
 	deliveries int16
 	owner      string
-	until      time.Time // the end of its lock
+	lock       timeout.Timeout
 	failed     time.Time // the start of its back-off, while it waits
 }
 
@@ -147,7 +147,7 @@ func (w *world) fetch() {
 				*r != (modelRecord{deliveries: got.Deliveries - 1}) || w.tooYoung(o, 0) {
 				w.Fatalf("got %v, but %d is %+v", c.Ranges, o, r)
 			}
-			r.deliveries, r.owner, r.until, last = got.Deliveries, c.Member, w.now.Add(time.Second), o
+			r.deliveries, r.owner, r.lock, last = got.Deliveries, c.Member, timeout.Start(w.now, time.Second), o
 		}
 	}
 	if w.backedOff { // the window may be beyond its limit, and end within a batch that has a retry
@@ -162,7 +162,7 @@ func (w *world) fetch() {
 func (w *world) applyAck(r *modelRecord, kind int8, closing bool) {
 	rules := w.window.rules
 	if kind == Renew {
-		r.until = w.now.Add(rules.LockDuration)
+		r.lock = timeout.Start(w.now, rules.LockDuration)
 		return
 	}
 	*r = modelRecord{state: sharestate.Archived, deliveries: r.deliveries}
@@ -227,7 +227,7 @@ func (w *world) passTime(d time.Duration) {
 	for _, r := range w.records {
 		switch {
 		case r == nil:
-		case r.owner != "" && !r.until.After(w.now):
+		case r.owner != "" && r.lock.Expired(w.now):
 			w.applyAck(r, Release, false)
 		case !w.due(r).After(w.now):
 			r.failed = time.Time{}
@@ -323,7 +323,7 @@ func (w *world) compare() {
 		case o < w.window.end:
 			got = w.window.spans[w.window.find(o)].spanState
 		}
-		if !r.sameAs(got.state, got.deliveries) || got.owner != r.owner || got.until != cmp.Or(r.until, w.due(r)) ||
+		if !r.sameAs(got.state, got.deliveries) || got.owner != r.owner || got.lock != r.lock || got.until != w.due(r) ||
 			got.deliveries == finishedDeliveries && !w.backedOff {
 			w.Fatalf("%d is %+v, want %+v", i, got, r)
 		}

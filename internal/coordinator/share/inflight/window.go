@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/sharestate"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // Rules are the group's settings.
@@ -50,9 +51,10 @@ func (c *Counts) Add(other Counts) {
 type spanState struct {
 	state      sharestate.DeliveryState
 	deliveries int16
-	rejected   bool      // in state Archiving: a consumer has rejected it, as opposed to the delivery limit
-	owner      string    // the member that has acquired an Available record, or empty
-	until      time.Time // the end of that lock; without an owner, the end of the back-off, or zero
+	rejected   bool            // in state Archiving: a consumer has rejected it, as opposed to the delivery limit
+	owner      string          // the member that has acquired an Available record, or empty
+	lock       timeout.Timeout // of that member; otherwise zero
+	until      time.Time       // without an owner: the end of the back-off, or zero
 }
 
 func (f *spanState) unowned() bool { return f.state == sharestate.Available && f.owner == "" }

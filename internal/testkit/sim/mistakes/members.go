@@ -31,7 +31,7 @@ func members() []Mistake {
 		inGroups("sessions-not-resumed", "does not start the members' timeouts when a new coordinator loads a group",
 			Edit{groupDir + "/consumer_members.go", `
 		c.renewSession(now, m)
-		c.setRevocationTimeout(m.id, m.state, now.Add(m.rebalanceTimeout))`, ``},
+		c.setRevocationTimeout(now, m.id, m.state, m.rebalanceTimeout)`, ``},
 		),
 		inGroups("new-partitions-unseen", "assigns added partitions only when a member joins or leaves",
 			Edit{groupDir + "/consumer_target.go", `if v.hash == c.hash {`, `if true {`},

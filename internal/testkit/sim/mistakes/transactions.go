@@ -34,9 +34,7 @@ func transactions() []Mistake {
 				`next.lastEpoch, next.version = last, Version2`},
 		),
 		transactional("timeout-after-commit", "aborts a timed-out transaction although its commit is decided",
-			Edit{idsGo, `
-	if next.state == Ongoing {`, `
-	if next.state == Ongoing || next.state == PrepareCommit {`},
+			Edit{idsGo, `case next.state != Ongoing:`, `case next.state != Ongoing && next.state != PrepareCommit:`},
 		),
 		transactional("verification-skipped", "accepts a transaction's first batch without verifying it with the coordinator",
 			Edit{verifyGo, `
