@@ -9,6 +9,8 @@ import (
 	"net"
 	"os"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/timeout"
 )
 
 // frameType is the first byte of a frame after its length, which counts the bytes that follow it:
@@ -89,18 +91,22 @@ func newFrameReader(conn net.Conn, bodyMax int) *frameReader {
 	return r
 }
 
-// timeoutConn is a connection whose reads fail after readTimeout.
+// timeoutConn is a connection whose reads fail after readTimeout, but not because this process was paused for that long.
 type timeoutConn struct{ net.Conn }
 
 func (s timeoutConn) Read(p []byte) (int, error) {
-	if err := s.SetReadDeadline(time.Now().Add(readTimeout)); err != nil {
-		return 0, err
+	for silence := timeout.Start(time.Now(), readTimeout); ; {
+		if err := s.SetReadDeadline(silence.Due()); err != nil {
+			return 0, err
+		}
+		n, err := s.Conn.Read(p)
+		if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
+			return n, err
+		}
+		if silence.Expired(time.Now()) {
+			return 0, fmt.Errorf("nothing heard for %v: %w", readTimeout, err)
+		}
 	}
-	n, err := s.Conn.Read(p)
-	if errors.Is(err, os.ErrDeadlineExceeded) {
-		err = fmt.Errorf("nothing heard for %v: %w", readTimeout, err)
-	}
-	return n, err
 }
 
 // header reads the next frame's header. At the end of the connection it returns io.EOF.

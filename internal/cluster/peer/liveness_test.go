@@ -235,3 +235,27 @@ func TestAClosedListenerEndsRun(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+// pausedConn is a connection of a process that is paused during its first read, and finds the deadline passed.
+type pausedConn struct {
+	net.Conn
+	resumed bool
+}
+
+func (c *pausedConn) Read(p []byte) (int, error) {
+	if !c.resumed {
+		c.resumed = true
+		<-time.After(time.Hour)
+	}
+	return c.Conn.Read(p)
+}
+
+func TestAPauseOfTheReaderDoesNotEndAConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		ours, theirs := net.Pipe()
+		defer ours.Close()
+		time.AfterFunc(time.Hour+heartbeatInterval, func() { _, _ = theirs.Write([]byte{1}) })
+		_, err := timeoutConn{&pausedConn{Conn: ours}}.Read(make([]byte, 1))
+		require.NoError(t, err)
+	})
+}

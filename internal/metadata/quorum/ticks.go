@@ -13,8 +13,11 @@ func (m *Machine) Tick() {
 }
 
 // TicksAhead returns how many ticks may be delivered in one batch, after all of them have passed, without delaying
-// anything. A leader has nothing to do before its next heartbeat, nor a follower before its election timeout. 0 means
+// anything. A leader has nothing to do before its next heartbeat, nor a follower before that heartbeat is overdue. 0 means
 // that no ticks are needed: a leader that is the only member never hears of a higher term, and sends no heartbeats.
+//
+// A follower's batch ends before its election timeout. However long its process was paused, it then gets only that batch, and has
+// the remaining ticks to hear from the leader.
 //
 // since is the generation of the count. It changes when the leader is heard from or the role changes, and the time
 // that has passed until then no longer counts.
@@ -25,7 +28,7 @@ func (m *Machine) TicksAhead() (ticks int, since uint64) {
 	case m.Leads():
 		return heartbeatTicks - m.ticked%heartbeatTicks, m.tickGeneration
 	case m.HasOtherLeader():
-		return max(1, electionTicks-m.ticked), m.tickGeneration
+		return max(1, heartbeatTicks+1-m.ticked), m.tickGeneration
 	default: // an election is in progress or due
 		return 1, m.tickGeneration
 	}

@@ -8,7 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// A follower needs no tick before its election timeout, and a leader none before its next heartbeat. A node without a
+// A follower needs no tick before a heartbeat is overdue, and a leader none before its next heartbeat. A node without a
 // leader needs every tick.
 func TestTicksAreDeliveredOnlyWhenTheyMatter(t *testing.T) {
 	s := newMachineDriver(t)
@@ -29,14 +29,14 @@ func TestTicksAreDeliveredOnlyWhenTheyMatter(t *testing.T) {
 	}
 	is("nobody leads", 1, false)
 	hear(raftpb.MsgHeartbeat, 5)
-	is("a leader is heard of", electionTicks, true)
+	is("a leader is heard of", heartbeatTicks+1, true)
 	s.m.Tick()
-	is("a tick later", electionTicks-1, false)
+	is("a tick later", heartbeatTicks, false)
 	hear(raftpb.MsgHeartbeat, 5)
-	is("it is heard of again", electionTicks, true)
+	is("it is heard of again", heartbeatTicks+1, true)
 	s.m.Tick()
 	hear(raftpb.MsgHeartbeat, 4)
-	is("one of an older term is", electionTicks-1, false)
+	is("one of an older term is", heartbeatTicks, false)
 	for range electionTicks - 1 {
 		s.m.Tick()
 	}
@@ -51,4 +51,20 @@ func TestTicksAreDeliveredOnlyWhenTheyMatter(t *testing.T) {
 		s.m.Tick()
 	}
 	is("heartbeats are out", heartbeatTicks, false)
+}
+
+// A paused process gets one batch of ticks when it resumes, before it reads the leader's messages.
+func TestAFollowerThatWasPausedStillSupportsItsLeader(t *testing.T) {
+	s := newMachineDriver(t)
+	require.NoError(t, s.m.Step(&Message{Type: raftpb.MsgHeartbeat.Enum(), From: new(uint64(2)), To: new(uint64(1)), Term: new(uint64(5))}))
+	s.processReadies()
+	ticks, _ := s.m.TicksAhead()
+	for range ticks + 1 { // the next tick may follow at once
+		s.m.Tick()
+	}
+	preVote := &Message{Type: raftpb.MsgPreVote.Enum(), From: new(uint64(3)), To: new(uint64(1)), Term: new(uint64(6))}
+	require.NoError(t, s.m.Step(preVote))
+	if s.m.node.HasReady() {
+		t.Errorf("it sends %v", s.m.node.Ready().Messages)
+	}
 }
