@@ -86,3 +86,16 @@ func (p *Partition) goOfflineLocked(err error) {
 		p.set.logger.Error("Partition is offline", "partition", p.name, "error", err)
 	}
 }
+
+// ReportDamage has the log repaired if err says that it is corrupt. If there are other replicas it then returns ErrOffline, so that a
+// client tries again, and otherwise err.
+func (p *Partition) ReportDamage(err error) error {
+	if err == nil || !isDamage(err) {
+		return err
+	}
+	p.reportDamage(err)
+	if p.State().ReplicaCount() > 1 {
+		return ErrOffline
+	}
+	return err
+}

@@ -255,3 +255,9 @@ func (l *LogDirs) setAside(d *directory, name model.TopicPartition, kind storage
 	}
 	return err
 }
+
+func (p *Partition) path() string { return p.dir.Load().dir(p.name) }
+
+func (p *Partition) pathBeside(name string) string {
+	return filepath.Join(filepath.Dir(p.path()), name)
+}

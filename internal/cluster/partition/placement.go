@@ -53,7 +53,7 @@ type placement struct {
 	activeISR []model.NodeID
 	// brokerEpoch is of this run's registration.
 	brokerEpoch model.BrokerEpoch
-	// copyIndex is the topic's; see copy_index.go.
+	// copyIndex is the topic's; see mirror_copy_index.go.
 	copyIndex uint64
 	// undeleted is the leader epoch in which the partition was last undeleted, or 0.
 	undeleted model.LeaderEpoch

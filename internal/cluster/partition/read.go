@@ -20,6 +20,35 @@ const (
 	ReadLogEnd Isolation = 2
 )
 
+// Offsets has the ends of a partition's log. Invariant: Start ≤ LocalStart ≤ LastStable ≤ HighWatermark ≤ End.
+type Offsets struct {
+	// Start is the log start offset, as clients see it.
+	Start model.Offset
+	// LocalStart is the first offset that is read from this node's disk. Records below it are read from the object store.
+	LocalStart model.Offset
+	// LastStable is where the first open transaction begins, or the high watermark: read_committed consumers see what
+	// is below it (KIP-98).
+	LastStable    model.Offset
+	HighWatermark model.Offset
+	End           model.Offset
+}
+
+// Offsets returns a consistent view of the partition's offsets.
+func (p *Partition) Offsets() Offsets {
+	p.mu.Lock()
+	mark := p.mu.replica.HighWatermark()
+	p.mu.Unlock()
+	// Read after the high watermark: start and end only grow while this node leads, so the invariant's outer bounds
+	// hold whatever happens in between.
+	o := Offsets{HighWatermark: mark, LastStable: p.log().LastStableOffset(mark), End: p.log().EndOffset()}
+	o.Start, o.LocalStart = p.starts(p.log().StartOffset())
+	// All below the local start is committed, although this replica may not have heard of that yet.
+	o.HighWatermark = max(o.HighWatermark, o.LocalStart)
+	o.LastStable = max(o.LastStable, o.LocalStart)
+	o.End = max(o.End, o.HighWatermark)
+	return o
+}
+
 // Read has the arguments for reading.
 type Read struct {
 	From      model.Offset

@@ -1,14 +1,11 @@
 package partition
 
 import (
-	"context"
 	"errors"
-	"time"
 
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
-	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // Repairable is a partition as package repair sees it.
@@ -42,29 +39,4 @@ func (r Repairable) Repaired(cause error) {
 			e.loss = loss{}
 		}
 	})
-}
-
-// downloadPoll is how often ReadStored looks whether its download has ended.
-const downloadPoll = 20 * time.Millisecond
-
-// ReadStored returns the first piece of a range from the object store, which has its first offset.
-func (r Repairable) ReadStored(ctx context.Context, want storage.Range, bytesMax int) (storage.Piece, error) {
-	remote := r.State().Remote
-	want.To = min(want.To, endOfEpochAt(remote, want.From))
-	for {
-		result := ReadResult{Offsets: Offsets{LocalStart: want.To}}
-		_, err := r.readRemote(&Read{From: want.From, MaxBytes: bytesMax, MinOneBatch: true}, want.To, &result)
-		if !errors.Is(err, ErrRemotePending) {
-			piece := storage.PieceOf(result.Batches, want)
-			for _, e := range remote.Epochs {
-				if e.Start <= want.From {
-					piece.Epoch = e.Epoch
-				}
-			}
-			return piece, err
-		}
-		if err := retry.Sleep(ctx, downloadPoll); err != nil {
-			return storage.Piece{}, err
-		}
-	}
 }

@@ -150,6 +150,14 @@ func (s *Set) Load() error {
 	return s.normalEpochs.load(s.Dirs.heldPartitions)
 }
 
+// Gate returns the gate that the node's coordinators pass for each append; nil if it has no object store.
+func (s *Set) Gate() *Gate {
+	if s == nil || s.options.Bucket == nil {
+		return nil
+	}
+	return &s.gate
+}
+
 // Get returns a partition that is in service, or nil.
 func (s *Set) Get(name model.TopicPartition) *Partition { return s.table.get(name) }
 

@@ -65,29 +65,6 @@ func (r *Asides) mayBeNeeded(a storage.Aside) bool {
 	})
 }
 
-// Unconfirmed returns the evicted records that wait for the object store to confirm them.
-func (r *Asides) Unconfirmed() []storage.Aside {
-	return slices.DeleteFunc(r.all(), func(a storage.Aside) bool { return a.Kind != storage.AsideUnconfirmed })
-}
-
-// Remove removes one of Unconfirmed.
-func (r *Asides) Remove(a storage.Aside) error {
-	err := a.Remove()
-	if err == nil {
-		r.logger.Info("Removed records that were set aside; the object store has them, or they are deleted", "dir", a.Path)
-	}
-	return err
-}
-
-// Keep keeps one of Unconfirmed until an operator removes it.
-func (r *Asides) Keep(a storage.Aside) error {
-	kept, err := a.KeepForEver()
-	if err == nil {
-		r.logger.Warn(onlyCopyMessage, "partition", a.Of, "from", a.Evicted.From, "to", a.Evicted.To, "dir", kept.Path)
-	}
-	return err
-}
-
 // keepCut copies the records aside that a Truncate or StartOver is about to remove, if the effect says so. Deleted records are not copied.
 func (p *Partition) keepCut(e replica.Effect) error {
 	if e.Keep == replica.Discard {

@@ -30,7 +30,7 @@ func mirroring() []Mistake {
 			Edit{controllerDir + "/mirrored_logs.go", `if ours < source+EpochLead {`, `if false {`},
 		),
 		modelled("moved-consumer-rewound", "answers for the source's leader epochs from the mirror's own history", "rewound",
-			Edit{partitionDir + "/source_epochs.go", `if ok && theirs.EndOffset >= own.EndOffset {`, `if ok && false {`},
+			Edit{partitionDir + "/mirror_epochs.go", `if ok && theirs.EndOffset >= own.EndOffset {`, `if ok && false {`},
 		),
 		// confluentinc/kcp#371
 		modelled("failover-only-accepted", "answers a failover before the topics take writes", "switch",

@@ -70,7 +70,7 @@ func tieringRules() []Mistake {
 // tieringShells returns the bugs that the model test finds, mostly in the code that does I/O. Each names the kind of failure
 // that the model test has to report.
 func tieringShells() []Mistake {
-	const offsets = partitionDir + "/remote_lookup.go"
+	const offsets = partitionDir + "/tier_read.go"
 	return []Mistake{
 		// KAFKA-15351
 		modelled("start-is-local-start", "gives the local start as the log start offset", "start-ahead",
@@ -83,7 +83,7 @@ func tieringShells() []Mistake {
 		),
 		// Redpanda 7819
 		modelled("remote-aborts-missing", "serves records from the object store without their aborted transactions", "aborted",
-			Edit{partitionDir + "/remote_read.go", `result.Aborted = read.Aborted`, `result.Aborted = nil`},
+			Edit{partitionDir + "/tier_read.go", `result.Aborted = read.Aborted`, `result.Aborted = nil`},
 		),
 		// KAFKA-17552
 		modelled("remote-times-ignored", "searches only the local log for a timestamp", "time",

@@ -20,14 +20,6 @@ type hold struct {
 	ended, quiet chan struct{}
 }
 
-// Gate returns the gate that the node's coordinators pass for each append; nil if it has no object store.
-func (s *Set) Gate() *Gate {
-	if s == nil || s.options.Bucket == nil {
-		return nil
-	}
-	return &s.gate
-}
-
 // Enter waits until the gate is open. Leave has to follow.
 func (g *Gate) Enter() {
 	if g == nil {

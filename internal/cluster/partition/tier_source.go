@@ -77,19 +77,6 @@ func (c Source) ReadLocal(from, to model.Offset, maxBytes int, buf []byte) ([]by
 	return read.Batches, read.Aborted, read.NextOffset, nil
 }
 
-// ReportDamage has the log repaired if err says that it is corrupt. If there are other replicas it then returns ErrOffline, so that a
-// client tries again, and otherwise err.
-func (p *Partition) ReportDamage(err error) error {
-	if err == nil || !isDamage(err) {
-		return err
-	}
-	p.reportDamage(err)
-	if p.State().ReplicaCount() > 1 {
-		return ErrOffline
-	}
-	return err
-}
-
 // Epochs returns where the leader epochs of the local log begin.
 func (c Source) Epochs() []model.EpochStart { return c.p.log().Epochs() }
 
