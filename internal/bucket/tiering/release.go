@@ -42,7 +42,7 @@ func (c *Copier) releaseLoop(ctx context.Context, queue *partitionQueue) {
 					return err
 				}
 				p.Eviction.ReleaseBelow(start)
-				p.Eviction.RemoveBelowStart()
+				p.RemoveBelowStart()
 				return nil
 			})
 		}

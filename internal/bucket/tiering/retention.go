@@ -35,7 +35,7 @@ func (c *Copier) localRetentionLoop(ctx context.Context) {
 				if p.Eviction.AwaitsRelease() {
 					toRelease.add(p)
 				} else if ctx.Err() == nil {
-					p.Eviction.RemoveBelowStart()
+					p.RemoveBelowStart()
 				}
 			}
 		case <-ticker.C:
@@ -83,7 +83,7 @@ func (c *Copier) totalRetentionLoop(ctx context.Context) {
 				tiered = append(tiered, l.partition)
 			}
 		}
-		c.options.Partitions.Retention.Apply(ctx, model.TimestampOf(time.Now()), slices.Values(tiered), c.remoteObjects(ctx))
+		c.options.Partitions.Retention.ApplyToObjects(ctx, model.TimestampOf(time.Now()), slices.Values(tiered), c.remoteObjects(ctx))
 	}
 }
 

@@ -38,6 +38,9 @@ type Facts struct {
 	LossEpochOver bool
 }
 
+// UndeleteNeedsLog reports whether the topic was undeleted in reliance on this replica's log, which nothing can bring back.
+func (f *Facts) UndeleteNeedsLog() bool { return f.Unused && !f.OnlyWithRemote }
+
 // Claim is what the metadata says about a replica.
 type Claim uint8
 

@@ -1,35 +1,13 @@
 package partition
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
-
-// Alarms returns the replicas that lack records, and the records that were set aside, in a fixed order.
-func (s *Set) Alarms() []nodeinfo.Alarm {
-	all := possibleLossAlarms(s.options.PossibleLosses, s.image.Load())
-	for name, e := range s.table.troubled() {
-		if e.loss.kind != lifecycle.NoLoss {
-			all = append(all, s.Losses.alarm(name, e.loss))
-		}
-	}
-	for _, r := range s.Refills.All() {
-		all = append(all, r.alarm())
-	}
-	for _, a := range s.Asides.all() {
-		all = append(all, a.Alarm())
-	}
-	slices.SortFunc(all, func(a, b nodeinfo.Alarm) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Path, b.Path))
-	})
-	return all
-}
 
 func (r *LossReporter) alarm(name model.TopicPartition, l loss) nodeinfo.Alarm {
 	d := r.lastDirectoryOf(name)

@@ -8,7 +8,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
 )
@@ -41,8 +40,19 @@ type Append struct {
 	// Push, if it is not nil, has the batches sent to the followers together with those of other appends.
 	Push *Push
 
+	// Only AppendMarker sets these.
+	write  write
 	ending producers.MarkerInfo
 }
+
+// write is the kind of an append, on which it depends whether a partition's rules admit it.
+type write uint8
+
+const (
+	writeRecords            write = iota
+	writeCoordinatorsMarker       // a transaction's coordinator ends it
+	writeOtherMarker              // somebody else ends it, such as an operator who aborts a hanging one
+)
 
 // Pending is an append that is in the log but not yet acknowledged.
 type Pending struct {
@@ -69,13 +79,9 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	if err := state.checkLeader(a.Epoch); err != nil {
 		return Pending{}, nil, err
 	}
-	var shared producers.SharedIDs
-	if state.Mirror != nil {
-		ending := state.Mirror.Phase == model.MirrorClosed && a.Origin == producers.FromCoordinator && record.Batch(batches).Attributes().Control()
-		if err := CheckWritable(p.set.image.Load(), p.name.Topic, p.topic, state.Mirror); err != nil && !ending {
-			return Pending{}, nil, err
-		}
-		shared = p.Mirror().sharedIDs(state)
+	ids, err := state.rules.admit(p.set.image.Load(), a.write)
+	if err != nil {
+		return Pending{}, nil, err
 	}
 	if err := p.checkAccepting(state, a.Acks); err != nil {
 		return Pending{}, nil, err
@@ -90,8 +96,8 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		RecentLeaderChange: int64(a.Now) < p.recentLeaderUntil.Load(),
 		EarlierRefused:     a.EarlierRefused,
 		Marker:             a.ending,
-		Shared:             shared,
-		AmbiguousBelow:     p.set.image.Load().Mirrors.Producers().AmbiguousBelow(),
+		Shared:             ids.shared,
+		AmbiguousBelow:     ids.ambiguousBelow,
 	})
 	if producers.IsUnverified(err) {
 		return Pending{}, nil, err

@@ -67,10 +67,6 @@ func (c *Cleaner) compactRound(ctx context.Context, now time.Time) (changed, com
 	return changed, compacted
 }
 
-// errRemoteOnly keeps the cleaner from removing a tombstone while the records that it deletes stay in the object store. Only
-// a changed default of cleanup.policy gets a topic there.
-var errRemoteOnly = errors.New("some of its records are only in the object store")
-
 // compactionCandidate is a log that is due for compaction.
 type compactionCandidate struct {
 	partition *Partition
@@ -96,13 +92,12 @@ func (c *Cleaner) compactionCandidates(now time.Time) (all []compactionCandidate
 		if c.uncleanable.inBackoff(p, n.config, now) {
 			continue
 		}
-		// On a follower HasRemoteOnly is not enough, so the metadata has to agree: the follower's log may also begin above
-		// the log start because the follower has learned of a deletion that its metadata does not have yet.
-		if state := p.State(); p.HasRemoteOnly() && (state.Leading || state.Remote.LocalStart > state.Start) {
-			c.markUncleanable(n, now, errRemoteOnly)
+		limits := p.limits()
+		if limits.noCompaction != nil {
+			c.markUncleanable(n, now, limits.noCompaction)
 			continue
 		}
-		dirty, err := p.log().Compactor().Cleanable(model.TimestampOf(now), p.Mirror().belowCheckpoint(n.stable))
+		dirty, err := p.log().Compactor().Cleanable(model.TimestampOf(now), min(n.stable, limits.keptFrom))
 		if err != nil {
 			c.markUncleanable(n, now, err)
 			continue
@@ -134,7 +129,7 @@ func needsCompaction(values *settings.TopicValues, c storage.Cleanable) (needed,
 // compact compacts a log once, and reports whether that changed it.
 func (c *Cleaner) compact(n compactionCandidate, now time.Time) bool {
 	p, began := n.partition, time.Now()
-	end, err := p.Mirror().finalEnd(min(n.stable, p.Offsets().LastStable))
+	end, err := p.finalEnd(min(n.stable, p.Offsets().LastStable))
 	if err != nil {
 		c.markUncleanable(n, now, err)
 		return false
@@ -149,7 +144,7 @@ func (c *Cleaner) compact(n compactionCandidate, now time.Time) bool {
 		return false
 	}
 	took := time.Since(began)
-	if cleaned.SegmentsRead > 0 && p.State().Remote.Exists() { // the remote log may now have to be rewritten
+	if cleaned.SegmentsRead > 0 { // whoever keeps a copy of the log may now have to rewrite it
 		p.notify()
 	}
 	if n.overdue {
@@ -161,6 +156,21 @@ func (c *Cleaner) compact(n compactionCandidate, now time.Time) bool {
 	c.logger.Debug("compacted a log", "partition", p.name, "bytes_read", cleaned.BytesRead,
 		"bytes_written", cleaned.BytesWritten, "records_kept", cleaned.RecordsKept, "took", took)
 	return cleaned.SegmentsRead > 0
+}
+
+// finalEnd returns the offset below which even a truncation to limits.keptFrom cannot change the outcome of a transaction. It is the
+// lower of stable, the current last stable offset, and the last stable offset that the log had at keptFrom. Compaction and copies
+// stay below it, because they depend on whether a transaction has committed.
+//
+// Example: a transaction writes at 10 and commits at 30, and keptFrom is 20. The truncation would remove the marker, and the
+// transaction may then be aborted, so finalEnd is 10.
+func (p *Partition) finalEnd(stable model.Offset) (model.Offset, error) {
+	end := p.limits().keptFrom
+	if end == openEnd {
+		return stable, nil
+	}
+	end, err := p.log().StableAt(end)
+	return min(stable, end), err
 }
 
 // markUncleanable marks a log as uncleanable for a while after a failed compaction, and logs that once. Failures

@@ -122,7 +122,6 @@ func (l *LogDirs) scan() error {
 			return err
 		}
 	}
-	l.options.Disk.RegisterAside(storage.MirroredAsideDir) // a mirror may make it at any time
 	for name, at := range found {
 		for _, d := range at {
 			l.table.addLocation(name, d)

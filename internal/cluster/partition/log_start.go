@@ -145,23 +145,19 @@ func (p *Partition) advanceOwnStart(start model.Offset, epoch model.LeaderEpoch)
 	return nil
 }
 
-// followStart moves the start of the log to where the metadata has it; see replica.PlanStart. The caller holds role
-// exclusively.
-func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
+// followStart moves the start of the log to where the metadata has it; see replica.PlanStart.
+func followStart(p *Partition, to *transition) error {
 	// The state comes first, so that a reader finds there whether what the log gives up is remote or deleted.
-	if state := p.state.Load(); state.Remote != to.remote || state.Start != to.start {
-		if to.remote.LocalStart > state.Remote.LocalStart && p.Eviction.wasAway(state, to) {
-			p.Eviction.MissEviction(to.remote.LocalStart)
-		}
+	if state := p.state.Load(); state.Remote != to.Remote || state.Start != to.start {
 		next := *state
-		next.Start, next.Remote = to.start, to.remote
-		p.state.Store(&next)
+		next.Start, next.Remote = to.start, to.Remote
+		p.setState(&next)
 	}
 	p.mu.Lock()
 	p.mu.replica.AllowStart(to.view.Decisions.Start) // role does not keep the followers' positions out
 	p.mu.Unlock()
 	log := p.log()
-	plan := replica.PlanStart(p.set.node, &to.view, log, to.start, to.remote)
+	plan := replica.PlanStart(p.set.node, &to.view, log, to.start, to.Remote)
 	switch {
 	case plan.StartOver:
 		if plan.Start > to.start {
@@ -172,11 +168,12 @@ func (p *Partition) followStart(to *placement) (startedOver bool, err error) {
 		if state := p.State(); err == nil && state.Leading && state.LeaderEpoch == to.view.LeaderEpoch { // a mirror passes a gap within its epoch
 			err = log.StartEpoch(to.view.LeaderEpoch)
 		}
-		return true, err
+		to.startedOver = true
+		return err
 	case plan.Start > log.StartOffset():
-		return false, log.FollowStart(plan.Start)
+		return log.FollowStart(plan.Start)
 	}
-	return false, nil
+	return nil
 }
 
 // starts returns Offsets.Start and Offsets.LocalStart, given the start that the log has just had.

@@ -110,7 +110,7 @@ func TestAFollowersPositionDuringADeletionShowsNoLoss(t *testing.T) {
 		if decided {
 			to.view.Decisions.Start = 2
 		}
-		if _, err := p.followStart(&to); err != nil {
+		if err := followStart(p, &transition{placement: to}); err != nil {
 			t.Fatal(err)
 		}
 		p.Streams.Receive(2, replica.Message{Kind: replica.Position, Stream: replica.Stream{BrokerEpoch: 1, Number: 1}, End: 3}, nil)
@@ -128,7 +128,7 @@ func TestOnlyALeaderWithCurrentSettingsAppliesRetention(t *testing.T) {
 			n.commit("a", "b")
 			retains := func(when string, want model.Offset) {
 				t.Helper()
-				n.set.Retention.Apply(t.Context(), model.TimestampOf(time.Now().Add(time.Hour)), n.set.All(), nil)
+				n.set.Retention.apply(t.Context(), model.TimestampOf(time.Now().Add(time.Hour)))
 				if start := p.Offsets().Start; start != want {
 					t.Fatalf("%s the log starts at %d, want %d", when, start, want)
 				}

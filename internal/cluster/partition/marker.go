@@ -25,10 +25,12 @@ type Marker struct {
 	Push  *Push // as in Append
 }
 
+// errLateMarker is how rules refuse a marker whose transaction is not its sender's to end any more.
+var errLateMarker = errors.New("marker is late")
+
 // AppendMarker ends a transaction. A marker that is late, since it was here before or a later
 // transaction is open, is not written: Duplicate is set, and Wait returns once what has ended the
-// transaction is committed. In a log that follows a mirror's source, a coordinator's marker counts as late: the transaction
-// is the source's to end.
+// transaction is committed. The partition's rules may find a marker late too.
 func (p *Partition) AppendMarker(m Marker, now model.Timestamp) (Pending, error) {
 	kind := record.ControlAbort
 	if m.Commit {
@@ -37,11 +39,15 @@ func (p *Partition) AppendMarker(m Marker, now model.Timestamp) (Pending, error)
 	b := record.ControlBatch(record.Marker{
 		Type: kind, Timestamp: now, ProducerID: m.Producer, ProducerEpoch: m.ProducerEpoch, CoordinatorEpoch: m.CoordinatorEpoch,
 	})
+	w := writeCoordinatorsMarker
+	if m.Seen != 0 {
+		w = writeOtherMarker
+	}
 	pending, err := p.Append(b, Append{
 		Origin: producers.FromCoordinator, Acks: AcksAll, Epoch: m.Epoch, Now: now, Push: m.Push,
-		ending: producers.MarkerInfo{Txn: m.Txn, Raised: m.Raised, Seen: m.Seen},
+		write: w, ending: producers.MarkerInfo{Txn: m.Txn, Raised: m.Raised, Seen: m.Seen},
 	})
-	if m.Seen == 0 && errors.Is(err, ErrMirrored) {
+	if errors.Is(err, errLateMarker) {
 		return Pending{Appended: storage.Appended{BaseOffset: model.NoOffset, Duplicate: true}, partition: p}, nil
 	}
 	return pending, err

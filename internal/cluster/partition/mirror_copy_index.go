@@ -20,7 +20,7 @@ import (
 func (r *reconciler) isEarlier(s *subject) (bool, error) {
 	to := s.to
 	switch {
-	case to.justMirrored:
+	case to.justCreated && to.Mirror != nil: // so any log with its id is an earlier copy's
 		return true, nil
 	case to.copyIndex == 0:
 		return false, nil
@@ -37,7 +37,7 @@ func (r *reconciler) isEarlier(s *subject) (bool, error) {
 		return copyIndex < to.copyIndex, nil
 	}
 	// The topic may have begun in this cluster, and come back from another. No topic that a mirror creates has so low an epoch.
-	return to.mirror != nil && s.facts.HasEpoch && r.normalEpochs.of(s.id) < controller.EpochJump, nil
+	return to.Mirror != nil && s.facts.HasEpoch && r.normalEpochs.of(s.id) < controller.EpochJump, nil
 }
 
 // isKeptEarlier reports whether an assigned replica's soft-deleted log is older than its topic.
@@ -49,15 +49,22 @@ func (r *reconciler) isKeptEarlier(s *subject) bool {
 	return known && copyIndex < s.to.copyIndex || s.to.undeleted == 0
 }
 
-// markCopyIndex writes the copy index to a directory of a mirrored log that is in use. A failure, as on a full disk, does not
-// keep the log from being used; the next start tries again.
-func (m Mirror) markCopyIndex(dir string) {
-	p := m.p
-	marked, known, err := storage.ReadCopyIndex(p.set.options.FS, dir)
-	if err == nil && (!known || marked < p.copyIndex) {
-		err = storage.WriteCopyIndex(p.set.options.FS, dir, p.copyIndex)
+// labelMirroredLog labels a log's directory when the partition gets its first state as a mirrored one.
+func labelMirroredLog(p *Partition, to *transition) error {
+	if to.prev.Mirror == nil && to.Mirror != nil {
+		mirrored{name: p.name, copyIndex: p.copyIndex}.label(&p.set.options, p.path())
+	}
+	return nil
+}
+
+// label writes the copy index to a directory. A failure, as on a full disk, does not keep the log from being used; the next start
+// tries again.
+func (m mirrored) label(o *Options, dir string) {
+	marked, known, err := storage.ReadCopyIndex(o.FS, dir)
+	if err == nil && (!known || marked < m.copyIndex) {
+		err = storage.WriteCopyIndex(o.FS, dir, m.copyIndex)
 	}
 	if err != nil {
-		p.set.logger.Warn("A mirrored log cannot be told from a later copy of its topic", "partition", p.name, "error", err)
+		o.Logger.Warn("A mirrored log cannot be told from a later copy of its topic", "partition", m.name, "error", err)
 	}
 }

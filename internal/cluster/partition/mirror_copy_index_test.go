@@ -25,7 +25,7 @@ func copyRecords(image *meta.Image, copyIndex bool) []meta.Record {
 		&meta.TopicRecord{ID: topicID, Name: "t"},
 		&meta.PartitionRecord{Topic: topicID, Partition: meta.Partition{Replicas: only, ISR: only, Leader: self}},
 		&meta.TopicMirrorRecord{Topic: topicID, Mirror: "m", Phase: model.MirrorFollowing, Since: model.Timestamp(image.Index)},
-		mirrored(model.MirroredLog{Floor: controller.EpochJump}),
+		mirroredLog(model.MirroredLog{Floor: controller.EpochJump}),
 	}
 	if copyIndex {
 		records = append(records, image.NewCopyIndex("m", topicID, image.Index+1))

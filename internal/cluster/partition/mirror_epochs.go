@@ -1,7 +1,6 @@
 package partition
 
 import (
-	"math"
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -12,8 +11,7 @@ import (
 // A consumer that moves here from a mirror's source asks where the source's epoch of its last record ends (KIP-320). Our own
 // history would put that at the log's start, and the consumer would read everything again.
 
-// openEnd is the end of an epoch that the source may still extend. No consumer is beyond it, so none goes back.
-const openEnd = model.Offset(math.MaxInt64)
+// An epoch that the source may still extend has openEnd as its end. No consumer is beyond that, so none goes back.
 
 // ConsumerEpochEnd is EpochEnd for consumers, who may name an epoch of the topic's source.
 func (k Lookup) ConsumerEpochEnd(known, asked model.LeaderEpoch) (storage.EpochEnd, error) {

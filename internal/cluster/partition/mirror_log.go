@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -14,42 +13,9 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/storage"
-	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// Errors of mirrored topics (ADR 36).
-var (
-	// ErrMirrored rejects a client's write to a topic that belongs to a mirror's source.
-	ErrMirrored = errors.New("topic is read-only")
-	// ErrHeld rejects a client's write while a promotion, a failover or a reversal of the topic is in progress.
-	ErrHeld = errors.New("topic is read-only for the moment")
-	// ErrWrongPhase rejects a mirror's operation that is not allowed in the topic's phase, as this node knows it.
-	ErrWrongPhase = errors.New("topic is in another phase of mirroring")
-	// ErrUnsafeTruncation means that truncating a log to an offset would not restore the state that the log had there.
-	ErrUnsafeTruncation = errors.New("log cannot be truncated safely")
-)
-
-// CheckWritable returns nil if clients may write to a topic with the mirror state m, which is nil for an ordinary
-// topic. Otherwise it returns ErrMirrored or ErrHeld, wrapped with advice for the operator.
-func CheckWritable(image *meta.Image, topic string, id model.TopicID, m *meta.TopicMirror) error {
-	switch {
-	case m == nil || m.Phase == model.MirrorPromoted:
-		return nil
-	case m.Phase == model.MirrorClosed && image.StateOf(image.Topics.ByID(id)) == meta.StateReturned:
-		return fmt.Errorf("%w: %s has gone back to the cluster at %s; write there, or see chronik mirror status %s",
-			ErrMirrored, topic, strings.Join(image.Mirrors.ByName(m.Name).Spec.Source, ","), m.Name)
-	case m.Phase == model.MirrorHeld || m.Phase == model.MirrorClosed:
-		return fmt.Errorf("%w: the mirror %s is handing %s over; if that lasts, see chronik mirror status %s",
-			ErrHeld, m.Name, topic, m.Name)
-	}
-	return fmt.Errorf("%w: the mirror %s copies %s from another cluster; write there, or run chronik mirror promote %[2]s --topics %[3]s",
-		ErrMirrored, m.Name, topic)
-}
-
-// ReadOnly reports whether only a mirror may write to the partition.
-func (s *State) ReadOnly() bool { return s.Mirror != nil && s.Mirror.Phase != model.MirrorPromoted }
-
-// Mirror is what mirroring does to a partition, and what it keeps others from doing.
+// Mirror is a partition as package mirror uses it: it appends the source's batches, and checks truncations.
 type Mirror struct{ p *Partition }
 
 // Mirror returns the partition's Mirror.
@@ -159,7 +125,7 @@ func (m Mirror) checkTruncation(offset, tiered model.Offset) error {
 	p := m.p
 	cleaned := p.log().Compactor().CleanedTo()
 	if bound := p.log().Compactor().ChangedTo(); bound > cleaned {
-		unrecorded, err := m.finalEnd(bound)
+		unrecorded, err := p.finalEnd(bound)
 		if err != nil {
 			return err
 		}
@@ -268,15 +234,14 @@ func (m Mirror) EachBatch(ctx context.Context, from, to model.Offset, visit func
 
 // applyTruncation carries out a truncation that the metadata records (model.LogCut), if this node is the leader in the
 // new placement and still has the invalidated records. If the truncation is below the start of this node's disk, any replica
-// starts over there, since it cannot learn that from epochs. The caller holds p.role exclusively.
-func (m Mirror) applyTruncation(to *placement) error {
-	p := m.p
+// starts over there, since it cannot learn that from epochs.
+func applyTruncation(p *Partition, to *transition) error {
 	log, cut := p.log(), to.view.Cut
-	before, local := log.EndOffset(), max(cut.Offset, to.start, to.remote.LocalStart)
+	before, local := log.EndOffset(), max(cut.Offset, to.start, to.Remote.LocalStart)
 	var err error
 	switch {
 	case cut.Epoch > max(replicaLog{p}.LastEpoch(), 0) && log.StartOffset() > local:
-		p.Eviction.ReleaseBelow(to.remote.LocalStart)
+		p.Eviction.ReleaseBelow(to.Remote.LocalStart)
 		err = log.TruncateFullyAndStartAt(local)
 	case replica.PlanCut(p.set.node, &to.view, replicaLog{p}):
 		err = truncateMirrored(log, cut.Offset)
@@ -308,45 +273,6 @@ func truncateMirrored(log *storage.Log, to model.Offset) error {
 	return log.TruncateTo(to)
 }
 
-// belowCheckpoint caps an offset at the partition's end in the mirror's checkpoint, to which a failover would truncate
-// the log. Retention must not pass that end. If the topic is writable or no checkpoint covers the partition, the offset
-// is returned unchanged.
-//
-// In a drill the cap is the log start. The drill's records would otherwise replace real ones, or push them out by size.
-func (m Mirror) belowCheckpoint(offset model.Offset) model.Offset {
-	p := m.p
-	state := p.State()
-	if state.Mirror == nil {
-		return offset
-	}
-	image := p.set.image.Load()
-	mirror := image.Mirrors.ByName(state.Mirror.Name)
-	if mirror.StateOf(image.Topics.ByID(p.topic)).InDrill() {
-		return min(offset, p.Offsets().Start)
-	}
-	if mirror != nil && state.ReadOnly() {
-		if _, end, ok := mirror.Checkpoint.Bounds(p.topic, p.name.Partition); ok {
-			return min(offset, end)
-		}
-	}
-	return offset
-}
-
-// finalEnd returns the offset below which even a failover cannot change the outcome of a transaction. It is the lower
-// of stable, the current last stable offset, and the last stable offset that the log had at the checkpoint's end.
-// Compaction and tiering stay below it, because they depend on whether a transaction has committed.
-//
-// Example: a transaction writes at 10 and commits at 30, and the checkpoint ends at 20. A failover would remove the
-// marker and may abort the transaction, so finalEnd is 10.
-func (m Mirror) finalEnd(stable model.Offset) (model.Offset, error) {
-	end := m.belowCheckpoint(openEnd)
-	if end == openEnd {
-		return stable, nil
-	}
-	end, err := m.p.log().StableAt(end)
-	return min(stable, end), err
-}
-
 // notifyTieredMirrors notifies the watchers of the mirrored, tiered partitions that this node leads. A new checkpoint
 // may allow more of their records to be copied to the object store.
 func (h *host) notifyTieredMirrors() {
@@ -355,12 +281,6 @@ func (h *host) notifyTieredMirrors() {
 			p.notify()
 		}
 	}
-}
-
-// sharedIDs describes the producer ids that may stand for two producers in a promoted log: one of the source cluster,
-// and one that got the same id from this cluster before its first mirror.
-func (m Mirror) sharedIDs(state *State) producers.SharedIDs {
-	return producers.SharedIDs{Below: m.p.set.image.Load().Mirrors.Producers().Earlier, End: state.Mirrored.End}
 }
 
 // SettledBelow returns the highest offset up to end at which the log has no open transaction, or else the log start offset.
@@ -373,15 +293,4 @@ func (m Mirror) SettledBelow(end model.Offset) (model.Offset, error) {
 		end = max(stable, start)
 	}
 	return end, nil
-}
-
-// followsSourceStart reports whether only the source's log start deletes the partition's records. The copied retention
-// must not: it may be outdated, and while the partition is halted or the source is gone, this may be the last copy.
-func (m Mirror) followsSourceStart() bool {
-	state := m.p.State()
-	if !state.ReadOnly() || state.Mirror.Phase == model.MirrorClosed {
-		return false
-	}
-	mirror := m.p.set.image.Load().Mirrors.ByName(state.Mirror.Name)
-	return mirror == nil || !mirror.OwnRetention(m.p.name.Topic)
 }

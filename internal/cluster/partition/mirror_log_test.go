@@ -21,7 +21,7 @@ func newMirrored(t *testing.T, settings ...string) (*node, *Partition) {
 	n.startDisk()
 	p := n.create(self)
 	n.apply(&meta.VersionRecord{Version: meta.Version4})
-	n.apply(&meta.MirrorRecord{Name: "m"}, phase(model.MirrorFollowing), mirrored(model.MirroredLog{Floor: 1000}))
+	n.apply(&meta.MirrorRecord{Name: "m"}, phase(model.MirrorFollowing), mirroredLog(model.MirroredLog{Floor: 1000}))
 	for _, s := range settings {
 		name, value, _ := strings.Cut(s, "=")
 		n.apply(&meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "t"}, Name: name, Value: value})
@@ -33,7 +33,7 @@ func phase(p model.MirrorPhase) meta.Record {
 	return &meta.TopicMirrorRecord{Topic: topicID, Mirror: "m", Phase: p}
 }
 
-func mirrored(log model.MirroredLog) meta.Record {
+func mirroredLog(log model.MirroredLog) meta.Record {
 	return &meta.MirroredLogRecord{Topic: topicID, Log: log}
 }
 
@@ -100,7 +100,7 @@ func TestALeaderCutsOnceAndEndsTheTransactionsThatAreOpenThen(t *testing.T) {
 	n.mirror(p, sourceBatch(0, 1, &record.Producer{ID: 1}), sourceBatch(1, 1, &record.Producer{ID: 2}),
 		record.ControlBatch(record.Marker{Type: record.ControlCommit, BaseOffset: 2, ProducerID: 2}), sourceBatch(3, 4, nil))
 	cut := model.MirroredLog{Floor: 1000, Cut: model.LogCut{Offset: 2, Epoch: 1001}}
-	n.apply(phase(model.MirrorHeld), mirrored(cut))
+	n.apply(phase(model.MirrorHeld), mirroredLog(cut))
 	if o := p.Offsets(); o.End != 2 || o.HighWatermark != 2 || o.LastStable != 0 {
 		t.Fatalf("after the cut: %+v", o)
 	}
@@ -110,7 +110,7 @@ func TestALeaderCutsOnceAndEndsTheTransactionsThatAreOpenThen(t *testing.T) {
 		require.NoError(t, n.wait(&pending))
 	}
 	cut.Floor = 2000
-	n.apply(mirrored(cut))
+	n.apply(mirroredLog(cut))
 	read, err := p.Read(Read{MaxBytes: 9 << 20, Isolation: ReadCommitted, Epoch: 2000, LastEpoch: model.NoLeaderEpoch})
 	if err != nil || read.LastStable != 4 || read.End != 4 || len(read.Aborted) != 1 || read.Aborted[0].ProducerID != 2 {
 		t.Errorf("got %+v with the aborted %v: %v", read.Offsets, read.Aborted, err)
@@ -127,10 +127,10 @@ func TestAConsumerThatComesFromTheSourceKeepsItsPlace(t *testing.T) {
 	}
 	f(3, 3, openEnd)
 	log := model.MirroredLog{Floor: 1000, Epochs: []model.EpochStart{{Epoch: 2, Start: 0}, {Epoch: 5, Start: 4}}}
-	n.apply(mirrored(log))
+	n.apply(mirroredLog(log))
 	n.mirror(p, sourceBatch(0, 4, nil), sourceBatch(4, 4, nil), sourceBatch(8, 4, nil))
 	log.Floor, log.Cut = 1900, model.LogCut{Offset: 8, Epoch: 1001}
-	n.apply(mirrored(log))
+	n.apply(mirroredLog(log))
 	f(3, 2, 4)
 	f(5, 5, openEnd)
 	f(800, 800, openEnd)
@@ -143,7 +143,7 @@ func TestAConsumerThatComesFromTheSourceKeepsItsPlace(t *testing.T) {
 	_, err := p.Lookup().ConsumerEpochEnd(model.NoLeaderEpoch, 5)
 	wantError(t, "while held", err, ErrOffsetNotAvailable)
 	log.End = 8
-	n.apply(phase(model.MirrorPromoted), mirrored(log))
+	n.apply(phase(model.MirrorPromoted), mirroredLog(log))
 	n.produce(p, AcksAll, "ours")
 	f(5, 5, 8)
 	f(1900, 1900, 9)
@@ -165,7 +165,7 @@ func TestWhatCannotBeUndoneStaysBelowTheCheckpoint(t *testing.T) {
 		if l, err := p.Source().CopyState(1000, 1); err != nil || l.Stable != copied || l.Sealed > copied {
 			t.Errorf("the copier gets %+v, %v", l, err)
 		}
-		if start := p.retentionStart(model.TimestampOf(time.Now().Add(time.Hour)), nil); start != retained {
+		if start := p.retentionStart(model.TimestampOf(time.Now().Add(time.Hour)), p.State().rules); start != retained {
 			t.Errorf("retention deletes up to %d", start)
 		}
 		n.set.Cleaner.compactRound(t.Context(), time.Now())

@@ -120,9 +120,7 @@ func (v *Mover) beginMove(p *Partition, to *directory) error {
 	if err != nil {
 		return err
 	}
-	if p.State().Mirror != nil {
-		p.Mirror().markCopyIndex(future.Dir())
-	}
+	p.State().rules.label(&v.options, future.Dir())
 	m := &move{partition: p, to: to, future: future}
 	m.ctx, m.cancel = context.WithCancel(context.Background())
 	v.mu.Lock()

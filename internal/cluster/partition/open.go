@@ -24,9 +24,6 @@ func (r *reconciler) serve(s *subject) {
 		}
 	}
 	before := p.State()
-	if before.Mirror == nil && to.mirror != nil {
-		p.Mirror().markCopyIndex(p.path())
-	}
 	s.err = p.applyRole(to)
 	if s.err != nil {
 		p.fail(ErrOffline)
@@ -60,13 +57,8 @@ func (r *reconciler) notifyRoleChange(change RoleChange) {
 func (r *reconciler) open(s *subject) (*Partition, error) {
 	at, to := s.at, s.to
 	p := newPartition(r.Set, to.name, to.topic)
-	p.copyIndex = to.copyIndex
-	if r.options.StoredTails != nil {
-		holes, err := storage.ReadHoles(r.options.FS, at.dir(to.name))
-		if err != nil {
-			return nil, err
-		}
-		p.refiller.holes.Store(holes)
+	if err := p.loadFeatures(at.dir(to.name), to); err != nil {
+		return nil, err
 	}
 	undeleted := s.facts.Unused // a soft-deleted log was closed without a checkpoint
 	log, recovered, err := storage.Open(storage.Options{

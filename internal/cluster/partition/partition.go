@@ -20,8 +20,6 @@ type Partition struct {
 	name  model.TopicPartition
 	topic model.TopicID
 	set   *Set
-	// copyIndex is the topic's when the log was opened; see mirror_copy_index.go.
-	copyIndex uint64
 	// current is the log, in the log directory dir. Both change with role held exclusively, when the log has moved to
 	// another directory. A reader may find the old log closed then (onLog).
 	current atomic.Pointer[storage.Log]
@@ -29,11 +27,10 @@ type Partition struct {
 	// values are the topic's settings in force.
 	values atomic.Pointer[settings.TopicValues]
 
-	// These parts have state of their own. Lookup, Mirror and Source return the others.
+	// These parts have state of their own.
 	Streams  Streams
-	Eviction Eviction
-	refiller refiller
 	catchUps catchUps
+	featureParts
 
 	// moving is held while the log moves to another directory, and while it is closed.
 	moving sync.Mutex
@@ -76,18 +73,8 @@ type State struct {
 	meta.Partition
 	// Start is the log start offset that the metadata has.
 	Start model.Offset
-	// Remote is the part of the log that is in the object store. It is never nil.
-	Remote *model.RemoteLog
-	// Mirror is nil unless the topic is or was mirrored. Mirrored relates the log to its source's, and is never nil.
-	Mirror   *meta.TopicMirror
-	Mirrored *model.MirroredLog
 	// Leading is set if this node is the leader.
 	Leading bool
-	// Refilling is set while this node is elected, but has a Refill to finish. The state has no leader meanwhile.
-	Refilling bool
-	// RefilledIn is the last epoch, as far as known, whose leader began with a Refill; or 0. Transactions from before may
-	// have lost records or their markers.
-	RefilledIn model.LeaderEpoch
 	// MinInsync is min.insync.replicas, but at most the number of replicas: a setting for topics
 	// with three replicas must not make those with one unwritable.
 	MinInsync int
@@ -96,16 +83,22 @@ type State struct {
 	// EpochStart is the log end at which this node became leader. The high watermark may be below
 	// it for a moment (KIP-207).
 	EpochStart model.Offset
+
+	Features
+	rules rules
 }
 
 func newPartition(s *Set, name model.TopicPartition, topic model.TopicID) *Partition {
 	p := &Partition{name: name, topic: topic, set: s}
-	p.Streams.p, p.Eviction.p, p.refiller.p, p.catchUps.p = p, p, p, p
-	p.state.Store(&State{
-		Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch},
-		Remote:    new(model.RemoteLog), Mirrored: new(model.MirroredLog),
-	})
+	p.Streams.p, p.catchUps.p = p, p
+	p.setState(&State{Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch}, Features: noFeatures()})
 	return p
+}
+
+// setState gives a new state its rules, and publishes it.
+func (p *Partition) setState(state *State) {
+	state.rules = p.rulesFor(&state.Features)
+	p.state.Store(state)
 }
 
 // log returns the log in use.
@@ -131,79 +124,93 @@ func (p *Partition) TopicID() model.TopicID { return p.topic }
 // State is the partition's role at this moment.
 func (p *Partition) State() *State { return p.state.Load() }
 
-// applyRole applies the role that the image gives. It returns after the epoch's start is recorded.
-// An error leaves the partition offline.
+// transition is a change of a partition's role that is under way. It has a copy of the placement, which the logSteps may change.
+type transition struct {
+	placement
+	// prev is the state that ends. beforeElection is the last state before this node's election. It is prev, unless a step has
+	// made the node wait before it leads.
+	prev, beforeElection *State
+	// leaderChanged is set if this node, should it lead now, takes over from an earlier leader epoch.
+	leaderChanged bool
+	// startedOver is set if a step has emptied the log, and begun it again at a later offset.
+	startedOver bool
+}
+
+// applyRole gives the partition the role and the settings that the metadata has for it. It is called for every change of them: a new
+// leader, but also a new ISR or log start. An error leaves the partition offline.
+//
+// It holds role exclusively, so no append is under way. First the log is made ready, which may wait for the disk; then the replica
+// takes the role.
 func (p *Partition) applyRole(to *placement) error {
 	p.role.Lock()
 	defer p.role.Unlock()
-	prev := p.state.Load()
-	// First the log, so that the cleaner has stopped when the copier sees a topic as not compacted. A moved copy inherits
-	// the log's settings when it takes over.
+	// The log gets its settings first, so that its cleaner has stopped by the time that anybody sees the topic as not compacted.
 	p.log().SetConfig(logConfig(*to.values))
 	p.values.Store(to.values)
-	to, refilled, err := p.refiller.holdForRefill(to)
-	if err != nil {
-		return err
+	prev := p.state.Load()
+	t := &transition{placement: *to, prev: prev, beforeElection: prev, leaderChanged: to.next.LeaderEpoch > max(prev.LeaderEpoch, 0)}
+	// For an ordinary topic the steps move the log's start to the metadata's, and skip offsets that an only replica may have lost.
+	for _, step := range logSteps {
+		if err := step(p, t); err != nil {
+			return err
+		}
 	}
-	if err := p.Mirror().applyTruncation(to); err != nil {
-		return err
-	}
-	startedOver, err := p.followStart(to)
-	if err != nil {
-		return err
-	}
-	if err := skipLostOffsets(p, to); err != nil {
-		return err
-	}
+	return p.takeRole(t)
+}
+
+// takeRole has the replica take the new role, publishes the new State, and carries out the replica's effects: a new leader records
+// where its epoch starts, and a new follower tells the leader where its log ends.
+func (p *Partition) takeRole(to *transition) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.failed != nil {
 		return p.mu.failed
 	}
-	now := time.Now()
-	if startedOver {
+	prev, now := to.prev, time.Now()
+	sameEpoch := to.next.LeaderEpoch == prev.LeaderEpoch
+	if to.startedOver {
 		p.mu.replica.StartedOver()
-		if prev.Leading && to.next.LeaderEpoch == prev.LeaderEpoch { // a mirror has passed a gap
+		if prev.Leading && sameEpoch { // all below the new start counts as committed, and no Committed effect will say so
 			p.mu.committed.reached(p.log().DurableEnd())
 		}
 	}
 	p.mu.replica.Apply(to.view, now)
 	_, leads := p.mu.replica.Leads()
 	state := &State{
-		Partition: *to.next, Start: to.start, Remote: to.remote, Leading: leads, MinInsync: to.view.MinInsync,
-		EpochStart: p.mu.replica.ElectedEnd(), Mirror: to.mirror, Mirrored: to.mirrored,
-		Refilling: p.refiller.current.Load() != nil, RefilledIn: prev.RefilledIn, LacksSecondRack: to.view.LacksSecondRack(),
-	}
-	beforeElection := prev
-	if refilled != nil {
-		state.RefilledIn, beforeElection = refilled.Epoch, refilled.before
-	} else if to.remote.Exists() {
-		state.RefilledIn = max(state.RefilledIn, to.view.Decisions.Unclean)
+		Partition: *to.next, Start: to.start, Leading: leads, MinInsync: to.view.MinInsync,
+		LacksSecondRack: to.view.LacksSecondRack(), EpochStart: p.mu.replica.ElectedEnd(), Features: to.Features,
 	}
 	state.ISR = to.activeISR
-	p.state.Store(state)
-	if leads && (to.next.LeaderEpoch > max(prev.LeaderEpoch, 0) || prev.Refilling) {
-		p.noteLeaderChange()
+	p.setState(state)
+	if leads {
+		p.noteLeadingLocked(to)
 	}
-	if leads && electedUncleanly(&beforeElection.Partition, to.next) {
-		p.logUncleanElectionLocked(beforeElection, to.next.LeaderEpoch)
+	resigned := prev.Leading && !(leads && sameEpoch)
+	p.catchUps.trackCatchUpsLocked(resigned, now)
+	if resigned {
+		p.set.options.Peers.Resigned(p) // before the effects, which send the messages of the new role
 	}
-	if leads && !slices.Equal(prev.ISR, state.ISR) {
-		p.set.isrChanged(prev, state.ISR)
-	}
-	ended := prev.Leading && (!leads || to.next.LeaderEpoch != prev.LeaderEpoch)
-	p.catchUps.trackCatchUpsLocked(ended, now)
-	if ended {
-		p.set.options.Peers.Resigned(p) // before messages of its new role
-	}
-	err = p.applyLocked(nil, StreamSends, now)
-	if ended {
-		// Producers wait for the quorum of an epoch that has ended.
+	err := p.applyLocked(nil, StreamSends, now)
+	if resigned {
+		// The next leader may not have the records that producers still wait for, so they have to send them again.
 		p.mu.committed.fail(ErrNotLeader)
 		p.mu.durable.fail(ErrNotLeader)
 	}
-	p.notifyLocked()
+	p.notifyLocked() // waiting fetches look at the new role
 	return err
+}
+
+// noteLeadingLocked notes what is new for a leader: that it has taken over, that its election was unclean, or that its ISR has changed.
+func (p *Partition) noteLeadingLocked(to *transition) {
+	if to.leaderChanged {
+		p.noteLeaderChange()
+	}
+	if electedUncleanly(&to.beforeElection.Partition, to.next) {
+		p.logUncleanElectionLocked(to.beforeElection, to.next.LeaderEpoch)
+	}
+	if !slices.Equal(to.prev.ISR, to.activeISR) {
+		p.set.isrChanged(to.prev, to.activeISR)
+	}
 }
 
 // durableTo is called by the log when more of it has become durable. pushAck has to follow.

@@ -22,49 +22,40 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 	next := &topic.Partitions[number]
 	to := placement{
 		name: model.TopicPartition{Topic: topic.Name, Partition: number}, topic: topic.ID,
-		next: next, start: topic.StartOf(number), remote: topic.RemoteOf(number), mirror: topic.Mirror, mirrored: topic.MirroredOf(number),
+		next: next, start: topic.StartOf(number), activeISR: next.ActiveISR(image.Brokers),
 		view: replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas), values: values, undeleted: topic.UndeletedIn(number),
-		activeISR: next.ActiveISR(image.Brokers), tiered: values.Remote.Enable || topic.Internal || topic.RemoteOf(number).Exists(),
 	}
-	to.view.Cut = to.mirrored.Cut
 	elections := topic.UncleanIn(number)
 	if !image.Version.RecordsUncleanElections() { // so any election may have been doubtful
 		elections.Doubtful = next.LeaderEpoch
 	}
 	to.view.Decisions = replica.Decisions{
-		HasStart: image.Version.HasLogStarts(), Start: max(to.start, to.remote.LocalStart),
-		Unclean: elections.Unclean, Doubtful: elections.Doubtful,
+		HasStart: image.Version.HasLogStarts(), Start: to.start, Unclean: elections.Unclean, Doubtful: elections.Doubtful,
 	}
+	to.addFeatures(topic)
 	return to
 }
 
 // placement is a partition of this node with the state that the metadata image gives it.
 type placement struct {
-	name     model.TopicPartition
-	topic    model.TopicID
-	next     *meta.Partition  // the image's
-	start    model.Offset     // the image's
-	remote   *model.RemoteLog // the image's
-	mirror   *meta.TopicMirror
-	mirrored *model.MirroredLog
-	view     replica.View
-	values   *settings.TopicValues // all of a topic's have the same
+	name   model.TopicPartition
+	topic  model.TopicID
+	next   *meta.Partition // the image's
+	start  model.Offset    // the image's
+	view   replica.View
+	values *settings.TopicValues // all of a topic's have the same
 	// activeISR is the ISR that State shows (meta.Partition.ActiveISR).
 	activeISR []model.NodeID
 	// brokerEpoch is of this run's registration.
 	brokerEpoch model.BrokerEpoch
-	// copyIndex is the topic's; see mirror_copy_index.go.
-	copyIndex uint64
 	// undeleted is the leader epoch in which the partition was last undeleted, or 0.
 	undeleted model.LeaderEpoch
-	// tiered is set if restore points may have its records. Only addStoredTails sets tail, or else tailUnknown.
-	tiered      bool
-	tailUnknown bool
-	tail        replica.StoredTail
-	// justMirrored is set if this process has seen a mirror create the topic. Any log with its id is then an earlier copy's.
-	justMirrored bool
+	// justCreated is set if this process has seen the topic come into being, and not by an undelete.
+	justCreated bool
 	// err is set if the topic's settings cannot be used.
 	err error
+
+	featurePlacement
 }
 
 func (to *placement) id() partitionID { return partitionID{to.topic, to.name.Partition} }
@@ -108,11 +99,10 @@ func (h *host) appendPlacements(all []placement, image *meta.Image, topic *meta.
 	if self := image.Brokers.ByID(h.node); self != nil {
 		brokerEpoch = self.Epoch
 	}
-	copyIndex := image.CopyIndexOf(topic)
 	for _, number := range partitions {
 		if slices.Contains(topic.Partitions[number].Replicas, h.node) {
 			placed := placementOf(image, topic, number, &values)
-			placed.brokerEpoch, placed.copyIndex, placed.err = brokerEpoch, copyIndex, err
+			placed.brokerEpoch, placed.err = brokerEpoch, err
 			all = append(all, placed)
 		}
 	}

@@ -84,15 +84,15 @@ func hasUnskippedLoss(p *Partition) bool {
 	return listed && p.set.normalEpochs.of(p.id()) < since
 }
 
-// skipLostOffsets takes step 3. No client relies on the offsets of an internal topic, and a mirror fetches the lost records again. The
-// caller holds role exclusively.
-func skipLostOffsets(p *Partition, to *placement) error {
+// skipLostOffsets takes step 3. No client relies on the offsets of an internal topic, and one that clients may not write to
+// gets the lost records again from its source.
+func skipLostOffsets(p *Partition, to *transition) error {
 	if to.next.Leader != p.set.node || p.State().Leading || !hasUnskippedLoss(p) {
 		return nil
 	}
 	image := p.set.image.Load()
-	writable := CheckWritable(image, p.name.Topic, p.topic, to.mirror) == nil
-	if t := image.Topics.ByID(p.topic); t == nil || t.Internal || !writable {
+	_, refused := p.rulesFor(&to.Features).admit(image, writeRecords)
+	if t := image.Topics.ByID(p.topic); t == nil || t.Internal || refused != nil {
 		return nil
 	}
 	p.set.logger.Warn("A partition may have lost records, and skips their offsets", "partition", p.name, "from", p.log().EndOffset())

@@ -28,9 +28,7 @@ func (r *reconciler) apply(delta meta.Delta, image *meta.Image) {
 		delta.Changed = r.changedWithBrokers(delta, image)
 	}
 	placements := r.placements(delta, image)
-	if !r.started {
-		r.Refills.addStoredTails(image, placements)
-	}
+	r.lookUpFeatures(image, placements)
 	all := r.surveySoftDeleted(make([]*subject, 0, len(placements)), image)
 	for name := range r.releasedNames(delta, image) {
 		all = r.survey(all, name, nil)
@@ -42,9 +40,6 @@ func (r *reconciler) apply(delta meta.Delta, image *meta.Image) {
 	r.carryOut(r.carryOut(all))
 	if !r.started {
 		r.normalEpochs.dropUnless(func(id partitionID) bool { return image.Holds(id.topic) }, r.Dirs.heldPartitions)
-	}
-	if image.Mirrors != nil { // a mirror may bring a topic's id back, and an old epoch would make the new partition count as lost
-		r.normalEpochs.saveDrops()
 	}
 	r.started = true
 	r.logRecovery(all, time.Since(began))
@@ -58,7 +53,7 @@ func (r *reconciler) placements(delta meta.Delta, image *meta.Image) []placement
 		first := len(all)
 		all = r.appendPlacements(all, image, topic, partitionNumbers(topic))
 		for i := first; i < len(all); i++ {
-			all[i].justMirrored = r.started && topic.Mirror != nil && topic.Undeleted == nil // at the start every topic is in Created
+			all[i].justCreated = r.started && topic.Undeleted == nil // at the start every topic is in Created
 		}
 	}
 	for _, change := range delta.Changed {
@@ -118,7 +113,7 @@ func (r *reconciler) carryOut(all []*subject) (again []*subject) {
 	}
 	r.undelete(assigned)
 	r.create(assigned)
-	inParallel(assigned, r.serve)
+	inParallel(assigned, openParallelism, r.serve)
 	for _, s := range assigned {
 		if s.err == nil {
 			continue
@@ -170,7 +165,7 @@ func (r *reconciler) assign(s *subject) {
 	}
 	if s.plan.Loss == lifecycle.Incomplete && s.facts.Loss != lifecycle.Incomplete {
 		s.loss.cause = fmt.Errorf("the directory %s is missing, or has no log", s.name)
-		if s.facts.Unused && !s.facts.OnlyWithRemote {
+		if s.facts.UndeleteNeedsLog() {
 			s.loss.cause = errReplicaMissing
 		}
 	}
@@ -196,12 +191,12 @@ func (r *reconciler) setOffline(s *subject) {
 	signal(r.table.wentOffline)
 }
 
-// inParallel calls do for each subject, since some calls wait for the disk. Most take less time than a new goroutine needs to
+// inParallel calls do for each item, up to limit at once, since some calls wait. Most take less time than a new goroutine needs to
 // grow its stack, so each goroutine takes many.
-func inParallel(all []*subject, do func(*subject)) {
+func inParallel[T any](all []T, limit int, do func(T)) {
 	var taken atomic.Int64
 	var group sync.WaitGroup
-	for range min(openParallelism, len(all)) {
+	for range min(limit, len(all)) {
 		group.Go(func() {
 			for i := taken.Add(1); i <= int64(len(all)); i = taken.Add(1) {
 				do(all[i-1])

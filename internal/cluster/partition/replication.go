@@ -52,7 +52,7 @@ func (s *Streams) Receive(from model.NodeID, m replica.Message, payload []byte) 
 	if p.mu.failed != nil || now.Before(s.pausedUntil) {
 		return
 	}
-	if m.StartOver && p.Eviction.delayStartOverLocked(m.End, now) {
+	if m.StartOver && p.State().rules.delaysStartOverLocked(m.End, now) {
 		s.pauseLocked(from, now)
 		return
 	}

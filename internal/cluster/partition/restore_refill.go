@@ -113,24 +113,43 @@ func (f *refiller) mayHaveLostEnd(to *placement) bool {
 	return hasUnskippedLoss(p) || p.dir.Load().Rebooted && settings.FlushRelaxed(to.values.FlushMessages, to.values.FlushInterval)
 }
 
-// holdForRefill returns the placement to apply: to itself, or one without a leader while the log has to be refilled. It
-// also returns the refill that has just ended, if any. The caller holds role exclusively.
-func (f *refiller) holdForRefill(to *placement) (_ *placement, finished *Refill, _ error) {
+// holdForRefill takes the leader out of a transition while the log has to be refilled, and sets what the new state says of refills.
+func holdForRefill(p *Partition, to *transition) error {
+	finished, err := p.refiller.update(to.prev, &to.placement)
+	if err != nil {
+		return err
+	}
+	to.Refilling, to.RefilledIn = p.refiller.current.Load() != nil, to.prev.RefilledIn
+	to.leaderChanged = to.leaderChanged || to.prev.Refilling
+	if finished != nil {
+		to.RefilledIn, to.beforeElection = finished.Epoch, finished.before
+	} else if to.Remote.Exists() {
+		to.RefilledIn = max(to.RefilledIn, to.view.Decisions.Unclean)
+	}
+	if to.Refilling {
+		next := *to.next
+		next.Leader = model.NoNode
+		to.next, to.view.Leader, to.view.Refilling = &next, model.NoNode, true
+	}
+	return nil
+}
+
+// update begins, keeps or ends the current refill for a new placement. It returns the one that has just finished, if any.
+func (f *refiller) update(prev *State, to *placement) (finished *Refill, _ error) {
 	p := f.p
 	if p.set.options.StoredTails == nil {
-		return to, nil, nil
+		return nil, nil
 	}
-	prev, r := p.State(), f.current.Load()
-	f.due = f.due || replica.LacksTail(p.log(), to.start, to.remote, to.tail) || to.tailUnknown && f.mayHaveLostEnd(to)
+	r := f.current.Load()
+	f.due = f.due || replica.LacksTail(p.log(), to.start, to.Remote, to.tail) || to.tailUnknown && f.mayHaveLostEnd(to)
 	current := r != nil && r.Epoch == to.next.LeaderEpoch
 	switch {
 	case to.next.Leader == model.NoNode:
 		f.current.Store(nil)
-		return to, nil, nil
 	case current && !r.finished.Load():
 	case !current && lifecycle.NeedsRefill(f.election(prev, to)):
 		if err := f.rememberRefill(to); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 		f.due = true
 		f.current.Store(&Refill{Partition: p, Epoch: to.next.LeaderEpoch, Since: time.Now(), before: prev})
@@ -141,12 +160,9 @@ func (f *refiller) holdForRefill(to *placement) (_ *placement, finished *Refill,
 		}
 		f.due = false
 		f.current.Store(nil)
-		return to, finished, f.forgetHoles(current)
+		return finished, f.forgetHoles(current)
 	}
-	held, next := *to, *to.next
-	next.Leader = model.NoNode
-	held.next, held.view.Leader, held.view.Refilling = &next, model.NoNode, true
-	return &held, nil, nil
+	return nil, nil
 }
 
 // election describes the replica at the start of a leader epoch.
@@ -167,7 +183,7 @@ func (f *refiller) election(prev *State, to *placement) lifecycle.Election {
 		Elected:    to.next.Leader == p.set.node && to.next.LeaderEpoch > 0,
 		HandedOver: prev.Leader != model.NoNode && to.next.LeaderEpoch <= prev.LeaderEpoch+1,
 		Unclean:    unclean, Alone: len(to.next.ISR) == 1, HasEpoch: normal != model.NoLeaderEpoch, HasHoles: f.holes.Load() != nil,
-		Due: f.due, HasRemote: to.remote.Exists(), LacksRemote: replica.LacksRemote(p.log(), to.start, to.remote),
+		Due: f.due, HasRemote: to.Remote.Exists(), LacksRemote: replica.LacksRemote(p.log(), to.start, to.Remote),
 		HasTail: to.tiered && hasPoint(&image.Bucket) && !built,
 	}
 }

@@ -5,13 +5,9 @@ import (
 	"context"
 	"errors"
 	"iter"
-	"math"
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
-	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
 )
@@ -36,7 +32,7 @@ func (r *Retention) run(ctx context.Context, checked func()) {
 		case <-ctx.Done():
 			return
 		case <-retention.C:
-			r.Apply(ctx, model.TimestampOf(time.Now()), r.table.all(), nil)
+			r.apply(ctx, model.TimestampOf(time.Now()))
 			r.removeBelowStarts(ctx)
 			checked()
 		case <-expiration.C:
@@ -77,63 +73,49 @@ func (r *Retention) expireProducers() <-chan time.Time {
 	return nil
 }
 
-// RemoteObjects yields the objects of a remote log; see tierpolicy.RetentionStart. It may be called concurrently.
-type RemoteObjects func(*model.RemoteLog) iter.Seq[model.RemoteObject]
+// apply moves the starts of the partitions that this node leads past the records that exceed retention.ms or retention.bytes.
+func (r *Retention) apply(ctx context.Context, now model.Timestamp) {
+	r.deleteExpired(ctx, r.table.all(), 1, func(p *Partition) model.Offset { return p.retentionStart(now, p.State().rules) })
+}
 
-// retentionParallelism is how many partitions may wait for RemoteObjects at once.
-const retentionParallelism = 16
-
-// Apply moves the starts of those partitions that this node leads past the segments and objects that exceed
-// retention.ms or retention.bytes. It is called regularly without objects, so that it does not depend on the object store.
+// deleteExpired moves the starts of partitions to where startOf says, which it calls for up to parallelism of them at once.
 //
 // A record is deleted only if it has expired by the same clock reading both before and after the settings were confirmed.
 // So it had expired under the settings in force, however long the node is held up.
-func (r *Retention) Apply(ctx context.Context, now model.Timestamp, partitions iter.Seq[*Partition], objects RemoteObjects) {
+func (r *Retention) deleteExpired(ctx context.Context, partitions iter.Seq[*Partition], parallelism int, startOf func(*Partition) model.Offset) {
 	var due []*Deletion
 	for p := range partitions {
-		due = append(due, &Deletion{Partition: p, Before: math.MaxInt64, epoch: p.State().LeaderEpoch})
+		due = append(due, &Deletion{Partition: p, Before: openEnd, epoch: p.State().LeaderEpoch})
 	}
-	if due = keepExpired(due, now, objects); len(due) == 0 || !r.settingsAreCurrent(ctx) {
+	if due = keepExpired(due, parallelism, startOf); len(due) == 0 || !r.settingsAreCurrent(ctx) {
 		return
 	}
-	due = keepExpired(due, now, objects)
+	due = keepExpired(due, parallelism, startOf)
 	ctx, cancel := context.WithTimeout(ctx, confirmWait)
 	defer cancel()
 	r.advanceStarts(ctx, due) // what fails is found again by the next round
 }
 
 // keepExpired lowers deletions to what retention calls for, and returns those that still delete something.
-func keepExpired(all []*Deletion, now model.Timestamp, objects RemoteObjects) []*Deletion {
-	var group errgroup.Group
-	group.SetLimit(retentionParallelism)
-	for _, d := range all {
-		if objects == nil {
-			d.Before = min(d.Before, d.Partition.retentionStart(now, nil))
-			continue
-		}
-		group.Go(func() error { d.Before = min(d.Before, d.Partition.retentionStart(now, objects)); return nil })
-	}
-	_ = group.Wait() // the functions return no error
+func keepExpired(all []*Deletion, parallelism int, startOf func(*Partition) model.Offset) []*Deletion {
+	inParallel(all, parallelism, func(d *Deletion) { d.Before = min(d.Before, startOf(d.Partition)) })
 	return slices.DeleteFunc(all, func(d *Deletion) bool { return d.Before == model.NoOffset })
 }
 
 // retentionStart returns the log start offset that retention calls for, or NoOffset if there is no change or another
 // replica decides. Only records below the high watermark are deleted, since the others are not committed yet.
-func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) model.Offset {
+func (p *Partition) retentionStart(now model.Timestamp, by rules) model.Offset {
 	state, log := p.State(), p.log()
 	decided, decides := state.Start, state.Leading
 	if !p.set.startsInMetadata.Load() {
 		// A follower with a full disk does not listen to its leader, and would never get room.
 		decided, decides = log.StartOffset(), decides || log.Full() != nil
 	}
-	if !decides || p.Mirror().followsSourceStart() {
+	limits := p.limits()
+	if !decides || limits.noRetention {
 		return model.NoOffset
 	}
-	start, err := log.RetentionStart(now, p.Mirror().belowCheckpoint(p.Offsets().HighWatermark))
-	// Checked afterwards: if the log has given up records that are only remote, its result would delete them.
-	if p.HasRemoteOnly() || tierpolicy.HasFuture(state.Remote, now) {
-		start, err = p.tieredRetentionStart(now, objects)
-	}
+	start, err := by.expiredBelow(log, now, min(p.Offsets().HighWatermark, limits.keptFrom))
 	p.logRetentionFailure(err)
 	if err != nil || start <= decided {
 		return model.NoOffset
@@ -141,24 +123,31 @@ func (p *Partition) retentionStart(now model.Timestamp, objects RemoteObjects) m
 	return start
 }
 
-func (p *Partition) tieredRetentionStart(now model.Timestamp, objects RemoteObjects) (model.Offset, error) {
-	tiers, err := p.Source().Tiers()
-	if err != nil {
-		return 0, err
-	}
-	var listed iter.Seq[model.RemoteObject]
-	if objects != nil {
-		listed = objects(tiers.Remote)
-	}
-	return tierpolicy.RetentionStart(tierpolicy.TotalRetention(p.Values()), &tiers, listed, now), nil
-}
-
 func (r *Retention) removeBelowStarts(ctx context.Context) {
 	for p := range r.table.all() {
 		if ctx.Err() == nil {
-			p.Eviction.RemoveBelowStart()
+			p.RemoveBelowStart()
 		}
 	}
+}
+
+// RemoveBelowStart removes the segments whose records are all below the log's start, unless the rules keep them.
+func (p *Partition) RemoveBelowStart() {
+	if p.limits().keepSegments {
+		return
+	}
+	removed, err := p.log().RemoveBelowStart()
+	p.logRetentionFailure(err)
+	if err == nil && removed.Segments > 0 {
+		p.set.logger.Info("Deleted old segments", "partition", p.name, "segments", removed.Segments,
+			"bytes", removed.Bytes, "start", removed.StartOffset)
+	}
+}
+
+// limits returns what retention and compaction have to leave alone at this moment.
+func (p *Partition) limits() limits {
+	start, _ := p.starts(p.log().StartOffset())
+	return p.State().rules.limits(p.set.image.Load(), start)
 }
 
 func (p *Partition) logRetentionFailure(err error) {

@@ -152,7 +152,7 @@ func TestScrubNotesDamageForAsLongAsItLasts(t *testing.T) {
 }
 
 func (n *node) expireAll() {
-	n.set.Retention.Apply(n.t.Context(), model.TimestampOf(time.Now().AddDate(1, 0, 0)), n.set.All(), nil)
+	n.set.Retention.apply(n.t.Context(), model.TimestampOf(time.Now().AddDate(1, 0, 0)))
 	n.set.Retention.removeBelowStarts(n.t.Context())
 }
 

@@ -1,13 +1,16 @@
 package partition
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -147,6 +150,7 @@ func (s *Set) Load() error {
 	if err := s.Dirs.scan(); err != nil {
 		return err
 	}
+	s.options.Disk.RegisterAside(storage.MirroredAsideDir) // a mirror may make it at any time
 	return s.normalEpochs.load(s.Dirs.heldPartitions)
 }
 
@@ -186,6 +190,26 @@ func (s *Set) EachOffline(yield func(model.TopicPartition, error) bool) {
 	}
 }
 
+// Alarms returns the replicas that lack records, and the records that were set aside, in a fixed order.
+func (s *Set) Alarms() []nodeinfo.Alarm {
+	all := possibleLossAlarms(s.options.PossibleLosses, s.image.Load())
+	for name, e := range s.table.troubled() {
+		if e.loss.kind != lifecycle.NoLoss {
+			all = append(all, s.Losses.alarm(name, e.loss))
+		}
+	}
+	for _, r := range s.Refills.All() {
+		all = append(all, r.alarm())
+	}
+	for _, a := range s.Asides.all() {
+		all = append(all, a.Alarm())
+	}
+	slices.SortFunc(all, func(a, b nodeinfo.Alarm) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition), cmp.Compare(a.Path, b.Path))
+	})
+	return all
+}
+
 // Apply brings the partitions in line with a new image, in which this node is registered. It
 // returns once the logs of new partitions are open and every role is applied. A log that cannot
 // be opened is offline: that is logged, and Offline returns why.
@@ -195,6 +219,9 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	s.Moves.setRate(image)
 	listPossibleLosses(s.host, image)
 	s.reconciler.apply(delta, image)
+	if image.Mirrors != nil { // a mirror may bring a topic's id back, and an old epoch would make the new partition count as lost
+		s.normalEpochs.saveDrops()
+	}
 	listPossibleLosses(s.host, image) // those that opening the logs has shown
 	if delta.Mirrors && s.options.Bucket != nil {
 		s.notifyTieredMirrors()

@@ -141,25 +141,20 @@ func (r *reconciler) describeAssigned(s *subject) {
 	f, to, normal := &s.facts, s.to, r.normalEpochs.of(s.id)
 	f.Claim, f.Trusted, f.Led = lifecycle.Assigned, to.next.Trusts(r.node), to.next.Leader != model.NoNode
 	f.Undeleted, f.Unused = to.undeleted > 0, to.undeleted > 0 && normal < to.undeleted
-	f.OnlyWithRemote = to.next.ReplicaCount() == 1 && to.remote.Exists()
 	f.HasEpoch, f.DiskLost = normal != model.NoLeaderEpoch, r.options.DiskLost
 	f.Loss = s.loss.kind
 	if f.Loss == lifecycle.NoLoss {
 		s.loss.epoch = model.NoLeaderEpoch
 	}
 	f.LossEpochOver = to.next.LeaderEpoch > s.loss.epoch
-	if s.err == nil {
-		f.Earlier, s.err = r.isEarlier(s)
-	}
 	switch s.kept = r.Dirs.softDeleted.of(s.id); {
 	case s.kept.at == nil:
-	case r.isKeptEarlier(s):
-		f.Kept = lifecycle.KeptEarlier
 	case s.kept.at.Disk.Intact(s.kept.SoftDeletedLog):
 		f.Kept = lifecycle.KeptWhole
 	default:
 		f.Kept = lifecycle.KeptBroken
 	}
+	r.describeFeatures(s)
 }
 
 // describeReleased completes the facts of a replica that has a name which the image does not assign to it here.

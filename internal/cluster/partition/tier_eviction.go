@@ -16,23 +16,30 @@ import (
 // away or in doubt, cannot rely on that: the store may have lost objects meanwhile. Nothing of this is saved, because a
 // log that was just opened counts as having been away.
 
-// Eviction removes a replica's segments below its start. Those that are not deleted go only once the object store is known to have them.
+// Eviction knows which of a replica's segments below its start may be removed. Those that are not deleted go only once the object
+// store is known to have them.
 type Eviction struct {
 	p *Partition
 	// released is the local start up to which this node may remove segments; see ReleaseBelow.
 	released atomic.Int64
 	// missed is the last local start that this node has not followed at once; see Unconfirmed.
 	missed atomic.Int64
-	// unknownStart is a leader's log start that the metadata has lacked since unknownSince; see delayStartOverLocked. Partition.mu
+	// unknownStart is a leader's log start that the metadata has lacked since unknownSince; see delaysStartOverLocked. Partition.mu
 	// guards both.
 	unknownStart model.Offset
 	unknownSince time.Time
 }
 
-// wasAway reports whether this node may hear late of a placement.
-func (e *Eviction) wasAway(prev *State, to *placement) bool {
-	self := e.p.set.image.Load().Brokers.ByID(e.p.set.node)
-	return prev.LeaderEpoch == model.NoLeaderEpoch || self == nil || self.Fenced || !slices.Contains(to.next.ISR, e.p.set.node)
+// noteMissedEviction calls MissEviction if the local start has advanced, and this node may hear of that late.
+func noteMissedEviction(p *Partition, to *transition) error {
+	if to.Remote.LocalStart <= to.prev.Remote.LocalStart {
+		return nil
+	}
+	self := p.set.image.Load().Brokers.ByID(p.set.node)
+	if to.prev.LeaderEpoch == model.NoLeaderEpoch || self == nil || self.Fenced || !slices.Contains(to.next.ISR, p.set.node) {
+		p.Eviction.MissEviction(to.Remote.LocalStart)
+	}
+	return nil
 }
 
 // MissEviction records that the segments below a local start were not removed when it was committed.
@@ -92,27 +99,6 @@ func (e *Eviction) SetUnconfirmedAside() error {
 	return err
 }
 
-// unknownStartWait limits a follower's wait for a start that the metadata may never have, as that of a repaired leader.
-const unknownStartWait = 30 * time.Second
-
-// delayStartOverLocked reports whether a follower has to keep its log for now, although its leader's begins at start. A
-// node that was paused may hear from the leader first, and only the metadata tells deleted records from evicted ones.
-func (e *Eviction) delayStartOverLocked(start model.Offset, now time.Time) bool {
-	p := e.p
-	if e.StartOverAwaitsRelease() {
-		return true
-	}
-	state := p.State()
-	known := max(state.Start, state.Remote.LocalStart, p.log().StartOffset())
-	if p.set.options.Bucket == nil || !p.set.startsInMetadata.Load() || min(start, p.log().EndOffset()) <= known {
-		return false
-	}
-	if e.unknownStart != start {
-		e.unknownStart, e.unknownSince = start, now
-	}
-	return now.Sub(e.unknownSince) < unknownStartWait
-}
-
 // AwaitsRelease reports whether the local start has passed records that are neither deleted nor released.
 func (e *Eviction) AwaitsRelease() bool {
 	state := e.p.State()
@@ -129,20 +115,6 @@ func (e *Eviction) StartOverAwaitsRelease() bool {
 
 // ReleaseBelow allows the removal of the segments below a local start. This node must have confirmed its object store.
 func (e *Eviction) ReleaseBelow(localStart model.Offset) { e.released.Store(int64(localStart)) }
-
-// RemoveBelowStart removes the segments whose records are all deleted, or below the local start. It does nothing while
-// the partition AwaitsRelease.
-func (e *Eviction) RemoveBelowStart() {
-	if e.AwaitsRelease() {
-		return
-	}
-	removed, err := e.p.log().RemoveBelowStart()
-	e.p.logRetentionFailure(err)
-	if err == nil && removed.Segments > 0 {
-		e.p.set.logger.Info("Deleted old segments", "partition", e.p.name, "segments", removed.Segments,
-			"bytes", removed.Bytes, "start", removed.StartOffset)
-	}
-}
 
 // Evictions has new local starts.
 type Evictions map[*Partition]model.Offset
@@ -180,7 +152,7 @@ func (r *Retention) EvictCopied(ctx context.Context, evict func(Evictions)) (evi
 	evict(wanted)
 	for p, before := range candidates {
 		if ctx.Err() == nil {
-			p.Eviction.RemoveBelowStart()
+			p.RemoveBelowStart()
 		}
 		if p.State().Remote.LocalStart > before {
 			evicted++

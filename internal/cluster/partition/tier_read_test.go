@@ -137,7 +137,9 @@ func TestDeletedRecordsNeverCountAsRemote(t *testing.T) {
 	copied := n.uploadBatches(2, stamped(0, 0, "a", "b"))
 	copied.Log.LocalStart = 0
 	n.apply(copied)
-	_, err := p.followStart(&placement{start: 1, remote: p.State().Remote})
+	to := &transition{placement: placement{start: 1}}
+	to.Remote = p.State().Remote
+	err := followStart(p, to)
 	if o := p.Offsets(); err != nil || o.Start != 1 || o.LocalStart != 1 {
 		t.Fatalf("%+v, %v", o, err)
 	}
@@ -152,7 +154,7 @@ func TestAFollowerKeepsItsLogUntilTheMetadataHasTheLeadersStart(t *testing.T) {
 	n.expectBatchAt(p, 0, 0)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.Eviction.delayStartOverLocked(5, p.Eviction.unknownSince.Add(unknownStartWait)) {
+	if p.State().rules.delaysStartOverLocked(5, p.Eviction.unknownSince.Add(unknownStartWait)) {
 		t.Error("the follower waits without end")
 	}
 }

@@ -26,7 +26,7 @@ func (c Source) CopyState(epoch model.LeaderEpoch, objectBytes int64) (tierpolic
 		if !state.Leading || state.LeaderEpoch != epoch {
 			return l, ErrNotLeader
 		}
-		stable, err := c.p.Mirror().finalEnd(o.LastStable)
+		stable, err := c.p.finalEnd(o.LastStable)
 		if err != nil {
 			return l, err
 		}
@@ -50,7 +50,7 @@ func (c Source) CopyState(epoch model.LeaderEpoch, objectBytes int64) (tierpolic
 func (c Source) Tiers() (tierpolicy.Tiers, error) {
 	return onLog(c.p, func(log *storage.Log) (tierpolicy.Tiers, error) {
 		o := c.p.Offsets()
-		t := tierpolicy.Tiers{Remote: c.p.State().Remote, Start: o.Start, LocalStart: o.LocalStart, Committed: c.p.Mirror().belowCheckpoint(o.HighWatermark)}
+		t := tierpolicy.Tiers{Remote: c.p.State().Remote, Start: o.Start, LocalStart: o.LocalStart, Committed: min(o.HighWatermark, c.p.limits().keptFrom)}
 		spans, err := log.Spans()
 		if err != nil {
 			return t, err

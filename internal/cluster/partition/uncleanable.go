@@ -101,13 +101,18 @@ func (u *uncleanable) retain(held map[*Partition]bool) {
 	maps.DeleteFunc(u.pauses, func(p *Partition, _ time.Time) bool { return !held[p] })
 }
 
+// compactionRefusal is the error of a log whose rules forbid compaction, with what an operator can do about it.
+type compactionRefusal struct{ why, help string }
+
+func (r *compactionRefusal) Error() string { return r.why }
+
 // compactionHelp returns what can be done about a log that cannot be compacted.
 func compactionHelp(err error) string {
-	switch {
+	switch refusal, refused := errors.AsType[*compactionRefusal](err); {
 	case errors.Is(err, record.ErrTooLarge):
 		return "raise max.decompressed.message.bytes of the topic, or of the node if the error says so"
-	case errors.Is(err, errRemoteOnly):
-		return "set cleanup.policy=delete for the topic, or delete its records below the local start"
+	case refused:
+		return refusal.help
 	case isDamage(err):
 		return "the log is damaged: the error says what can be done"
 	default:

@@ -2,8 +2,8 @@ package partition
 
 import "sync"
 
-// Watch tells a fetch which of several partitions have changed: their high watermark, log start or role, a download has
-// ended, or they have failed. A partition reports one change for each call of Partition.Watch, so a watch that
+// Watch tells a fetch which of several partitions have changed: their high watermark, log start or role, a download or a
+// compaction has ended, or they have failed. A partition reports one change for each call of Partition.Watch, so a watch that
 // nobody looks at any more does not slow its partitions.
 type Watch struct {
 	signal chan struct{} // capacity 1

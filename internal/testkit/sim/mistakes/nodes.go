@@ -19,7 +19,7 @@ func nodes() []Mistake {
 			Edit{replicaDir + "/position.go", `reply.End < removedTo && !p.continues`, `reply.End < removedTo && false`},
 		),
 		modelled("stale-retention", "lets each replica apply retention with its own, possibly stale, settings", "start-ahead",
-			Edit{partitionDir + "/retention.go", `if due = keepExpired(due, now, objects); len(due) == 0`, `due = keepExpired(due, now, objects)
+			Edit{partitionDir + "/retention.go", `if due = keepExpired(due, parallelism, startOf); len(due) == 0`, `due = keepExpired(due, parallelism, startOf)
 	for _, d := range due {
 		_ = d.Partition.advanceOwnStart(d.Before, d.epoch)
 	}
