@@ -12,27 +12,32 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
+// A produced batch passes two stages on its leader. Partition.Append puts it in the log and starts its replication, without waiting for
+// an fsync or a follower. Pending.Wait then waits for the acknowledgement. So a connection can append its next request meanwhile, in
+// order, and many batches share one fsync. The package comment follows a batch through all nodes.
+
 // Acks says what a producer waits for. The numbers are Kafka's.
 type Acks int16
 
 // Values of Acks.
 const (
 	AcksNone   Acks = 0  // nothing
-	AcksLeader Acks = 1  // the leader has synced it
-	AcksAll    Acks = -1 // a commit quorum has synced it
+	AcksLeader Acks = 1  // the leader's fsync
+	AcksAll    Acks = -1 // the commit: the fsyncs of a quorum of the ISR
 )
 
 // Append has the arguments for appending batches.
 type Append struct {
+	// Origin tells a client's batches from those of this cluster's coordinators.
 	Origin producers.Origin
 	Acks   Acks
-	// Epoch is the leader epoch the caller acts in, or NoLeaderEpoch.
+	// Epoch is the leader epoch that the caller expects, or NoLeaderEpoch for any.
 	Epoch model.LeaderEpoch
 	Now   model.Timestamp
-	// User is who a new producer counts for; see producers.Budget.
+	// User is whose share of the memory for producers a new producer takes; see producers.Budget.
 	User *model.Principal
-	// Verified lets a batch begin a transaction, and SkipVerification lets it do so unverified; see
-	// producers.UnverifiedError.
+	// A batch may begin a transaction only if its coordinator has confirmed that the transaction includes this partition (KIP-890).
+	// Verified is that confirmation, and SkipVerification does without; see producers.UnverifiedError.
 	Verified         producers.Verified
 	SkipVerification bool
 	// EarlierRefused says that an earlier batch of the producer is still to come; see producers.ErrEarlierBatchMissing.
@@ -62,16 +67,16 @@ type Pending struct {
 	waiter    *waiter // nil: nothing to wait for
 }
 
-// Append writes batches to the log, all or none, in the order of the calls. It returns before
-// they are durable. It changes the bytes in place (offsets and leader epoch) and does not retain
-// them.
+// Append writes batches to the leader's log, all or none, in the order of the calls, and has them sent to the followers. It returns
+// before they are durable. It changes the bytes in place (offsets and leader epoch) and does not retain them.
 func (p *Partition) Append(batches []byte, a Append) (Pending, error) {
 	pending, followers, err := p.append(batches, a)
-	a.Push.addOrSend(p.set, followers, len(batches))
+	a.Push.addOrSend(p.set, followers, len(batches)) // only now, since sending calls back into the partition and takes its locks
 	return pending, err
 }
 
-// append is Append without pushing to the followers. It returns the nodes to push to.
+// append is the part of Append that holds role, so that the leader epoch which it checks is still in force when the batches are
+// written. It returns the nodes to push to.
 func (p *Partition) append(batches []byte, a Append) (pending Pending, followers []model.NodeID, err error) {
 	p.role.RLock()
 	defer p.role.RUnlock()
@@ -79,6 +84,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	if err := state.checkLeader(a.Epoch); err != nil {
 		return Pending{}, nil, err
 	}
+	// An ordinary topic admits every write. One that is a copy of another cluster's does not.
 	ids, err := state.rules.admit(p.set.image.Load(), a.write)
 	if err != nil {
 		return Pending{}, nil, err
@@ -86,6 +92,8 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	if err := p.checkAccepting(state, a.Acks); err != nil {
 		return Pending{}, nil, err
 	}
+	// The log checks the batches and the producer's sequence numbers, and assigns the offsets. It begins an fsync by itself, and reports
+	// that to durableTo.
 	appended, err := p.log().Append(batches, storage.Append{
 		LeaderEpoch:        state.LeaderEpoch,
 		Origin:             a.Origin,
@@ -100,7 +108,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 		AmbiguousBelow:     ids.ambiguousBelow,
 	})
 	if producers.IsUnverified(err) {
-		return Pending{}, nil, err
+		return Pending{}, nil, err // no failure: the caller asks the coordinator, and comes again
 	}
 	if err != nil {
 		if _, damaged := errors.AsType[*storage.CorruptError](err); damaged { // of the log's file, not of the batches
@@ -111,7 +119,10 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	return p.replicate(state, appended, a.Acks)
 }
 
-// replicate tells the replica of an append, and returns the nodes to push to. The caller holds role.
+// replicate tells the replica of an append, and registers the producer's wait. It returns the nodes to push to. The caller holds role.
+//
+// A duplicate is a producer's retry of a batch that the log has already. Nothing was written, but the producer waits all the same, for
+// the original's offsets: those may not be committed yet.
 func (p *Partition) replicate(
 	state *State, appended storage.Appended, acks Acks,
 ) (pending Pending, followers []model.NodeID, err error) {
@@ -123,22 +134,26 @@ func (p *Partition) replicate(
 		if !appended.Duplicate {
 			p.mu.replica.Appended(now)
 		}
-		if acks != AcksAll {
+		if acks != AcksAll { // acknowledged before its commit, so the replica has to see it through a planned change of leader
 			p.mu.replica.RequestAck(appended.EndOffset, now)
 		}
-		p.applyInMemoryLocked(CallerSends, now)
+		p.applyInMemoryLocked(CallerSends, now) // notes which followers have batches to get
 		followers = state.Replicas
 	}
 	pending.waiter, err = p.awaitLocked(appended.EndOffset, acks)
 	return pending, followers, err
 }
 
-// checkAccepting returns why the leader cannot accept records at the moment, or nil.
+// checkAccepting returns why the leader cannot accept records at the moment, or nil. A batch that could not be committed is refused
+// before it is written, so that the producer knows it to be absent.
+//
+// The lease is the node's permission to serve, which the controller renews at each heartbeat. A node without it may be cut off, and
+// another may lead by now, although this node's metadata does not say so.
 func (p *Partition) checkAccepting(state *State, acks Acks) error {
 	lease := p.set.options.Lease
 	switch accepting := lease.Accepting(); {
 	case !accepting && acks == AcksAll && state.MinInsync > 1 && lease.Alone():
-		// No other node leads, and the error tells the client why it has to wait.
+		// All other nodes are gone, so ErrNotLeader would send the client to look for a leader in vain.
 		return state.tooFewReplicas([]model.NodeID{p.set.node})
 	case !accepting:
 		return ErrNotLeader
@@ -160,7 +175,8 @@ func (p *Partition) noteLeaderChange() {
 	p.recentLeaderUntil.Store(int64(model.TimestampOf(time.Now().Add(ResendWithin))))
 }
 
-// awaitLocked registers a waiter for end, unless end has been reached.
+// awaitLocked registers a waiter until the records below end are acknowledged as acks asks. It returns nil if they are already: the
+// fsync and the followers do not wait for the caller.
 func (p *Partition) awaitLocked(end model.Offset, acks Acks) (*waiter, error) {
 	mark, queue := p.mu.replica.HighWatermark(), &p.mu.committed
 	switch acks {
@@ -222,6 +238,7 @@ func (p *Pending) WaitUntil(ctx context.Context, late <-chan time.Time) error {
 	case <-ctx.Done():
 		ended = ctx.Err()
 	}
+	// The wait has ended early, so the waiter is taken out of its queue. The records stay, and may still be committed.
 	q := p.partition
 	q.mu.Lock()
 	defer q.mu.Unlock()

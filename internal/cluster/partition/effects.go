@@ -10,9 +10,21 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// needsDisk reports whether an effect has to wait for the disk. Only two events have such effects: Apply, which holds
-// role exclusively, and a leader's message, which holds receiving and shares role. So no conflicting event can occur
-// while mu is released for the disk.
+// The replica only decides. Whoever gives it an event, such as Appended, Synced or Receive, holds Partition.mu, and then calls
+// applyLocked, which takes the replica's effects and carries them out in order. These are the effects on a batch's way:
+//
+//	on a follower  Receive (the leader's batches)              → Append: write them to the log
+//	on a follower  Synced                                      → Send: acknowledge them to the leader
+//	on the leader  Synced, or Receive (an acknowledgement)     → Committed, once a quorum has them: wake fetches and producers
+//
+// The leader's sending of batches is no effect. wakeFollowersLocked only tells a follower's stream that there is something, and the
+// stream takes it from the log when it has room (Streams.Next). So a slow follower has no queue, and holds nobody up.
+//
+// Most effects are done at once, in memory. Those that change the log wait for the disk, and mu is released meanwhile.
+
+// needsDisk reports whether an effect has to wait for the disk. Only two events have such effects: a change of role, which holds role
+// exclusively, and a leader's message, which holds Streams.receiving and shares role. So while mu is released for the disk, no other
+// event can change the log.
 func needsDisk(e replica.Effect) bool {
 	switch e.Kind {
 	case replica.StartEpoch, replica.Truncate, replica.StartOver, replica.Append, replica.AdvanceStart:
@@ -20,6 +32,18 @@ func needsDisk(e replica.Effect) bool {
 	case replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply, replica.ReportLoss:
 	}
 	return false
+}
+
+// withReplica gives a partition's replica an event that needs no disk I/O, unless the partition has failed.
+func withReplica(p *Partition, event func(r *replica.Replica, now time.Time)) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.mu.failed != nil {
+		return
+	}
+	now := time.Now()
+	event(p.mu.replica, now)
+	p.applyInMemoryLocked(StreamSends, now)
 }
 
 // applyInMemoryLocked applies the effects of an event that needs no disk I/O. With CallerSends, the caller has to
@@ -30,12 +54,15 @@ func (p *Partition) applyInMemoryLocked(sender Sender, now time.Time) {
 	}
 }
 
-// applyLocked applies the replica's effects in order, and the effects that follow from them.
-// payload came with the message that is being received. It is called with mu held, releases it
+// applyLocked applies the replica's effects in order, and the effects that follow from them. It is called with mu held, releases it
 // while the disk is at work, and returns with it held.
+//
+// payload came with the leader's message, if that is the event: the batches to append, or the producers to start over with. sender says
+// who puts the resulting messages on the network: the stream's goroutine, or the caller, which saves waking that goroutine.
 func (p *Partition) applyLocked(payload []byte, sender Sender, now time.Time) error {
 	effects := p.mu.replica.Take()
 	for len(effects) > 0 {
+		// Each round applies the effects before the first that needs the disk, and then that one.
 		disk := slices.IndexFunc(effects, needsDisk)
 		if disk < 0 {
 			disk = len(effects)
@@ -47,17 +74,18 @@ func (p *Partition) applyLocked(payload []byte, sender Sender, now time.Time) er
 			effects = p.mu.replica.Take()
 			continue
 		}
-		// What Take has returned is valid until the next event.
+		// The rest is copied: once mu is released other events may occur, and the replica reuses the slice that Take has returned.
 		e := effects[disk]
 		p.deferredEffects = append(p.deferredEffects[:0], effects[disk+1:]...)
-		sender = StreamSends // while the disk is at work nobody pushes
+		sender = StreamSends // the caller cannot push while it waits for the disk
 		if err := p.applyOneToDiskLocked(e, payload); err != nil {
 			return err
 		}
 		p.deferredEffects = append(p.deferredEffects, p.mu.replica.Take()...)
 		effects = p.deferredEffects
 	}
-	p.mu.durable.reached(p.mu.replica.Acknowledgeable()) // after the watches, if the high watermark has moved too
+	// Producers with acks=1 have no effect of their own. They come after Committed, so that their next fetch finds what it has committed.
+	p.mu.durable.reached(p.mu.replica.Acknowledgeable())
 	p.wakeFollowersLocked(sender)
 	p.scheduleTickLocked(now)
 	return nil
@@ -66,36 +94,40 @@ func (p *Partition) applyLocked(payload []byte, sender Sender, now time.Time) er
 // applyOneInMemoryLocked applies an effect that does not wait for the disk.
 func (p *Partition) applyOneInMemoryLocked(e *replica.Effect, sender Sender) {
 	switch e.Kind {
-	case replica.Committed:
+	case replica.Committed: // the high watermark has advanced to e.Offset
 		p.notifyLocked() // first, so that a fetch that follows an acknowledgement finds the records
 		if state := p.state.Load(); state.Leading {
 			if p.set.debug {
 				p.set.logger.Debug("ISR quorum reached", "partition", p.name, "offset", e.Offset, "isr", state.ISR,
 					"quorum", isr.CommitQuorum(len(state.ISR), state.MinInsync))
 			}
-			p.mu.committed.reached(e.Offset)
+			p.mu.committed.reached(e.Offset) // acknowledges the producers with acks=all
 		}
 	case replica.Send:
 		if p.set.debug && e.Message.Kind == replica.Ack {
 			p.set.logger.Debug("ACK sent to leader", "partition", p.name, "offset", e.Message.End, "leader", e.Node)
 		}
+		// A reply that has a follower start over is sent later, with the producers' state; see start_over.go.
 		if !p.Streams.awaitsProducersLocked(e.Node, &e.Message) {
 			p.set.options.Peers.Send(e.Node, p, e.Message, sender)
 		}
 	case replica.SaveNormal:
+		// The replica has all that the leader of e.Epoch had at its election: it is "normal" in that epoch. Elections rank replicas by
+		// this, so the replica counts for no commit until the fact is on disk. That happens in the background, and ends in normalSaved.
 		p.set.normalEpochs.save(p, e.Epoch)
-	case replica.Propose:
+	case replica.Propose: // another ISR; the controller's decision comes back as metadata, through applyRole
 		p.set.options.Controller.Propose(p.topic, p.name.Partition, *e.Change)
-	case replica.Reply:
+	case replica.Reply: // to an election; see Ask
 		p.set.options.Controller.Answer(p.topic, p.name.Partition, e.Answer)
-	case replica.ReportLoss:
+	case replica.ReportLoss: // this replica or its leader lacks committed records
 		p.reportLoss(e)
 	case replica.StartEpoch, replica.Truncate, replica.StartOver, replica.Append, replica.AdvanceStart:
 		panic("partition: an effect for the disk")
 	}
 }
 
-// applyOneToDiskLocked applies an effect with mu released, and reports it to the replica.
+// applyOneToDiskLocked applies an effect with mu released, and then tells the replica that it is done. An appended batch is only written
+// by then; durableTo reports its fsync.
 func (p *Partition) applyOneToDiskLocked(e replica.Effect, payload []byte) error {
 	p.mu.Unlock()
 	err := p.applyToLog(e, payload)
@@ -122,7 +154,7 @@ func (p *Partition) applyOneToDiskLocked(e replica.Effect, payload []byte) error
 
 // applyToLog applies an effect to the log, and waits for the disk.
 func (p *Partition) applyToLog(e replica.Effect, payload []byte) error {
-	if err := p.keepCut(e); err != nil {
+	if err := p.keepCut(e); err != nil { // records that may have been acknowledged are copied aside before they are removed
 		return err
 	}
 	switch e.Kind {
@@ -130,14 +162,14 @@ func (p *Partition) applyToLog(e replica.Effect, payload []byte) error {
 		// The epoch starts before its first record is written: a follower that asks where it
 		// starts gets an answer even while it is empty (KIP-101).
 		return p.log().StartEpoch(e.Epoch)
-	case replica.Truncate:
+	case replica.Truncate: // a follower drops what an earlier leader has sent, and the present one lacks
 		before := p.log().EndOffset()
 		if err := p.log().TruncateTo(e.Offset); err != nil {
 			return err
 		}
 		p.set.logger.Info("Truncated to where the log agrees with the leader's",
 			"partition", p.name, "from", before, "to", p.log().EndOffset())
-	case replica.StartOver:
+	case replica.StartOver: // a follower's log cannot be continued, for example since the leader has deleted the next records
 		before := p.log().EndOffset()
 		changed, err := p.log().StartOver(e.Offset, payload)
 		if changed {
@@ -146,14 +178,14 @@ func (p *Partition) applyToLog(e replica.Effect, payload []byte) error {
 		return err
 	case replica.Append:
 		return p.Streams.appendFollower(payload)
-	case replica.AdvanceStart:
+	case replica.AdvanceStart: // the leader has deleted old records
 		return p.log().FollowStart(e.Offset)
 	case replica.SaveNormal, replica.Send, replica.Committed, replica.Propose, replica.Reply, replica.ReportLoss:
 	}
 	return nil
 }
 
-// wakeFollowersLocked wakes the streams of followers that have something to get.
+// wakeFollowersLocked wakes the streams of the followers that have something to get: batches, a high watermark or a log start.
 func (p *Partition) wakeFollowersLocked(sender Sender) {
 	if _, leads := p.mu.replica.Leads(); !leads || p.mu.failed != nil {
 		return
@@ -168,8 +200,9 @@ func (p *Partition) wakeFollowersLocked(sender Sender) {
 	}
 }
 
-// scheduleTickLocked sets the timer for the replica's next Tick. A timer that is set for an earlier time stays:
-// when it expires, scheduleTickLocked is called again.
+// scheduleTickLocked sets the timer for the replica's next Tick. The replica has no clock, and needs the tick to notice, for example,
+// a follower that has been silent for too long. A timer that is set for an earlier time stays, which spares most events a reset.
+// When it expires, scheduleTickLocked is called again.
 func (p *Partition) scheduleTickLocked(now time.Time) {
 	at, ok := p.mu.replica.NextTick(now)
 	if !ok || p.mu.failed != nil || !p.mu.tickAt.IsZero() && !at.Before(p.mu.tickAt) {
@@ -197,26 +230,13 @@ func (p *Partition) tick() {
 	p.applyInMemoryLocked(StreamSends, now)
 }
 
-// normalSaved is called when the normal epoch is durable.
+// normalSaved tells the replica that the effect SaveNormal is done. From now on it counts for commits in that epoch.
 func (p *Partition) normalSaved(epoch model.LeaderEpoch) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mu.failed != nil {
-		return
-	}
-	now := time.Now()
-	p.mu.replica.NormalSaved(epoch, now)
-	p.applyInMemoryLocked(StreamSends, now)
+	withReplica(p, func(r *replica.Replica, now time.Time) { r.NormalSaved(epoch, now) })
 }
 
-// Ask asks the replica for its answer to an election. The answer goes to Options.Controller, at once
-// or when the epoch has been applied.
+// Ask passes on the controller's question in an election: how complete is this replica's log? The answer goes to Options.Controller
+// once this node has applied the election's leader epoch, and so takes no more batches of the old leader.
 func (p *Partition) Ask(epoch model.LeaderEpoch) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mu.failed != nil {
-		return
-	}
-	p.mu.replica.Ask(epoch)
-	p.applyInMemoryLocked(StreamSends, time.Now())
+	withReplica(p, func(r *replica.Replica, _ time.Time) { r.Ask(epoch) })
 }

@@ -94,8 +94,8 @@ func (p *Partition) rulesFor(state *Features) rules {
 var logSteps = [...]func(*Partition, *transition) error{
 	// Mirroring: a log that is new, or newly mirrored, records which copy of its topic it belongs to.
 	labelMirroredLog,
-	// Restore points: an elected replica that lacks records of the object store gets no leader's role yet. This precedes the steps
-	// that change the log, which would otherwise give up those records on a leader's behalf.
+	// Restore points: an elected replica that lacks records of the object store does not lead yet. This precedes the steps that
+	// change the log: they would start a leader's log over after those records.
 	holdForRefill,
 	// Mirroring: records that the metadata has declared invalid are truncated.
 	applyTruncation,

@@ -47,15 +47,3 @@ func Settle(ctx context.Context, partitions iter.Seq[*Partition]) (unsettled []*
 		}
 	}
 }
-
-// withReplica gives a partition's replica an event that needs no disk I/O, unless the partition has failed.
-func withReplica(p *Partition, event func(r *replica.Replica, now time.Time)) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	if p.mu.failed != nil {
-		return
-	}
-	now := time.Now()
-	event(p.mu.replica, now)
-	p.applyInMemoryLocked(StreamSends, now)
-}

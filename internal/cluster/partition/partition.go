@@ -20,56 +20,62 @@ type Partition struct {
 	name  model.TopicPartition
 	topic model.TopicID
 	set   *Set
-	// current is the log, in the log directory dir. Both change with role held exclusively, when the log has moved to
-	// another directory. A reader may find the old log closed then (onLog).
+	// current is the log, and dir the log directory that it is in. An operator can move a log to another directory while it is in
+	// use (moves.go). Both then change, with role held exclusively, and the old log is closed; see onLog.
 	current atomic.Pointer[storage.Log]
 	dir     atomic.Pointer[directory]
 	// values are the topic's settings in force.
 	values atomic.Pointer[settings.TopicValues]
 
 	// These parts have state of their own.
-	Streams  Streams
-	catchUps catchUps
-	featureParts
+	Streams      Streams  // exchanges messages and batches with the other replicas
+	catchUps     catchUps // notices followers that are out of sync and make no progress
+	featureParts          // see features.go
 
 	// moving is held while the log moves to another directory, and while it is closed.
 	moving sync.Mutex
 
-	// role keeps appends and changes of leadership apart. state is changed with it held
-	// exclusively, and may be read without it.
+	// role keeps appends and changes of role apart. An append holds it shared, also while it writes to the log, and applyRole holds
+	// it exclusively. Otherwise a record could be written in a leader epoch that has ended, after this replica has told an election
+	// where its log ends. state changes with role held exclusively, and may be read without it.
 	role  sync.RWMutex
 	state atomic.Pointer[State]
 	// recentLeaderUntil is the model.Timestamp until which the last leader change counts as recent; see
 	// noteLeaderChange.
 	recentLeaderUntil atomic.Int64
 
-	// ackDue is set from when durableTo has queued an acknowledgement without waking the stream, until pushAck.
+	// ackDue is set on a follower from when durableTo has queued an acknowledgement until pushAck sends it.
 	ackDue atomic.Bool
 
-	// detached is set once the Set has taken this partition out of service. From then on no normal epoch is saved for it.
+	// detached is set once the Set has taken this partition out of service. From then on the effect SaveNormal is ignored, since the
+	// log that it would vouch for may be gone.
 	detached atomic.Bool
 
-	// deferredEffects has the effects that are queued behind a disk effect in progress. Only one event at a time can
-	// have disk effects (needsDisk), and it owns this slice.
+	// deferredEffects has the effects that wait while an earlier one is at the disk; see applyLocked. It needs no lock of its own,
+	// since only one event at a time can have such effects (needsDisk).
 	deferredEffects []replica.Effect
 
+	// mu guards the replica, and those who wait for its decisions. It is not held while the disk is at work, so a slow disk does not
+	// hold up acknowledgements and fetches.
 	mu struct {
 		sync.Mutex
-		// replica decides; its events are called with mu held.
-		replica   *replica.Replica
-		committed waiters // wait for the high watermark
-		durable   waiters // wait for replica.Acknowledgeable
-		watches   map[*Watch]struct{}
-		failed    error // final: the disk failed or the partition is closed
+		replica *replica.Replica
+		// committed has the appends with acks=all, which wait for the high watermark. durable has those with acks=1, which wait for
+		// this node's fsync (replica.Acknowledgeable).
+		committed, durable waiters
+		// watches has the fetches that wait for more records.
+		watches map[*Watch]struct{}
+		// failed is why the partition is out of service for good: its disk has failed, or it is closed.
+		failed error
 		// tick is the replica's timer, and tickAt when it expires; zero if it is not set.
 		tick   *time.Timer
 		tickAt time.Time
 	}
 }
 
-// State is a partition's role on this node, as the metadata image gives it.
-// Immutable.
+// State is a partition's role on this node, as the metadata gives it. It is immutable: a change of role publishes a new one.
 type State struct {
+	// Partition has the replicas, the ISR, the leader and the leader epoch.
 	meta.Partition
 	// Start is the log start offset that the metadata has.
 	Start model.Offset
@@ -80,10 +86,12 @@ type State struct {
 	MinInsync int
 	// LacksSecondRack is set if commits need two racks, and the ISR is in one.
 	LacksSecondRack bool
-	// EpochStart is the log end at which this node became leader. The high watermark may be below
-	// it for a moment (KIP-207).
+	// EpochStart is the log end at which this node became leader. Until the high watermark has reached it, the previous leader may have
+	// shown clients a higher one (KIP-207).
 	EpochStart model.Offset
 
+	// Features has what the metadata says about the optional features. rules follows from it, and says who may write and which records
+	// may go. An ordinary topic's rules forbid nothing.
 	Features
 	rules rules
 }
@@ -104,7 +112,7 @@ func (p *Partition) setState(state *State) {
 // log returns the log in use.
 func (p *Partition) log() *storage.Log { return p.current.Load() }
 
-// onLog reads from the log, and tries again if the log has moved meanwhile.
+// onLog reads from the log. If a move to another directory has closed that log meanwhile, it reads from the new one.
 func onLog[T any](p *Partition, read func(*storage.Log) (T, error)) (T, error) {
 	for {
 		log := p.log()
@@ -124,7 +132,8 @@ func (p *Partition) TopicID() model.TopicID { return p.topic }
 // State is the partition's role at this moment.
 func (p *Partition) State() *State { return p.state.Load() }
 
-// transition is a change of a partition's role that is under way. It has a copy of the placement, which the logSteps may change.
+// transition is a change of a partition's role that is under way. Its placement is what the new metadata says about the partition. That
+// is a copy, which the logSteps may change.
 type transition struct {
 	placement
 	// prev is the state that ends. beforeElection is the last state before this node's election. It is prev, unless a step has
@@ -213,9 +222,10 @@ func (p *Partition) noteLeadingLocked(to *transition) {
 	}
 }
 
-// durableTo is called by the log when more of it has become durable. pushAck has to follow.
+// durableTo tells the replica that an fsync has made more of the log durable. On a leader that may commit records; a follower
+// acknowledges them. The log calls it, and then pushAck.
 //
-// It asks the log again, since the log may have been truncated between the sync and this call.
+// It ignores the offset that it is given and asks the log again, since the log may have been truncated between the fsync and this call.
 func (p *Partition) durableTo(model.Offset) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -226,8 +236,9 @@ func (p *Partition) durableTo(model.Offset) {
 	now := time.Now()
 	p.mu.replica.Synced(end, now)
 	_, leads := p.mu.replica.Leads()
-	// If more has been appended meanwhile, its sync should begin at once, and on this goroutine. With 128 producers,
-	// pushing the acknowledgement in that case too costs the nodes a tenth more CPU time.
+	// A follower's acknowledgement leaves soonest if this goroutine sends it, in pushAck. But this is the goroutine that fsyncs, and
+	// if more has been appended meanwhile, it should begin the next fsync at once and leave the sending to the stream. With 128
+	// producers, pushing in that case too costs the nodes a tenth more CPU time.
 	if leads || p.log().EndOffset() > end {
 		p.applyInMemoryLocked(StreamSends, now)
 		return
@@ -247,7 +258,7 @@ func (p *Partition) pushAck() {
 	}
 }
 
-// fail ends all waits with err, now and later.
+// fail takes the partition out of service for good, and ends all waits with err.
 func (p *Partition) fail(err error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -267,8 +278,8 @@ func (p *Partition) failLocked(err error) {
 	p.notifyLocked()
 }
 
-// CheckLeader returns nil if this node leads the partition, in the epoch that the caller knows,
-// if any.
+// CheckLeader returns nil if this node may answer as the partition's leader. known is the leader epoch that the caller expects, or
+// NoLeaderEpoch.
 func (p *Partition) CheckLeader(known model.LeaderEpoch) error { return p.check(known) }
 
 // checkEpoch compares the epoch that a client knows, if any, with ours (KIP-320).
