@@ -30,6 +30,7 @@ func TestRepository(t *testing.T) {
 		{"no sleeping tests", Sleeps},
 		{"one package starts nodes", Launchers},
 		{"one table has the notes of mirrors", RawMirrorNotes},
+		{"an ordinary partition reads without the optional features", FeaturesInPartition},
 		{"no unfinished work", UnfinishedWork},
 		{"links lead somewhere", Links},
 	}

@@ -229,6 +229,22 @@ func TestRawMirrorNotesAreFound(t *testing.T) {
 	finds(t, RawMirrorNotes(tree), "internal/mirror/a.go:2", "internal/mirror/a.go:3")
 }
 
+func TestFeaturesInTheGeneralCodeOfPartitionAreFound(t *testing.T) {
+	const dir, mirror = partitionDir + "/", "package partition\nvar a = state.Mirror\n"
+	finds(t, FeaturesInPartition(load(t,
+		dir+"append.go", mirror, dir+"retention.go", "package partition\n\nfunc (p *Partition) hasRemoteOnly()\n",
+		dir+"append_test.go", mirror, dir+"features.go", mirror, dir+"mirror_log.go", mirror, "internal/mirror/a.go", mirror,
+		dir+"move_rate.go", "package partition\n// A mirror is named.\nvar a tokens.Bucket\n",
+	)), "append.go:2: uses Mirror", "retention.go:3: uses hasRemoteOnly")
+
+	var own []string
+	for i := range featureFilesMax + 1 {
+		own = append(own, fmt.Sprintf("%smirror_%d.go", dir, i), mirror)
+	}
+	finds(t, FeaturesInPartition(load(t, own[2:]...)))
+	finds(t, FeaturesInPartition(load(t, own...)), "16 files name an optional feature, at most 15")
+}
+
 func TestLinksLeadSomewhere(t *testing.T) {
 	text := "# A: the top\n[ok](docs/b.md) [ok](docs/b.md#some-heading) [out](https://example.com/x) [self](#a-the-top) [dir](docs)\n" +
 		"[bad](docs/none.md) [bad](docs/b.md#none) [bad](#gone)\n```\n[code](nowhere.md)\n```\n"
