@@ -77,6 +77,9 @@ func TestThePhaseSaysWhoWrites(t *testing.T) {
 		}
 	}
 	f(model.MirrorFollowing, ErrMirrored, nil, nil, 1)
+	_, err := p.AppendMarker(Marker{Producer: 1, Seen: 1, Epoch: model.NoLeaderEpoch}, 1)
+	wantError(t, "an operator's marker", err, ErrMirrored)
+	f(model.MirrorClosed, ErrHeld, ErrWrongPhase, nil, 1)
 	f(model.MirrorHeld, ErrHeld, ErrWrongPhase, ErrHeld, 0)
 	f(model.MirrorPromoted, nil, ErrWrongPhase, nil, 2)
 }

@@ -158,3 +158,23 @@ func TestAFollowerKeepsItsLogUntilTheMetadataHasTheLeadersStart(t *testing.T) {
 		t.Error("the follower waits without end")
 	}
 }
+
+// A node that was started without its object store can confirm no copy, so it must not go by the ordinary rules.
+func TestANodeWithoutAStoreKeepsTheSegmentsBelowALocalStart(t *testing.T) {
+	n, _ := withBucket(t)
+	p := n.create(self)
+	n.commit("a", "b")
+	require.NoError(t, p.log().Seal())
+	copied := n.uploadBatches(2, stamped(0, 0, "a", "b"))
+	n.set.options.Bucket = nil
+	n.apply(copied)
+	p.RemoveBelowStart()
+	if first := p.Eviction.FirstSegment(); first != 0 {
+		t.Fatalf("the segments below %d are gone", first)
+	}
+	p.Eviction.ReleaseBelow(2)
+	p.RemoveBelowStart()
+	if first := p.Eviction.FirstSegment(); first != 2 {
+		t.Errorf("after the release the first segment begins at %d", first)
+	}
+}
