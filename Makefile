@@ -59,13 +59,17 @@ ONLY ?=
 # Not empty: also the checks that take minutes.
 LONG ?=
 
+# Put before a command, this switches on the checks of internal/platform/invariants. It is a variable of the environment,
+# so that the servers which a test builds get the tag too.
+CHECKED := GOFLAGS="$$(go env GOFLAGS) -tags=invariants"
+
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 RUFF := .cache/ruff-$(RUFF_VERSION)/bin/ruff
 MYPY := .cache/mypy-$(MYPY_VERSION)/bin/mypy
 
 .DEFAULT_GOAL := help
 .PHONY: help build release packages test race structure lint format web web-check console screenshots interop acceptance \
-	faults matrix fuzz crash sim model plants explore nightly apis extensions metrics dashboard settings clean
+	faults matrix fuzz crash sweep sim model plants explore nightly apis extensions metrics dashboard settings clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' 'FNR == 1 { print (NR == 1 ? "Build and test" : "\nMeasure") } \
@@ -82,10 +86,10 @@ packages: ## build the packages twice, compare them, and run the chart on Kubern
 	packaging/check/run $(if $(LONG),-long)
 
 test: ## run the tests
-	go test -p 4 ./... ./test/...
+	$(CHECKED) go test -p 4 ./... ./test/...
 
 race: ## run the tests with the race detector: PACKAGES=folder
-	CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
+	$(CHECKED) CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
 
 format: ## format the sources
 	gofmt -w chroniktest cmd examples internal packaging test
@@ -163,9 +167,9 @@ acceptance: build ## check what three nodes guarantee, step by step, with Kafka'
 
 # As root. Installs what it needs: nftables, iproute2, Java, Kafka's jars, librdkafka.
 faults: RUNS = 10
-faults: build ## inject faults into clusters of real processes: RUNS=10 SEED=1 SECONDS=60 TARGET=chronik|kafka FAULTS=name,name
-	go build -o .cache/bin/test ./test
-	.cache/bin/test faults -target $(TARGET) -server bin/chronik-server -runs $(RUNS) -seed $(SEED) -length $(SECONDS)s -faults '$(FAULTS)'
+faults: ## inject faults into clusters of real processes: RUNS=10 SEED=1 SECONDS=60 TARGET=chronik|kafka FAULTS=name,name
+	$(CHECKED) CGO_ENABLED=0 go build -trimpath -o .cache/checked/ ./cmd/chronik ./cmd/chronik-server ./test
+	.cache/checked/test faults -target $(TARGET) -server .cache/checked/chronik-server -runs $(RUNS) -seed $(SEED) -length $(SECONDS)s -faults '$(FAULTS)'
 
 # Installs the client libraries, and Kafka, on which it runs the cells that fail.
 matrix: build ## take each client library through ordinary events: CLIENTS=name,name EVENTS=name,name TARGET=chronik|kafka ARGS="-server PATH"
@@ -174,16 +178,20 @@ matrix: build ## take each client library through ordinary events: CLIENTS=name,
 fuzz: ## run every fuzz target for a while: T=10s PACKAGES=folder
 	.ci/fuzz '$(T)' '$(PACKAGES)'
 
-crash: ## kill -9 a broker under load and compare what it kept: N=5
-	@go test ./internal/testkit/brokertest -list '^TestCrash' | grep '^TestCrash' || { echo 'no crash test'; exit 1; }
-	go test ./internal/testkit/brokertest -run '^TestCrash' -count=1 -v -timeout 60m -args -crash.rounds=$(N)
+crash: ## crash logs on a simulated disk, then kill -9 a broker under load and compare what it kept: N=5
+	$(CHECKED) go test ./internal/log/storage -count=1
+	@$(CHECKED) go test ./internal/testkit/brokertest -list '^TestCrash' | grep '^TestCrash' || { echo 'no crash test'; exit 1; }
+	$(CHECKED) go test ./internal/testkit/brokertest -run '^TestCrash' -count=1 -v -timeout 60m -args -crash.rounds=$(N)
+
+sweep: ## damage each file of a node and each kind of object in turn: one case in 100, or with LONG=1 all
+	$(CHECKED) $(if $(LONG),CHRONIK_LONG=1) go test ./internal/testkit/sweep -count=1 -timeout 0
 
 sim: ## run seeded clusters in virtual time, and check their invariants: SEEDS=2000
-	go run ./cmd/chronik-sim -seeds $(SEEDS)
-	go run ./cmd/chronik-sim -groups -seeds $$(($(SEEDS) / 5 + 1))
+	$(CHECKED) go run ./cmd/chronik-sim -seeds $(SEEDS)
+	$(CHECKED) go run ./cmd/chronik-sim -groups -seeds $$(($(SEEDS) / 5 + 1))
 
 model: ## run whole nodes in virtual time, and compare each replica with a model: SEEDS=2000 SEED=1 REPLAY=seed|file ARGS=-model.survey
-	go test ./internal/testkit/modeltest -run '^$(if $(REPLAY),TestReplay,TestSeeds)$$' -count=1 -v -timeout 0 \
+	$(CHECKED) go test ./internal/testkit/modeltest -run '^$(if $(REPLAY),TestReplay,TestSeeds)$$' -count=1 -v -timeout 0 \
 		-args -model.seeds $(SEEDS) -model.from $(SEED) -model.replay '$(or $(abspath $(wildcard $(REPLAY))),$(REPLAY))' $(ARGS)
 
 # Two of the mistakes are first found after more than 1,500 seeds.
