@@ -180,8 +180,8 @@ fuzz: ## run every fuzz target for a while: T=10s PACKAGES=folder
 
 crash: ## crash logs on a simulated disk, then kill -9 a broker under load and compare what it kept: N=5
 	$(CHECKED) go test ./internal/log/storage -count=1
-	@$(CHECKED) go test ./internal/testkit/brokertest -list '^TestCrash' | grep '^TestCrash' || { echo 'no crash test'; exit 1; }
-	$(CHECKED) go test ./internal/testkit/brokertest -run '^TestCrash' -count=1 -v -timeout 60m -args -crash.rounds=$(N)
+	@$(CHECKED) go test ./internal/cluster/nodetest -list '^TestCrash' | grep '^TestCrash' || { echo 'no crash test'; exit 1; }
+	$(CHECKED) go test ./internal/cluster/nodetest -run '^TestCrash' -count=1 -v -timeout 60m -args -crash.rounds=$(N)
 
 sweep: ## damage each file of a node and each kind of object in turn: one case in 100, or with LONG=1 all
 	$(CHECKED) $(if $(LONG),CHRONIK_LONG=1) go test ./internal/testkit/sweep -count=1 -timeout 0
