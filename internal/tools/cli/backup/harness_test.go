@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"net"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -28,6 +29,7 @@ type source struct {
 	ctx   context.Context
 	addr  string
 	admin *client.Cluster
+	login []kgo.Opt // of its clients; nil: anonymous
 	// before is called ahead of each request of a backup, one call at a time. It may be nil.
 	before func(kmsg.Key)
 }
@@ -60,6 +62,7 @@ func (s *source) must(_ any, err error) {
 }
 
 func (s *source) client(opts ...kgo.Opt) *testclient.Client {
+	opts = slices.Concat(s.login, opts)
 	return brokertest.Client(s.t, s.addr, append(opts, kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.ProducerLinger(0),
 		kgo.MetadataMinAge(10*time.Millisecond), kgo.RetryBackoffFn(func(int) time.Duration { return 10 * time.Millisecond }))...)
 }

@@ -35,7 +35,7 @@ func (t table) put(values ...string) {
 		if len(v) == 1 {
 			r.Value = nil
 		}
-		t.producer.Send(r)
+		t.must(t.producer.ProduceSync(t.ctx, r).First()) // not Send, since the backup's goroutines call this too
 	}
 }
 

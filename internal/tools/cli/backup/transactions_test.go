@@ -43,13 +43,14 @@ func (s *source) createCounterTopics() {
 	s.create("out", outPartitions)
 }
 
-func (s *source) newCounter(name string, old bool, opts ...kgo.Opt) *counter {
+func (s *source) newCounter(name string, old bool) *counter {
+	opts := []kgo.Opt{kgo.TransactionalID(name)}
 	if old {
 		opts = append(opts, kgo.MaxVersions(kversion.V3_8_0()))
 	}
 	topics, err := s.admin.ExistingTopics(s.ctx, "in")
 	s.must(nil, err)
-	return &counter{name: name, old: old, input: topics["in"].ID, client: s.client(append(opts, kgo.TransactionalID(name))...)}
+	return &counter{name: name, old: old, input: topics["in"].ID, client: s.client(opts...)}
 }
 
 func (c *counter) begin(ctx context.Context) error {
@@ -248,9 +249,9 @@ func TestAUserWithFewRights(t *testing.T) {
 	}
 	grant(kadm.NewACLs().Topics("in", "out"), kadm.OpRead, kadm.OpDescribeConfigs)
 	grant(kadm.NewACLs().Groups("app"), kadm.OpDescribe)
-	s.createCounterTopics()
-	asRoot := &source{t: t, ctx: s.ctx, addr: inner, admin: root}
-	app, hidden := asRoot.newCounter("app", false, kgo.SASL(login)), asRoot.newCounter("hidden", false, kgo.SASL(login))
+	asRoot := &source{t: t, ctx: s.ctx, addr: inner, admin: root, login: []kgo.Opt{kgo.SASL(login)}}
+	asRoot.createCounterTopics()
+	app, hidden := asRoot.newCounter("app", false), asRoot.newCounter("hidden", false)
 
 	s.must(nil, app.begin(s.ctx))
 	refused("give this user Describe on transactional ids")
