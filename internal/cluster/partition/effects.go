@@ -17,8 +17,8 @@ import (
 //	on a follower  Synced                                      → Send: acknowledge them to the leader
 //	on the leader  Synced, or Receive (an acknowledgement)     → Committed, once a quorum has them: wake fetches and producers
 //
-// The leader's sending of batches is no effect. wakeFollowersLocked only tells a follower's stream that there is something, and the
-// stream takes it from the log when it has room (Streams.Next). So a slow follower has no queue, and holds nobody up.
+// The leader sends batches without an effect. wakeFollowersLocked only tells a follower's stream that there is something, and the
+// stream takes it from the log when it has room (Streams.Next). So no batches queue up in memory for a slow follower.
 //
 // Most effects are done at once, in memory. Those that change the log wait for the disk, and mu is released meanwhile.
 
@@ -84,7 +84,8 @@ func (p *Partition) applyLocked(payload []byte, sender Sender, now time.Time) er
 		p.deferredEffects = append(p.deferredEffects, p.mu.replica.Take()...)
 		effects = p.deferredEffects
 	}
-	// Producers with acks=1 have no effect of their own. They come after Committed, so that their next fetch finds what it has committed.
+	// No effect acknowledges the producers with acks=1, so that is checked after every event. It follows Committed, which has woken the
+	// fetches first.
 	p.mu.durable.reached(p.mu.replica.Acknowledgeable())
 	p.wakeFollowersLocked(sender)
 	p.scheduleTickLocked(now)

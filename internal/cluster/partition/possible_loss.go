@@ -92,7 +92,8 @@ func skipLostOffsets(p *Partition, to *transition) error {
 	}
 	image := p.set.image.Load()
 	_, refused := p.rulesFor(&to.Features).admit(image, writeRecords)
-	if t := image.Topics.ByID(p.topic); t == nil || t.Internal || refused != nil {
+	writable := refused == nil
+	if t := image.Topics.ByID(p.topic); t == nil || t.Internal || !writable {
 		return nil
 	}
 	p.set.logger.Warn("A partition may have lost records, and skips their offsets", "partition", p.name, "from", p.log().EndOffset())
