@@ -224,21 +224,28 @@ func formatPoints(epochs map[partitionID]replicaPoint, offsets bool) []byte {
 		return cmp.Or(bytes.Compare(a.topic[:], b.topic[:]), cmp.Compare(a.partition, b.partition))
 	})
 	const entryBytes = 48
-	b := fmt.Appendf(make([]byte, 0, entryBytes*(len(keys)+1)), "0\n%d\n", len(keys))
+	entries, count := make([]byte, 0, entryBytes*len(keys)), 0
 	var topic model.TopicID
 	var text string
+	add := func(key partitionID, epoch model.LeaderEpoch) {
+		entries = append(append(entries, text...), ' ')
+		entries = append(strconv.AppendInt(entries, int64(key.partition), 10), ' ')
+		entries = strconv.AppendInt(entries, int64(epoch), 10)
+		if offsets {
+			entries = strconv.AppendInt(append(entries, ' '), int64(epochs[key].committed), 10)
+		}
+		entries, count = append(entries, '\n'), count+1
+	}
 	for _, key := range keys {
 		if text == "" || key.topic != topic {
 			topic, text = key.topic, key.topic.String()
 		}
-		b = append(append(b, text...), ' ')
-		b = append(strconv.AppendInt(b, int64(key.partition), 10), ' ')
-		b = strconv.AppendInt(b, int64(epochs[key].normal), 10)
-		if offsets {
-			b = strconv.AppendInt(append(b, ' '), int64(epochs[key].committed), 10)
+		if point := epochs[key]; offsets && point.hasLastEpoch && point.lastEpoch >= 0 {
+			add(key, point.lastEpoch)
 		}
-		b = append(b, '\n')
+		add(key, epochs[key].normal)
 	}
+	b := append(fmt.Appendf(nil, "0\n%d\n", count), entries...)
 	return fmt.Appendf(b, "%08x\n", crc32.Checksum(b, crc32.MakeTable(crc32.Castagnoli)))
 }
 
@@ -274,7 +281,9 @@ func parsePoints(data []byte, offsets bool) (map[partitionID]replicaPoint, error
 		if err != nil || partition < 0 || epoch < 0 {
 			return nil, fmt.Errorf("entry %q", line)
 		}
-		epochs[partitionID{topic, model.Partition(partition)}] = replicaPoint{model.LeaderEpoch(epoch), model.Offset(committed)}
+		key := partitionID{topic, model.Partition(partition)}
+		before, isSecond := epochs[key] // see checkpointFile
+		epochs[key] = replicaPoint{model.LeaderEpoch(epoch), model.Offset(committed), before.normal, isSecond}
 	}
 	return epochs, nil
 }

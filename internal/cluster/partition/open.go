@@ -69,8 +69,11 @@ func (r *reconciler) open(s *subject) (*Partition, error) {
 	if err != nil {
 		return nil, err
 	}
-	committed := r.normalEpochs.committedBefore(s.id)
-	if err := r.checkEnd(to, at, log.EndOffset(), committed); err != nil {
+	known := r.normalEpochs.knownBefore(s.id)
+	if err = r.checkEnd(to, at, log.EndOffset(), known.committed); err == nil {
+		err = r.checkEpochs(to, log, known)
+	}
+	if err != nil {
 		return nil, errors.Join(err, log.Close())
 	}
 	if recovered.BytesCut > 0 || recovered.SegmentsCut > 0 {
@@ -86,7 +89,7 @@ func (r *reconciler) open(s *subject) (*Partition, error) {
 	defer p.mu.Unlock()
 	p.mu.replica = replica.New(replica.Options{
 		Node: r.node, BrokerEpoch: to.brokerEpoch, Log: replicaLog{p}, DurableEnd: log.DurableEnd(),
-		NormalEpoch: r.normalEpochs.of(s.id), Committed: committed, LagMax: r.options.LagMax,
+		NormalEpoch: known.normal, Committed: known.committed, LagMax: r.options.LagMax,
 		Crashed: !at.CleanShutdown && !r.started,
 	})
 	return p, nil

@@ -13,11 +13,13 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
 // checkpointFile says which replicas this node should have, and how far it knows each to be committed (ADR 39). It has the format
-// of normalFile, with that offset after each normal epoch.
+// of normalFile, with that offset after each normal epoch. A line before that one has the leader epoch of the last committed record in the
+// place of the normal epoch. Release 0.6 writes no such line, and keeps only a replica's last line when it reads.
 //
 // It follows normalFile a moment later, and so is the second opinion on it: a normal epoch that is only here shows that normalFile
 // is missing or outdated. Release 0.4 does not update it, so an entry counts only while normalFile has the same epoch.
@@ -30,6 +32,9 @@ const checkpointDelay = 200 * time.Millisecond
 type replicaPoint struct {
 	normal    model.LeaderEpoch
 	committed model.Offset
+	// lastEpoch is the leader epoch of the record before committed, if hasLastEpoch is set.
+	lastEpoch    model.LeaderEpoch
+	hasLastEpoch bool
 }
 
 // replicaPoints is the content of checkpointFile.
@@ -87,15 +92,36 @@ func (n *normalEpochs) checkNotOutdated(normal, points map[partitionID]replicaPo
 	return nil
 }
 
-// committedBefore returns how far an earlier process knew a replica to be committed.
-func (n *normalEpochs) committedBefore(id partitionID) model.Offset {
+// knownBefore returns what an earlier process knew of a replica: its normal epoch, and how far it was committed.
+func (n *normalEpochs) knownBefore(id partitionID) replicaPoint {
 	normal := n.of(id)
 	n.checkpoint.mu.Lock()
 	defer n.checkpoint.mu.Unlock()
 	if point, ok := n.checkpoint.points[id]; ok && point.normal == normal {
-		return point.committed
+		return point
 	}
-	return 0
+	return replicaPoint{normal: normal}
+}
+
+// checkEpochs returns a *storage.CorruptError if a log that elections rely on has a leader epoch that cannot be right.
+//
+// After a crash the last batches have their epochs only in their headers, outside the CRC. Suppose that offset 7 was committed in epoch 2,
+// and reads 3 on this disk. This replica would conclude that each sound leader lacks its record, and have them marked lost one after
+// the other. Or it would be elected, and could not begin an epoch below that of its batch.
+func (r *reconciler) checkEpochs(to *placement, log *storage.Log, known replicaPoint) error {
+	reached := to.next.LeaderEpoch
+	// With a normal epoch beyond the partition's, it is the metadata that has gone back.
+	if known.normal == model.NoLeaderEpoch || known.normal > reached || !to.next.Trusts(r.node) {
+		return nil
+	}
+	if err := log.CheckLatestEpoch(reached); err != nil {
+		return err
+	}
+	// A mirror's cut may have replaced the record. An only replica has nobody to disagree with.
+	if !known.hasLastEpoch || to.view.Cut.Epoch > known.normal || to.next.ReplicaCount() == 1 {
+		return nil
+	}
+	return log.CheckEpochAt(known.committed-1, known.lastEpoch)
 }
 
 // checkpointLoop writes the file soon after it was asked to, until ctx ends.
@@ -125,11 +151,12 @@ func (n *normalEpochs) writeCheckpoint() error {
 	defer c.mu.Unlock()
 	for id, point := range points {
 		if before := c.points[id]; before.normal == point.normal {
-			point.committed = before.committed
+			point = before
 		}
 		if p := n.table.find(id); p != nil {
 			p.mu.Lock()
 			point.committed = p.mu.replica.Committed()
+			point.lastEpoch, point.hasLastEpoch = p.log().EpochAt(point.committed - 1)
 			p.mu.Unlock()
 		}
 		points[id] = point

@@ -198,7 +198,7 @@ func TestAReplicaThatHasLeftGetsNoNormalEpoch(t *testing.T) {
 
 func FuzzParseNormals(f *testing.F) {
 	f.Add(formatPoints(nil, true))
-	f.Add(formatPoints(map[partitionID]replicaPoint{{topicID, 3}: {7, 12}, {topicID, 1}: {}}, true))
+	f.Add(formatPoints(map[partitionID]replicaPoint{{topicID, 3}: {7, 12, 5, true}, {topicID, 1}: {}}, true))
 	f.Add([]byte("0\n1\nx 1 1\n00000000\n"))
 	f.Fuzz(func(t *testing.T, data []byte) {
 		epochs, err := parsePoints(data, true)

@@ -107,7 +107,7 @@ func hasPoint(b *meta.Bucket) bool { return b.Newest.Key != "" || len(b.Sources)
 // mayHaveLostEnd reports whether the disk itself suggests that a log which was just opened has lost committed records.
 func (f *refiller) mayHaveLostEnd(to *placement) bool {
 	p := f.p
-	if p.log().EndOffset() < p.set.normalEpochs.committedBefore(p.id()) {
+	if p.log().EndOffset() < p.set.normalEpochs.knownBefore(p.id()).committed {
 		return true
 	}
 	return hasUnskippedLoss(p) || p.dir.Load().Rebooted && settings.FlushRelaxed(to.values.FlushMessages, to.values.FlushInterval)
