@@ -31,11 +31,11 @@ func listPossibleLosses(h *host, image *meta.Image) {
 	err := h.options.PossibleLosses.List(func(scope datadir.LossScope) (found []datadir.OnlyReplica) {
 		for _, t := range image.Topics.Sorted() {
 			found = appendOnlyReplicas(found, t, h.node, func(name model.TopicPartition) bool {
-				at := h.table.entry(name).at
-				if scope.Missing {
-					return len(at) == 0
+				var dirs []string
+				for _, d := range h.table.entry(name).at {
+					dirs = append(dirs, d.Path)
 				}
-				return scope.LogDir == "" || slices.ContainsFunc(at, func(d *directory) bool { return d.Path == scope.LogDir })
+				return h.options.PossibleLosses.Covers(scope, name, dirs)
 			})
 		}
 		for _, t := range image.SoftDeleted.Sorted() { // their logs have left the journal

@@ -11,6 +11,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -156,7 +157,7 @@ func (d *Directories) lockedAs(fsys vfs.FS, path string) string {
 // checkLogDirectory refuses a log directory that belongs to another node or cluster, or is a copy.
 func (d *Directories) checkLogDirectory(l *Directory) error {
 	found, data := l.identity(), d.Data.identity()
-	held, err := l.anyPartition()
+	held, err := l.anyRecords()
 	if err != nil {
 		return err
 	}
@@ -189,6 +190,17 @@ func (d *Directories) checkLogDirectory(l *Directory) error {
 			"give the one that this node had, or empty it", l.Path, held, d.Data.Path)
 	}
 	return nil
+}
+
+// anyRecords is anyPartition, or the journal's name. After a crash that may have records of partitions that were moved out since.
+func (d *Directory) anyRecords() (string, error) {
+	if held, err := d.anyPartition(); held != "" || err != nil {
+		return held, err
+	}
+	if needed, err := journal.IsNeeded(d.fs, d.Path); !needed {
+		return "", err
+	}
+	return journal.Dir, nil
 }
 
 // anyPartition returns the name of any one partition in the directory, or "" if there is none.
@@ -246,13 +258,13 @@ func (d *Directories) howToMarkLost(path string) string {
 	return filepath.Join(d.Data.Path, MetaFile)
 }
 
-// retired reports whether an unlisted log directory is still at its old path and has no partitions.
+// retired reports whether an unlisted log directory is still at its old path and has no records.
 func (d *Directories) retired(id model.DirectoryID, path string) bool {
 	old := &Directory{fs: d.Data.fs, Path: path}
 	if err := old.readIdentity(d.node, logsSetting); err != nil || old.fresh || old.ID() != id {
 		return false
 	}
-	held, err := old.anyPartition()
+	held, err := old.anyRecords()
 	return err == nil && held == ""
 }
 

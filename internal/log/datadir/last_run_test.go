@@ -36,6 +36,16 @@ func (n disks) removeDotFiles(dir string) {
 	}
 }
 
+// After a crash the journal has records of the partitions that were moved out of its directory.
+func TestAnEmptiedLogDirectoryIsNeededUntilItsJournalIsReplayed(t *testing.T) {
+	n := newDisks(t)
+	n.openAndClose("a", "/b")
+	require.NoError(t, journal.NewWriter(n.fs, "/b").Commit(journal.AppendCancel(nil, "orders-0", 1)))
+	n.wantRefused("is not listed: add it to --log-dirs", "a")
+	require.NoError(t, journal.NewWriter(n.fs, "/b").RetireEarlier())
+	n.openAndClose("a")
+}
+
 func TestACopyWithoutTheJournalIsRefused(t *testing.T) {
 	for _, dir := range []string{"data", "a"} {
 		n := newDisks(t)

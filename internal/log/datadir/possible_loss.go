@@ -37,7 +37,7 @@ type PossibleLoss struct {
 
 // LossScope says which only replicas a PossibleLoss is about. The zero value stands for all.
 type LossScope struct {
-	// LogDir limits it to those in the log directory with that path, and Missing to those that are in none.
+	// LogDir limits it to those in the log directory with that path, and Missing to those that are in none; see Covers.
 	LogDir  string
 	Missing bool
 	// Added limits it to those that were passed to AddReplica.
@@ -72,6 +72,9 @@ type replicaKey struct {
 
 // PossibleLosses is the content of PossibleLossFile. It is safe for concurrent use.
 type PossibleLosses struct {
+	// Moved has the partitions that may have been in another log directory at the last crash. It is set before List is called.
+	Moved map[model.TopicPartition]bool
+
 	fs   vfs.FS
 	path string
 
@@ -152,6 +155,12 @@ func (l *PossibleLosses) List(find func(LossScope) []OnlyReplica) error {
 	}
 	l.all = slices.DeleteFunc(l.all, func(p PossibleLoss) bool { return len(p.Replicas) == 0 })
 	return l.write(l.all)
+}
+
+// Covers reports whether a loss is about an only replica, which is in the given log directories. One that has moved, or is missing and may
+// come back, may have been in any.
+func (l *PossibleLosses) Covers(scope LossScope, name model.TopicPartition, dirs []string) bool {
+	return scope == LossScope{} || len(dirs) == 0 || l.Moved[name] || slices.Contains(dirs, scope.LogDir)
 }
 
 // EpochOf returns OnlyReplica.Epoch of a replica's latest loss, if it has one.

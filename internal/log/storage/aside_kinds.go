@@ -25,6 +25,7 @@ const (
 	AsideDiverged
 	AsideTruncated
 	AsideUnconfirmed
+	AsideUnreplayed
 	AsideStray
 	AsideForeign
 	AsideTorn
@@ -78,6 +79,13 @@ func asideRules() [asideKindsEnd]asideRule {
 			suffix: unconfirmedDirSuffix, alarm: nodeinfo.RecordsSetAside,
 			reason: "The replica has started over while the object store was down. Its old records are kept until the store confirms them.",
 			remedy: "Bring the object store back. The node then removes the directory.",
+		},
+		AsideUnreplayed: {
+			suffix: "-unreplayed", expires: true, alarm: nodeinfo.RecordsSetAside,
+			reason: "After a crash, the journal had records of a partition whose directory was in none of the log directories. " +
+				"That directory may lack them.",
+			remedy:   "None is needed if the partition has other replicas. Otherwise put the directory back, and produce again what it lacks.",
+			readable: true,
 		},
 		AsideStray: {
 			suffix: strayDirSuffix, expires: true, alarm: nodeinfo.RecordsSetAside,

@@ -13,7 +13,7 @@ import (
 
 func TestEveryDirectoryThatIsSetAsideIsKnownByItsName(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), smallSegments())
-	for _, kind := range []AsideKind{AsideDamaged, AsideDiverged, AsideTruncated, AsideStray, AsideForeign} {
+	for _, kind := range []AsideKind{AsideDamaged, AsideDiverged, AsideTruncated, AsideUnreplayed, AsideStray, AsideForeign} {
 		for _, topic := range []string{"orders.v1-2", strings.Repeat("n", 249)} {
 			a := b.log.disk.NewAside(model.TopicPartition{Topic: topic, Partition: 3}, kind)
 			name := filepath.Base(a.Path)

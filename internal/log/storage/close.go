@@ -139,7 +139,7 @@ func (d *Disk) Delete(logs ...*Log) error {
 	for path, delay := range removals {
 		d.remover.schedule(path, delay)
 	}
-	// This comes last, since a full disk may have no room for it before the removals. Until then a replay finds no such files.
+	// This comes last, since a full disk may have no room for it before the removals. Until then a replay finds the renamed directories.
 	return errors.Join(append(failures, d.cancelJournalWrites(allSegments, deleted...))...)
 }
 
@@ -184,4 +184,11 @@ func uniqueName(tp model.TopicPartition, suffix string) string {
 		name = name[:len(name)-over]
 	}
 	return name + suffix
+}
+
+// isUniqueName reports whether uniqueName may have returned a name.
+func isUniqueName(name string, tp model.TopicPartition, suffix string) bool {
+	rest, ok := strings.CutSuffix(name, suffix)
+	own := rest[:max(strings.LastIndexByte(rest, '.'), 0)]
+	return ok && (own == tp.String() || len(name) == directoryNameMax && strings.HasPrefix(tp.String(), own))
 }

@@ -91,6 +91,18 @@ func (d *Disk) record(tp model.TopicPartition) (logRecord, error) {
 	return logRecord{}, nil
 }
 
+// records returns a copy of all records, while no log is open.
+func (d *Disk) records() (map[model.TopicPartition]logRecord, error) {
+	_, err := d.record(model.TopicPartition{})
+	d.points.mu.Lock()
+	defer d.points.mu.Unlock()
+	all := make(map[model.TopicPartition]logRecord, len(d.points.records))
+	for tp, r := range d.points.records {
+		all[tp] = *r
+	}
+	return all, err
+}
+
 // loadRecordsLocked reads the four files. Broken ones do not prevent a start: without a recovery point everything is checked, and
 // without a start the first segment's base is used.
 func (d *Disk) loadRecordsLocked() error {

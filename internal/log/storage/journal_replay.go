@@ -26,6 +26,9 @@ const (
 // ReplayJournal writes what a crash has left in the journal to the segments, syncs them, and removes the journal. It must be
 // called before any log is opened, and before any partition's directory is made or renamed.
 //
+// disks are the node's log directories, in which it looks for partitions that were moved (moved_by_hand.go). Their replays may run at the
+// same time.
+//
 // Bytes are written even if the file seems to have them: after a failed sync the page cache may have what the disk has not.
 //
 // Nothing is taken from a damaged or incomplete journal, since it may have lost a cancellation. Logs may then lack durable records, as
@@ -33,7 +36,7 @@ const (
 // retired is removed unread.
 //
 // Crash points: until the journal is retired, the next start replays it again.
-func (d *Disk) ReplayJournal(lost func() error) error {
+func (d *Disk) ReplayJournal(lost func() error, disks ...*Disk) error {
 	began := time.Now()
 	contents, err := d.readJournal()
 	if errors.Is(err, journal.ErrDamaged) {
@@ -42,7 +45,10 @@ func (d *Disk) ReplayJournal(lost func() error) error {
 	if err != nil {
 		return fmt.Errorf("read the journal of %s: %w", d.dir, err)
 	}
-	r := journalReplay{disk: d, extents: make(map[segmentName]*extent), ends: make(map[string]model.Offset)}
+	r := journalReplay{
+		disk: d, disks: disks, homes: make(map[string]logHome),
+		extents: make(map[segmentName]*extent), ends: make(map[string]model.Offset),
+	}
 	if err := r.run(contents); err != nil {
 		return fmt.Errorf("replay the journal of %s, which has acknowledged records and must not be removed; "+
 			"free some space or mend the file, and start again: %w", d.dir, err)
@@ -144,7 +150,10 @@ func (d *Disk) setJournalAside(damage error, lost func() error) error {
 // journalReplay is the state of ReplayJournal.
 type journalReplay struct {
 	disk     *Disk
-	volume   vfs.Volume // nil if each file has to be synced
+	disks    []*Disk
+	entries  []vfs.Info         // of the disk's directory, before the replay removes deleted logs for their space
+	homes    map[string]logHome // of the logs that have lacked a segment
+	volume   vfs.Volume         // nil if each file has to be synced
 	extents  map[segmentName]*extent
 	ends     map[string]model.Offset // how far each log is shown to be durable
 	gathered atomic.Int64            // the bytes that the extents have
@@ -158,12 +167,24 @@ type segmentName struct {
 
 // extent is adjacent writes to one segment that were not made yet.
 type extent struct {
-	path     string
+	logHome
+	path     string // "" if the writes are not needed
 	position int64
 	data     []byte
 }
 
+// logHome is the directory that gets a log's writes.
+type logHome struct {
+	disk *Disk
+	dir  string // "" for a log that was deleted
+	// aside is set if the log is missing, and dir was made for its records. They are stored there without gaps.
+	aside bool
+}
+
 func (r *journalReplay) run(contents *journal.Contents) (err error) {
+	if r.entries, err = r.disk.fs.ReadDir(r.disk.dir); err != nil {
+		return err
+	}
 	volume, err := r.disk.fs.Volume(r.disk.dir)
 	switch {
 	case err == nil:
@@ -188,13 +209,13 @@ func (r *journalReplay) add(w journal.Write) error {
 	name := segmentName{w.Log, w.Segment}
 	e := r.extents[name]
 	if e == nil {
-		if _, ok := ParsePartitionDir(w.Log); !ok || filepath.Base(w.Log) != w.Log {
-			return fmt.Errorf("%q is no partition", w.Log)
+		var err error
+		if e, err = r.newExtent(name); err != nil {
+			return err
 		}
-		e = &extent{path: segmentPath(filepath.Join(r.disk.dir, w.Log), w.Segment) + logSuffix}
 		r.extents[name] = e
 	}
-	if w.Position != e.position+int64(len(e.data)) { // appends in between have bypassed the journal
+	if !e.aside && w.Position != e.position+int64(len(e.data)) { // appends in between have bypassed the journal
 		if err := r.write(e); err != nil {
 			return err
 		}
@@ -210,6 +231,65 @@ func (r *journalReplay) add(w journal.Write) error {
 	return r.writeAll()
 }
 
+// newExtent finds the file that a segment's writes belong in. It makes none in a log: retention may have removed the segment, and if
+// somebody else has, recovery reports that.
+func (r *journalReplay) newExtent(name segmentName) (e *extent, err error) {
+	tp, ok := ParsePartitionDir(name.log)
+	if !ok || filepath.Base(name.log) != name.log {
+		return nil, fmt.Errorf("%q is no partition", name.log)
+	}
+	fs := r.disk.fs
+	e = &extent{logHome: logHome{disk: r.disk, dir: filepath.Join(r.disk.dir, name.log)}}
+	if e.findFile(name.base) {
+		return e, nil
+	}
+	if e.logHome, ok = r.homes[name.log]; !ok {
+		if e.logHome, err = r.findHome(tp); err != nil {
+			return nil, err
+		}
+		r.homes[name.log] = e.logHome
+	}
+	if e.aside {
+		if err := errors.Join(vfs.WriteFile(fs, segmentPath(e.dir, name.base)+logSuffix, nil), fs.SyncDir(e.dir)); err != nil {
+			return nil, err
+		}
+	}
+	if e.dir != "" {
+		e.findFile(name.base)
+	}
+	return e, nil
+}
+
+// findFile sets path, unless dir lacks the segment.
+func (e *extent) findFile(base model.Offset) bool {
+	path := segmentPath(e.dir, base) + logSuffix
+	if _, err := e.disk.fs.Stat(path); !isNotExist(err) { // write reports any other error
+		e.path = path
+	}
+	return e.path != ""
+}
+
+// findHome looks for a log that lacks a segment of the journal: here, on the other disks, and among the deleted ones. Only the last is
+// proof of a deletion. A log that is nowhere may be on a disk that the node does not see, so its records are set aside.
+func (r *journalReplay) findHome(tp model.TopicPartition) (logHome, error) {
+	d := r.disk
+	if d.HasSegments(tp) {
+		return logHome{disk: d, dir: filepath.Join(d.dir, tp.String())}, nil
+	}
+	switch to, err := d.findMoved(tp, r.disks); {
+	case err != nil:
+		return logHome{}, err
+	case to != nil:
+		return logHome{disk: to, dir: filepath.Join(to.dir, tp.String())}, nil
+	}
+	if slices.ContainsFunc(r.entries, func(e vfs.Info) bool { return isUniqueName(e.Name, tp, deletedDirSuffix) }) {
+		return logHome{}, nil // the crash came between the two steps of Disk.Delete
+	}
+	a := d.NewAside(tp, AsideUnreplayed)
+	d.logger.Error("The journal has records of a partition whose directory is missing; they are set aside", "tp", tp.String(), "dir", a.Path)
+	return logHome{disk: d, dir: a.Path, aside: true}, errors.Join(d.fs.MkdirAll(a.Path), d.fs.SyncDir(d.dir))
+}
+
 func (r *journalReplay) writeAll() error {
 	group := r.disk.syncGroup(syncsAtOnce)
 	for _, e := range slices.SortedFunc(maps.Values(r.extents), func(a, b *extent) int { return cmp.Compare(a.path, b.path) }) {
@@ -218,7 +298,7 @@ func (r *journalReplay) writeAll() error {
 	return group.Wait()
 }
 
-// write empties an extent into its segment, unless retention or the deletion of the partition has removed that.
+// write empties an extent into its segment, if it has one.
 func (r *journalReplay) write(e *extent) (err error) {
 	data, position := e.data, e.position
 	if len(data) == 0 {
@@ -229,26 +309,27 @@ func (r *journalReplay) write(e *extent) (err error) {
 		e.data = nil
 	}
 	r.gathered.Add(-int64(len(data)))
-	if _, err := r.disk.fs.Stat(e.path); isNotExist(err) {
+	if e.path == "" {
 		return nil
 	}
-	f, err := r.disk.fs.OpenReadWrite(e.path)
+	d := e.disk
+	f, err := d.fs.OpenReadWrite(e.path)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	_, err = f.WriteAt(data, position)
 	for more := true; more && vfs.ShortageOf(err) == vfs.SpaceShortage; {
-		r.disk.remover.findDeleted(r.disk)
-		r.disk.RemoveDeleted()
-		more = DropBallast(r.disk.fs, r.disk.dir)
+		d.remover.findDeleted(d)
+		d.RemoveDeleted()
+		more = DropBallast(d.fs, d.dir)
 		_, err = f.WriteAt(data, position)
 	}
 	if err != nil {
 		return err
 	}
 	r.written.Add(int64(len(data)))
-	if r.volume != nil {
+	if r.volume != nil && d == r.disk {
 		return nil
 	}
 	return f.SyncData()

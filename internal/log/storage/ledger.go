@@ -27,6 +27,9 @@ type ledgerEntry struct {
 	ReplayedAt int64
 }
 
+// revision returns the greatest revision that the entry has, or 0 for no entry.
+func (e ledgerEntry) revision() int64 { return max(e.Revision, e.ReplayedAt) }
+
 const ledgerMagic = "CLED\x00\x00\x00\x01"
 
 func (g ledger) encode() []byte {
@@ -75,22 +78,26 @@ func (d *Disk) recordReplayed(ends map[string]model.Offset) error {
 	if len(ends) == 0 {
 		return nil
 	}
+	return ignoreNoSpace(d.changeLedger(func(p *checkpointFiles) {
+		for name, end := range ends {
+			tp, _ := ParsePartitionDir(name)
+			e := &p.recordLocked(tp).ledger
+			e.Replayed, e.ReplayedAt = end, max(time.Now().UnixNano(), e.revision())
+		}
+	}))
+}
+
+// changeLedger changes the records while no log is open, and writes the ledger. An error does not fence the disk.
+func (d *Disk) changeLedger(change func(*checkpointFiles)) error {
 	if _, err := d.record(model.TopicPartition{}); err != nil {
 		return err
 	}
 	p := &d.points
 	p.mu.Lock()
-	for name, end := range ends {
-		tp, _ := ParsePartitionDir(name)
-		e := &p.recordLocked(tp).ledger
-		e.Replayed, e.ReplayedAt = end, max(time.Now().UnixNano(), e.Revision, e.ReplayedAt)
-	}
+	change(p)
 	data := p.ledgerLocked().encode()
 	p.mu.Unlock()
-	if err := vfs.WriteFileAtomically(d.fs, filepath.Join(d.dir, LedgerCheckpoint), data); !vfs.IsNoSpace(err) {
-		return err
-	}
-	return nil
+	return vfs.WriteFileAtomically(d.fs, filepath.Join(d.dir, LedgerCheckpoint), data)
 }
 
 func (d *Disk) writeLedger() error {

@@ -57,9 +57,18 @@ func (b *Broker) replayJournals() error {
 	}
 	var g errgroup.Group
 	for _, dir := range b.dirs.All() {
-		g.Go(func() error { return b.diskOf(dir).ReplayJournal(func() error { return b.markJournalLost(dir) }) })
+		g.Go(func() error {
+			return b.diskOf(dir).ReplayJournal(func() error { return b.markJournalLost(dir) }, b.disks...)
+		})
 	}
-	return g.Wait()
+	if err := g.Wait(); err != nil {
+		return err
+	}
+	moved, err := storage.FollowMovedLogs(b.disks)
+	if !b.dirs.Clean() { // a clean shutdown leaves no records in a journal
+		b.dir.Losses.Moved = moved
+	}
+	return err
 }
 
 // recovered reports whether the node has opened all its logs. One that stayed offline after a crash is still as the crash left it, and
