@@ -2,7 +2,6 @@ package storage
 
 import (
 	"container/list"
-	"errors"
 	"fmt"
 	"sync/atomic"
 
@@ -105,14 +104,14 @@ func (ae *activeEnd) reserve(s *logSegment, position, end int64, path writePath)
 	}
 	to := max(end, min(end+ahead, c.SegmentBytes))
 	switch err := s.file.Preallocate(position, to-position); {
-	case errors.Is(err, errors.ErrUnsupported):
-		ae.log.disk.writeBuffers.unreservable.Store(true)
-		return false, nil
 	case vfs.ShortageOf(err) != vfs.NoShortage:
 		ae.noteTrimmed(true)
 		return false, s.file.Truncate(position) // releases the part that was allocated
-	case err != nil:
-		return false, err
+	case err != nil: // if the disk has failed, the write or its sync says so
+		if !ae.log.disk.writeBuffers.unreservable.Swap(true) {
+			ae.log.logger.Info("Disk space cannot be reserved, so small appends take more CPU time", "dir", ae.log.disk.dir, "err", err)
+		}
+		return false, nil
 	}
 	ae.reservedTo = to
 	return true, nil

@@ -3,8 +3,11 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"runtime"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
 // volumeSyncLogsMin is how many logs have to be waiting before the whole file system is synced (syncfs) instead of each log
@@ -25,10 +28,7 @@ func (d *Disk) openVolumes() {
 	for range cap(d.volumes) {
 		v, err := d.fs.Volume(d.dir)
 		if err != nil {
-			if !errors.Is(err, errors.ErrUnsupported) {
-				_ = d.fail("open the file system of "+d.dir, err) // waiters get the error of the fence
-			}
-			return
+			return // each log is synced by itself
 		}
 		d.volumes <- v
 		d.syncsVolume.Store(true)
@@ -102,8 +102,46 @@ func (d *Disk) syncVolume(logs int) error {
 	if err := d.writeBuffers.flush(); err != nil {
 		return err
 	}
-	if err := v.Sync(); err != nil {
+	if err := d.syncThrough(v); err != nil {
 		return d.fail(fmt.Sprintf("sync %d logs together", logs), err)
 	}
 	return nil
+}
+
+// syncThrough makes all logs durable, with one sync of the file system. If that is refused although the trial in FS.Volume has passed,
+// it syncs their files one by one, and the disk makes no more such syncs.
+func (d *Disk) syncThrough(v vfs.Volume) error {
+	if err := v.Sync(); !vfs.IsRefused(err) {
+		return err
+	}
+	d.syncsVolume.Store(false)
+	dirs, err := d.fs.ReadDir(d.dir)
+	if err != nil {
+		return err
+	}
+	group := d.syncGroup(syncsAtOnce)
+	for _, dir := range dirs {
+		if _, ok := ParsePartitionDir(dir.Name); ok && dir.IsDir {
+			group.Go(func() error { return syncFilesIn(d.fs, filepath.Join(d.dir, dir.Name)) })
+		}
+	}
+	return errors.Join(group.Wait(), d.fs.SyncDir(d.dir))
+}
+
+// syncFilesIn syncs a directory and its files, which others may remove meanwhile.
+func syncFilesIn(fs vfs.FS, dir string) error {
+	files, err := fs.ReadDir(dir)
+	for i := 0; i < len(files) && (err == nil || isNotExist(err)); i++ {
+		var f vfs.File
+		if f, err = fs.Open(filepath.Join(dir, files[i].Name)); err == nil {
+			err = errors.Join(f.Sync(), f.Close())
+		}
+	}
+	if err == nil || isNotExist(err) {
+		err = fs.SyncDir(dir)
+	}
+	if isNotExist(err) {
+		return nil
+	}
+	return err
 }

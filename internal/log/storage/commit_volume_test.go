@@ -88,6 +88,31 @@ func TestManyLogsAreSyncedTogether(t *testing.T) {
 	}
 }
 
+// A shared sync that is not available or not allowed is no failure of the disk.
+func TestLogsAreDurableWithoutASharedSync(t *testing.T) {
+	for refused, cause := range map[vfs.OpKind]error{vfs.OpVolume: syscall.EIO, vfs.OpSyncVolume: syscall.EPERM} {
+		mem := vfs.NewMem()
+		require.NoError(t, vfs.MkdirAllSynced(mem, testDir))
+		m := newLogSet(t, vfs.NewFaulty(mem, func(op vfs.Op) error {
+			if op.Kind == refused {
+				return cause
+			}
+			return nil
+		}), testDir, 2*volumeSyncLogsMin)
+		m.appendAll(t)
+		m.run()
+		for _, l := range m.logs {
+			require.NoError(t, l.Flush(t.Context()))
+		}
+		for _, l := range newLogSet(t, mem.Crash(), testDir, len(m.logs)).logs {
+			if l.EndOffset() != 2 {
+				t.Errorf("without %s, %s ends at %d after a power loss", refused, l.tp, l.EndOffset())
+			}
+		}
+		m.stop()
+	}
+}
+
 // A shared sync that fails is as final as that of a single log, and nothing counts as durable
 // after it.
 func TestASharedSyncThatFailsIsFinal(t *testing.T) {

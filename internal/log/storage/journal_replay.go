@@ -185,13 +185,9 @@ func (r *journalReplay) run(contents *journal.Contents) (err error) {
 	if r.entries, err = r.disk.fs.ReadDir(r.disk.dir); err != nil {
 		return err
 	}
-	volume, err := r.disk.fs.Volume(r.disk.dir)
-	switch {
-	case err == nil:
+	if volume, unavailable := r.disk.fs.Volume(r.disk.dir); unavailable == nil {
 		r.volume = volume
 		defer func() { err = errors.Join(err, volume.Close()) }()
-	case !errors.Is(err, errors.ErrUnsupported):
-		return err
 	}
 	if err := contents.Writes(r.add); err != nil {
 		return err
@@ -199,7 +195,7 @@ func (r *journalReplay) run(contents *journal.Contents) (err error) {
 	if err := r.writeAll(); err != nil || r.volume == nil || r.written.Load() == 0 {
 		return err
 	}
-	err = r.volume.Sync()
+	err = r.disk.syncThrough(r.volume)
 	r.disk.syncedAtStart = err == nil
 	return err
 }
@@ -329,7 +325,7 @@ func (r *journalReplay) write(e *extent) (err error) {
 		return err
 	}
 	r.written.Add(int64(len(data)))
-	if r.volume != nil && d == r.disk {
+	if r.volume != nil && d == r.disk && !e.aside {
 		return nil
 	}
 	return f.SyncData()

@@ -72,11 +72,8 @@ func (d *Disk) MakeDirs(dirs []NewDir) (err error) {
 		return d.makeDirsOneByOne(dirs)
 	}
 	volume, err := d.fs.Volume(d.dir)
-	switch {
-	case errors.Is(err, errors.ErrUnsupported):
+	if err != nil {
 		return d.makeDirsOneByOne(dirs)
-	case err != nil:
-		return err
 	}
 	defer func() { err = errors.Join(err, volume.Close()) }()
 	finish := make([]func() error, len(dirs))
@@ -89,13 +86,13 @@ func (d *Disk) MakeDirs(dirs []NewDir) (err error) {
 			return err
 		}
 	}
-	if err := volume.Sync(); err != nil {
+	if err := d.syncThrough(volume); err != nil {
 		return d.fail("sync directories of new partitions", err)
 	}
 	if err := callEach(finish); err != nil { // the names of the others may not be durable
 		return d.fail("make directories of new partitions", err)
 	}
-	if err := volume.Sync(); err != nil {
+	if err := d.syncThrough(volume); err != nil {
 		return d.fail("sync directories of new partitions", err)
 	}
 	return nil

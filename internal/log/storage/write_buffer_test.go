@@ -163,7 +163,7 @@ func TestTailsAreWrittenWhenTheJournalIsLost(t *testing.T) {
 
 // An append that is acknowledged from memory must not find the disk full later.
 func TestNothingIsDeferredWithoutReservedSpace(t *testing.T) {
-	for _, cause := range []error{syscall.ENOSPC, errors.ErrUnsupported} {
+	for _, cause := range []error{syscall.ENOSPC, errors.ErrUnsupported, syscall.EPERM, syscall.EINVAL, syscall.EIO} {
 		b := newDeferring(t)
 		b.fault = onSegment(vfs.OpPreallocate, cause)
 		for reserved := b.log.activeEnd.reservedTo; b.log.Size() <= reserved; {

@@ -151,8 +151,6 @@ func (m *machine) linkReplicas(d *directory, all []*replica) (err error) {
 	volume, err := m.FS.Volume(d.path) // opened first, because Sync reports only the errors of later writes
 	if err == nil {
 		defer func() { err = errors.Join(err, volume.Close()) }()
-	} else if !errors.Is(err, errors.ErrUnsupported) {
-		return err
 	}
 	var here []*replica
 	logs := make(map[model.TopicPartition]*storage.KafkaLog)

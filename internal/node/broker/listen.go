@@ -111,18 +111,16 @@ func addressError(who, address string, err error, setting string) error {
 }
 
 // listenConfig applies socket.send.buffer.bytes and socket.receive.buffer.bytes,
-// which accepted connections inherit; -1 leaves them to the system.
+// which accepted connections inherit; -1 leaves them to the system. So does an error, since the sizes only tune the throughput.
 func listenConfig(s config.Sockets) net.ListenConfig {
 	return net.ListenConfig{Control: func(_, _ string, conn syscall.RawConn) error {
-		var errs []error
-		err := conn.Control(func(fd uintptr) {
+		return conn.Control(func(fd uintptr) {
 			if s.SendBufferBytes > 0 {
-				errs = append(errs, syscall.SetsockoptInt(socket(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF, s.SendBufferBytes))
+				_ = syscall.SetsockoptInt(socket(fd), syscall.SOL_SOCKET, syscall.SO_SNDBUF, s.SendBufferBytes)
 			}
 			if s.ReceiveBufferBytes > 0 {
-				errs = append(errs, syscall.SetsockoptInt(socket(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, s.ReceiveBufferBytes))
+				_ = syscall.SetsockoptInt(socket(fd), syscall.SOL_SOCKET, syscall.SO_RCVBUF, s.ReceiveBufferBytes)
 			}
 		})
-		return errors.Join(append(errs, err)...)
 	}}
 }

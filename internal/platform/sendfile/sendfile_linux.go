@@ -30,6 +30,9 @@ func Send(to syscall.RawConn, f *os.File, off int64, n int) (sent int64, err err
 	from := int(f.Fd())
 	return writeRaw(to, "sendfile", func(fd int) (int, error) {
 		m, err := unix.Sendfile(fd, from, &off, n)
+		if mayBeRefused(err) {
+			m, err = copyOnce(fd, from, off, n)
+		}
 		if m == 0 && err == nil {
 			err = io.ErrUnexpectedEOF
 		}
@@ -45,8 +48,27 @@ const PiecesMax = 1024
 func SendBefore(to syscall.RawConn, pieces [][]byte) (sent int64, err error) {
 	pieces = pieces[:min(len(pieces), PiecesMax)]
 	return writeRaw(to, "sendmsg", func(fd int) (int, error) {
-		return unix.SendmsgBuffers(fd, pieces, nil, nil, unix.MSG_MORE|unix.MSG_NOSIGNAL)
+		n, err := unix.SendmsgBuffers(fd, pieces, nil, nil, unix.MSG_MORE|unix.MSG_NOSIGNAL)
+		if mayBeRefused(err) {
+			return unix.Writev(fd, pieces)
+		}
+		return n, err
 	})
+}
+
+// mayBeRefused reports whether to send in the plain way instead. sendfile and sendmsg only save time, and a seccomp filter or a file system
+// may answer them with any error. If the connection or the file is at fault, the plain calls fail too.
+func mayBeRefused(err error) bool { return err != nil && !errors.Is(err, unix.EAGAIN) }
+
+// copyOnce is sendfile by a read and a write.
+func copyOnce(to, from int, off int64, n int) (int, error) {
+	const copyBytesMax = 64 << 10
+	buf := make([]byte, min(n, copyBytesMax))
+	n, err := unix.Pread(from, buf, off)
+	if err != nil {
+		return 0, err
+	}
+	return unix.Write(to, buf[:n])
 }
 
 // writeRaw calls send until it has sent something, or failed.

@@ -9,7 +9,7 @@ import (
 )
 
 // readCached reads only what is in memory. File systems that cannot tell (such as FUSE's) read
-// everything.
+// everything, and so does a process that may not call preadv2.
 //
 // The kernel is asked first what is in memory. RWF_NOWAIT alone would not do: it starts reading
 // the missing part of p from the disk (read-ahead), out of turn, and nobody would know that those
@@ -19,16 +19,12 @@ func readCached(f *osFile, p []byte, off int64) int {
 		return 0
 	}
 	n, err := unix.Preadv2(int(f.fd), [][]byte{p}, off, unix.RWF_NOWAIT)
-	switch {
-	case err == nil:
-		return max(n, 0)
-	case errors.Is(err, unix.EOPNOTSUPP), errors.Is(err, unix.ENOSYS):
-		n, err = f.f.ReadAt(p, off)
-		if err == nil || errors.Is(err, io.EOF) {
-			return n
+	if err != nil && !errors.Is(err, unix.EAGAIN) {
+		if n, err = f.ReadAt(p, off); err != nil && !errors.Is(err, io.EOF) {
+			return 0
 		}
 	}
-	return 0
+	return max(n, 0)
 }
 
 // absent reports whether a part of a range is known not to be in memory. Before Linux 6.5 that is
@@ -63,23 +59,28 @@ func noReadAhead(f *os.File) {
 	_ = onDescriptor(f, func(fd int) error { return unix.Fadvise(fd, 0, 0, unix.FADV_RANDOM) })
 }
 
-// uncached sets O_DIRECT on ext4 and XFS, which take any write that is aligned to their blocks.
-func uncached(f *os.File) {
-	_ = onDescriptor(f, func(fd int) error { // if it fails, writes only take more CPU time
+// setDirect sets or clears O_DIRECT, and reports whether it has. It does so on ext4 and XFS, which take any write that is aligned to their
+// blocks.
+func setDirect(f *os.File, direct bool) bool {
+	return onDescriptor(f, func(fd int) error {
 		var system unix.Statfs_t
 		if err := unix.Fstatfs(fd, &system); err != nil {
 			return err
 		}
 		kind := int64(system.Type) //nolint:unconvert // 32 bits on some systems
 		if kind != unix.EXT4_SUPER_MAGIC && kind != unix.XFS_SUPER_MAGIC || system.Bsize > BlockBytes {
-			return nil
+			return errors.ErrUnsupported
 		}
 		flags, err := unix.FcntlInt(uintptr(fd), unix.F_GETFL, 0)
+		flags &^= unix.O_DIRECT
+		if direct {
+			flags |= unix.O_DIRECT
+		}
 		if err == nil {
-			_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, flags|unix.O_DIRECT)
+			_, err = unix.FcntlInt(uintptr(fd), unix.F_SETFL, flags)
 		}
 		return err
-	})
+	}) == nil
 }
 
 // evict drops pages from the page cache. If it fails, there is only less memory for others.

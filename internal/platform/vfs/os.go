@@ -109,20 +109,40 @@ func (osFS) Usage(dir string) (Usage, error) {
 }
 
 type osFile struct {
-	f  *os.File
-	fd uintptr // of f: ReadCached, which is called for every read, has no time for more
-	id fileID  // set by SizeAt
+	f      *os.File
+	fd     uintptr // of f: ReadCached, which is called for every read, has no time for more
+	id     fileID  // set by SizeAt
+	direct bool    // Uncached has set O_DIRECT, although it may be cleared since
 }
 
-func (f *osFile) ReadAt(p []byte, off int64) (int, error)  { return f.f.ReadAt(p, off) }
-func (f *osFile) ReadCached(p []byte, off int64) int       { return readCached(f, p, off) }
-func (f *osFile) NoReadAhead()                             { noReadAhead(f.f) }
-func (f *osFile) Uncached()                                { uncached(f.f) }
-func (f *osFile) Evict(off, length int64)                  { evict(f.f, off, length) }
-func (f *osFile) WriteAt(p []byte, off int64) (int, error) { return f.f.WriteAt(p, off) }
-func (f *osFile) Close() error                             { return f.f.Close() }
-func (f *osFile) Truncate(size int64) error                { return f.f.Truncate(size) }
-func (f *osFile) Sync() error                              { return f.f.Sync() }
+func (f *osFile) ReadCached(p []byte, off int64) int { return readCached(f, p, off) }
+func (f *osFile) NoReadAhead()                       { noReadAhead(f.f) }
+func (f *osFile) Uncached()                          { f.direct = setDirect(f.f, true) }
+func (f *osFile) Evict(off, length int64)            { evict(f.f, off, length) }
+func (f *osFile) Close() error                       { return f.f.Close() }
+func (f *osFile) Truncate(size int64) error          { return f.f.Truncate(size) }
+func (f *osFile) Sync() error                        { return f.f.Sync() }
+
+func (f *osFile) ReadAt(p []byte, off int64) (int, error) {
+	n, err := f.f.ReadAt(p, off)
+	if err != nil && f.giveUpDirect(err) {
+		return f.f.ReadAt(p, off)
+	}
+	return n, err
+}
+
+func (f *osFile) WriteAt(p []byte, off int64) (int, error) {
+	n, err := f.f.WriteAt(p, off)
+	if err != nil && f.giveUpDirect(err) {
+		return f.f.WriteAt(p, off)
+	}
+	return n, err
+}
+
+// giveUpDirect goes back to the page cache if a transfer with O_DIRECT was refused, as by a device that wants another alignment.
+func (f *osFile) giveUpDirect(err error) bool {
+	return f.direct && IsRefused(err) && setDirect(f.f, false)
+}
 
 func (f *osFile) Size() (int64, error) {
 	i, err := f.f.Stat()

@@ -18,9 +18,7 @@ func preallocate(f *os.File, offset, length int64) error {
 		return nil
 	}
 	return onDescriptor(f, func(fd int) error {
-		return ignoringInterrupts(func() error {
-			return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, offset, length)
-		})
+		return ignoringSomeInterrupts(func() error { return unix.Fallocate(fd, unix.FALLOC_FL_KEEP_SIZE, offset, length) })
 	})
 }
 

@@ -36,8 +36,8 @@ func readCached(f *osFile, p []byte, off int64) int {
 // noReadAhead does nothing; it is only an optimization.
 func noReadAhead(*os.File) {}
 
-// uncached does nothing; it is only an optimization.
-func uncached(*os.File) {}
+// setDirect does nothing; it is only an optimization.
+func setDirect(*os.File, bool) bool { return false }
 
 // InMemory returns false: only Linux tells what is in memory.
 func InMemory(*os.File, int64, int64) bool { return false }

@@ -41,6 +41,16 @@ func ignoringInterrupts(call func() error) error {
 	}
 }
 
+// ignoringSomeInterrupts is ignoringInterrupts for a call that one can do without. A filter may answer it with EINTR for ever.
+func ignoringSomeInterrupts(call func() error) error {
+	const triesMax = 100
+	for tries := 1; ; tries++ {
+		if err := call(); tries == triesMax || !errors.Is(err, unix.EINTR) {
+			return err
+		}
+	}
+}
+
 func syncDir(dir string) error {
 	d, err := os.Open(dir)
 	if err != nil {
@@ -81,7 +91,7 @@ func checkAccess(name string) error { return unix.Access(name, unix.R_OK|unix.W_
 
 func diskUsage(dir string) (Usage, error) {
 	var s unix.Statfs_t
-	if err := ignoringInterrupts(func() error { return unix.Statfs(dir, &s) }); err != nil {
+	if err := ignoringSomeInterrupts(func() error { return unix.Statfs(dir, &s) }); err != nil {
 		return Usage{}, err
 	}
 	//nolint:unconvert // signed on some systems

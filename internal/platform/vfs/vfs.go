@@ -44,7 +44,7 @@ type FS interface {
 	// has the lock, it returns ErrLocked.
 	Lock(name string) (io.Closer, error)
 	// Volume opens the file system of dir, to sync it as a whole. It returns
-	// errors.ErrUnsupported if that is not certain to make everything durable.
+	// errors.ErrUnsupported if that is not certain to make everything durable. After any error the caller syncs each file instead.
 	Volume(dir string) (Volume, error)
 	// Usage returns the size of the disk below dir, and how much of it is free for this process.
 	Usage(dir string) (Usage, error)
@@ -81,7 +81,7 @@ type File interface {
 	// SyncData.
 	Sync() error
 	// Preallocate reserves disk space for [offset, offset+length) without
-	// changing the length of the file. It returns errors.ErrUnsupported if the file system cannot. After a lack of space a part may
+	// changing the length of the file. After any error the caller can still write. A part may then
 	// stay reserved, until the file is truncated.
 	Preallocate(offset, length int64) error
 }
@@ -91,7 +91,7 @@ type Volume interface {
 	io.Closer
 	// Sync makes everything durable that anybody has written to the file system before: contents,
 	// lengths and names (syncfs). It reports write errors since the Volume was opened. After an
-	// error the same holds as for File.SyncData.
+	// error the same holds as for File.SyncData, unless IsRefused.
 	Sync() error
 }
 

@@ -18,10 +18,9 @@ var volumeTypes = []int64{unix.EXT4_SUPER_MAGIC, unix.XFS_SUPER_MAGIC, unix.BTRF
 // of its file system it has reported.
 func openVolume(dir string) (Volume, error) {
 	var s unix.Statfs_t
-	if err := ignoringInterrupts(func() error { return unix.Statfs(dir, &s) }); err != nil {
-		return nil, err
-	}
-	if !slices.Contains(volumeTypes, int64(s.Type)) || !reportsErrors() { //nolint:unconvert // 32 bits on some systems
+	// A trial without a file syncs nothing. Any other answer than EBADF shows that something keeps the call from the kernel.
+	if ignoringSomeInterrupts(func() error { return unix.Statfs(dir, &s) }) != nil || !errors.Is(unix.Syncfs(-1), unix.EBADF) ||
+		!slices.Contains(volumeTypes, int64(s.Type)) || !reportsErrors() { //nolint:unconvert // 32 bits on some systems
 		return nil, errors.ErrUnsupported
 	}
 	f, err := os.Open(dir)
