@@ -7,6 +7,31 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
+// How a record is committed
+//
+// The leader keeps one number for each member of the ISR: the offset below which that member has every record on disk. The high
+// watermark is the greatest offset that a commit quorum of these numbers has reached, the leader's own included. A producer with
+// acks=all is answered when the high watermark has passed its batch, and consumers read only below it.
+//
+// An example, with the ISR A (the leader), B and C, and min.insync.replicas=2. The commit quorum is 2, and all logs end at 10.
+//
+//	                                             on disk: A   B   C    high watermark
+//	1. A appends two records, and sends them              10  10  10   10
+//	2. B fsyncs them and acknowledges (receiveAck)        10  12  10   10   the leader has to be among the two
+//	3. A's own fsync ends (Synced)                        12  12  10   12   the producer is answered
+//	4. C acknowledges                                     12  12  12   12
+//
+// The leader sends before its own fsync has ended, so a commit takes about one fsync and one round trip. Kafka would wait for step
+// 4. Not waiting has a price: after step 3, C is in the ISR and lacks a committed record. So the controller cannot elect just any
+// member of the ISR. It first asks enough of them to meet one of every quorum (isr.ElectionAnswers), and takes the most complete.
+//
+// Two rules keep that election right:
+//
+//   - A member counts only once it is normal in the leader's epoch (progress.counted, ownEnd). Elections compare normal epochs
+//     before log ends, so the records of a member that is not normal yet would not make it win.
+//   - While a change of the ISR is proposed, the old and the new ISR both need their quorum (committed). The leader cannot know
+//     which of the two the next election will use.
+
 // advanceHighWatermark raises the high watermark to the offset that a commit quorum has.
 func (r *Replica) advanceHighWatermark() {
 	hw := r.committed()

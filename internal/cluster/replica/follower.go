@@ -6,6 +6,21 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
+// How a follower joins a leader
+//
+// A follower's log may end in records of an earlier leader that were never committed. So each connection begins by finding where
+// the two logs part. An example: the follower has the offsets 0 to 11, all of epoch 4. The new leader, of epoch 6, was elected with
+// 0 to 9 of epoch 4, and has since appended 10 to 14.
+//
+//  1. The follower sends its Position: last epoch 4, end 12 (sendPosition).
+//  2. In the leader's log, epoch 4 ends at 10. It answers Agreed at 10, and that its log ended at 10 when it was elected.
+//  3. The follower truncates 10 and 11 (receiveAgreed). They were not committed, or the leader would have them.
+//  4. It now durably has all that the leader had when elected. It stores 6 as its normal epoch, and says so (acknowledge).
+//  5. The leader sends Data from 10 on. The follower appends it, and acknowledges after each fsync.
+//
+// If the leader's log does not have the follower's last epoch, it answers Diverged in step 2. The follower then truncates that
+// epoch, and begins again at step 1.
+
 // followerState is the state of a follower.
 type followerState struct {
 	leader     model.NodeID

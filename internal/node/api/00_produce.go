@@ -84,7 +84,10 @@ func (c call) withProducedPartitions(ctx context.Context, r *kmsg.ProduceRequest
 	})
 }
 
-// appendBatches is the first stage of Produce: it appends each partition's batch to its log.
+// appendBatches is the first stage of Produce: it appends each partition's batch to its log, and waits for no disk or follower.
+// It runs on the connection's reader, so batches reach a log in the order in which the client sent them. The reader then goes on to
+// the next request, while the second stage, finishProduce, waits on the connection's writer. So the requests that a client has in
+// flight share fsyncs.
 func (h *Handler) appendBatches(ctx context.Context, c call, r *kmsg.ProduceRequest, to *produceState) {
 	c = c.withProducedPartitions(ctx, r)
 	now := model.TimestampOf(time.Now())
