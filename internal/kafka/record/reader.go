@@ -29,15 +29,15 @@ type Record struct {
 
 // Reader reads the records of a batch one after the other.
 type Reader struct {
-	cursor  cursor
-	flate   *inflater // nil: not compressed, or released
-	batch   Batch
-	limits  Limits
-	next    int32 // index of the next record
-	last    int32 // offset delta of the last one; they grow
-	headers []Header
-	room    *room // nil: nobody accounts for its memory
-	err     error
+	cursor      cursor
+	flate       *inflater // nil: not compressed, or released
+	batch       Batch
+	limits      Limits
+	next        int32 // index of the next record
+	last        int32 // offset delta of the last one; they grow
+	headers     []Header
+	reservation *reservation // nil: nobody accounts for its memory
+	err         error
 }
 
 // Records returns a Reader for a batch. It checks that the batch is whole, but not its CRC.
@@ -115,8 +115,8 @@ func (r *Reader) finish() error {
 
 func (r *Reader) fail(p problem) error {
 	switch err := r.cursor.failure(); {
-	case r.room != nil && r.room.err != nil:
-		r.err = r.room.err
+	case r.reservation != nil && r.reservation.err != nil:
+		r.err = r.reservation.err
 	case p == problemHeaders:
 		r.err = fmt.Errorf("record %d: %s: %w", r.next, p, ErrTooLarge)
 	case err == nil:
@@ -141,8 +141,8 @@ func (r *Reader) read() (Record, problem) {
 	if length < 0 {
 		return Record{}, "its length is negative"
 	}
-	if r.room != nil && !r.makeWindow(int(length)) {
-		return Record{}, problemRoom
+	if r.reservation != nil && !r.reserveWindow(int(length)) {
+		return Record{}, problemNoMemory
 	}
 	if !r.cursor.ensure(int(length)) {
 		return Record{}, problemTruncated
@@ -189,8 +189,8 @@ func (r *Reader) parse(f *fields) Record {
 	if n < 0 && f.p == "" {
 		f.p = "its number of headers is negative"
 	}
-	if n > 0 && r.room != nil && !r.makeHeaders(n, len(f.b)) {
-		f.fail(problemRoom)
+	if n > 0 && r.reservation != nil && !r.reserveHeaders(n, len(f.b)) {
+		f.fail(problemNoMemory)
 		return Record{}
 	}
 	r.headers = r.headers[:0]

@@ -2,11 +2,13 @@ package record
 
 import "fmt"
 
-// problemRoom stands for the error in room, or in the cursor.
-const problemRoom problem = "there is no memory for it"
+// problemNoMemory ends the decoding of a record that cannot be held in memory. It is only a signal: the caller gets the cause,
+// which is reservation.err or the cursor's error.
+const problemNoMemory problem = "there is no memory for it"
 
-// room is the memory of a Reader whose caller accounts for it.
-type room struct {
+// reservation is the memory that a Reader has been granted by its caller. It has three parts, which only grow: the decompressor
+// (codec), the decompressed bytes of the current record (window), and that record's list of headers.
+type reservation struct {
 	reserve                func(bytes int) error
 	codec, window, headers int
 	err                    error
@@ -19,7 +21,7 @@ func (b Batch) RecordsWithin(l Limits, reserve func(bytes int) error) (*Reader, 
 	if err := b.checkFrame(); err != nil {
 		return nil, err
 	}
-	m := &room{reserve: reserve}
+	m := &reservation{reserve: reserve}
 	first := min(b.StreamBytes(l), l.decompressedBytesMax())
 	if b.Attributes().Codec() == CodecZstd { // its reader asks for more when it needs it
 		first = min(first, zstdFirstWindowMax)
@@ -31,15 +33,15 @@ func (b Batch) RecordsWithin(l Limits, reserve func(bytes int) error) (*Reader, 
 	if err != nil {
 		return nil, err
 	}
-	r.room = m
+	r.reservation = m
 	if r.flate != nil {
-		r.flate.zstd.room = m
+		r.flate.zstd.reservation = m
 	}
 	return r, nil
 }
 
-// enlarge makes one of the room's parts at least that large.
-func (m *room) enlarge(part *int, bytes int) bool {
+// enlarge makes one part of the reservation at least that large, and reports whether the caller has granted it.
+func (m *reservation) enlarge(part *int, bytes int) bool {
 	if bytes > *part {
 		*part = bytes
 		m.err = m.reserve(m.codec + m.window + m.headers)
@@ -47,16 +49,17 @@ func (m *room) enlarge(part *int, bytes int) bool {
 	return m.err == nil
 }
 
-// makeWindow makes the window hold a record. That of a large one has just its size, where cursor.ensure would double it.
-func (r *Reader) makeWindow(length int) bool {
+// reserveWindow makes the window large enough for a record. A large record gets a window of exactly its size, since
+// cursor.ensure would double the window, and so allocate more than was reserved.
+func (r *Reader) reserveWindow(length int) bool {
 	c := &r.cursor
 	switch {
 	case c.in == nil || length <= max(len(c.buf), windowPooledMax):
 		return true
 	case int64(length) > r.limits.decompressedBytesMax():
-		r.room.err = fmt.Errorf("%d bytes: %w", r.limits.decompressedBytesMax(), ErrTooLarge)
+		r.reservation.err = fmt.Errorf("%d bytes: %w", r.limits.decompressedBytesMax(), ErrTooLarge)
 		return false
-	case !r.room.enlarge(&r.room.window, length):
+	case !r.reservation.enlarge(&r.reservation.window, length):
 		return false
 	}
 	window := make([]byte, length)
@@ -64,8 +67,8 @@ func (r *Reader) makeWindow(length int) bool {
 	return true
 }
 
-// makeHeaders reserves the list of a record's headers, a caller's copy of that list, and their keys.
-func (r *Reader) makeHeaders(count int32, bytes int) bool {
+// reserveHeaders reserves the list of a record's headers, a caller's copy of that list, and their keys.
+func (r *Reader) reserveHeaders(count int32, bytes int) bool {
 	listed := min(int64(count), int64(bytes), r.limits.decompressedBytesMax()/listedHeaderBytes)
-	return r.room.enlarge(&r.room.headers, 2*int(listed)*listedHeaderBytes+bytes)
+	return r.reservation.enlarge(&r.reservation.headers, 2*int(listed)*listedHeaderBytes+bytes)
 }

@@ -175,7 +175,7 @@ func (s *scan) record(index int32) problem {
 	}
 	if s.in != nil && s.rules.RequireHeld && int64(length) > s.heldMax {
 		s.err = heldError(s.heldMax)
-		return problemRoom
+		return problemNoMemory
 	}
 	return ""
 }

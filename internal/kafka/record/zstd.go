@@ -46,8 +46,8 @@ type zstdReader struct {
 	header  zstd.Header
 	// window is that of the decoder, enough is one with which no match fails, and heldMax is the largest that is allowed.
 	window, enough, heldMax uint64
-	read                    int64 // what Read has returned
-	room                    *room // nil: nobody accounts for the window
+	read                    int64        // what Read has returned
+	reservation             *reservation // nil: nobody accounts for the window
 }
 
 func (z *zstdReader) reset(src *bytes.Reader, payload []byte, l Limits) (err error) {
@@ -102,8 +102,8 @@ func (z *zstdReader) enlarge() error {
 		return heldError(z.heldMax)
 	}
 	window := min(2*z.window, z.enough, z.heldMax)
-	if z.room != nil && !z.room.enlarge(&z.room.codec, int(window)) {
-		return z.room.err
+	if z.reservation != nil && !z.reservation.enlarge(&z.reservation.codec, int(window)) {
+		return z.reservation.err
 	}
 	z.closeOwn()
 	if err := z.begin(window); err != nil {
@@ -212,7 +212,7 @@ func (z *zstdReader) closeOwn() {
 
 func (z *zstdReader) release() {
 	z.closeOwn()
-	z.payload, z.room = nil, nil
+	z.payload, z.reservation = nil, nil
 	if z.pooled != nil && z.pooled.Reset(nil) != nil {
 		z.pooled.Close()
 		z.pooled = nil

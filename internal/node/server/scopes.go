@@ -74,14 +74,18 @@ func (s *Server) roomForLogins() int {
 	return min(max(s.connectionsForFiles()/share, least), most)
 }
 
-// hasRoomLocked reports whether a scope takes another connection that has no user yet.
+// hasRoomLocked reports whether a scope takes another connection that has no user yet. Such connections may fill the places
+// that connections with a user have left free, and roomForLogins more. For example, with a limit of 100, 98 admitted connections
+// and room for 8 logins, 10 connections may be logging in. Without those extra places, a full node could not learn that a
+// newcomer has a better claim than an idle connection.
 func (s *Server) hasRoomLocked(in scope, l *listener) (bool, CloseReason) {
 	most, reason := s.limitLocked(in, l)
 	if !s.admitsLater && reason.isShortage() {
 		return true, reason // admitUser follows at once, and may find an idle connection to close
 	}
 	n := s.countsLocked(in)
-	return most > 0 && n.unknown-s.roomForLogins() < max(most-n.admitted, 0), reason
+	free := max(most-n.admitted, 0)
+	return most > 0 && n.unknown-s.roomForLogins() < free, reason // subtracted, since free may be the greatest int
 }
 
 // countLocked adds a connection to its scopes, and to its user if it has one.

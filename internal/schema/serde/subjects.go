@@ -12,7 +12,8 @@ import (
 	"github.com/chronik/chronik/internal/schema/stored"
 )
 
-// keepNames is how long the subjects of a schema are remembered. A producer adds one just before its first record of a message.
+// keepNames is how long the subjects of a schema are remembered. It is short, because a producer adds a subject
+// just before it sends the first record of that message.
 const keepNames = time.Second
 
 // names is a result of recordNames, which holds until a time.
@@ -21,9 +22,14 @@ type names struct {
 	until time.Time
 }
 
-// recordNames returns the messages that producers can have written to a field's topic with a schema, by what the two record
-// name strategies make of its subjects. It returns none if the topic's own subject has the schema, since that allows any.
-// The names are only a hint, so without an answer of the registry it returns those that it had.
+// recordNames returns which of a schema's messages producers may have written to a field's topic. It reads their names off the
+// subjects under which the schema is registered. For the topic "orders":
+//
+//	shop.Order          RecordNameStrategy: the message shop.Order
+//	orders-shop.Order   TopicRecordNameStrategy: the same message
+//	orders-value        the topic's own subject, which allows every message; the result is then nil
+//
+// The names are only a hint. So if the registry does not answer, recordNames returns the names that it had before.
 func (r *Resolver) recordNames(ctx context.Context, f Field, id ID, s *Registered) []string {
 	key := lookup{r.number, f.Subject(), id}
 	known, _ := r.shared.names.Get(key)

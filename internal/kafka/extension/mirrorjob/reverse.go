@@ -14,36 +14,47 @@ import (
 //
 // A request sets either Step, or one of Unfence, Close, Reopen, Adopt and Follow. A controller that does not know Step
 // finds no step in the request, and refuses it. So it never applies to all topics what was meant for some.
+//
+// Most steps need only Topics. These read more:
+//
+//	StepRights   Mirrors
+//	StepCheck    Points and Restarts
+//	StepHold     Adoptions
+//	StepSave     Saves
+//	StepFollow   Points, Restarts, Adoptions, and the fields from Offsets to Shared
 type Reverse struct {
 	Step   ReverseStep `json:"step,omitempty"`
 	Topics []string    `json:"topics,omitempty"`
 	// DryRun is set for the steps that change nothing, which keeps them out of the audit log.
 	DryRun bool `json:"dry_run,omitempty"`
-	// Adoptions is for StepHold. For StepFollow it has topics that the promoted cluster has deleted, with their ids here.
-	Adoptions []Adoption `json:"adoptions,omitempty"`
-	// Points is for StepCheck and StepFollow. It has each partition's new end offset, by topic.
+
+	// Mirrors says that the old side becomes a mirror.
+	Mirrors bool `json:"mirrors,omitempty"`
+	// Points has each partition's new end offset, by topic.
 	Points map[string][]model.Offset `json:"points,omitempty"`
-	// Restarts is for both too, and the rest for StepFollow. Cuts says that the old side loses records, in these topics or
-	// in others.
-	Restarts []Restart      `json:"restarts,omitempty"`
-	Offsets  []OffsetChange `json:"offsets,omitempty"`
-	Cuts     bool           `json:"cuts,omitempty"`
-	// Recopied is for StepFollow: ReverseResult.Recopied of the check, which permits these cuts.
-	Recopied map[string]model.Offset `json:"recopied,omitempty"`
-	// Saves is for StepSave.
+	// Restarts has the partitions that the old side empties and copies again.
+	Restarts []Restart `json:"restarts,omitempty"`
+	// Adoptions has the topics to hold. In StepFollow it has topics that the promoted cluster has deleted, with their ids here.
+	Adoptions []Adoption `json:"adoptions,omitempty"`
+	// Saves has the files to write.
 	Saves []Save `json:"saves,omitempty"`
-	// Replaced is the promoted cluster's mirror, which the old side keeps until it is reversed in turn. Settings repeats its overrides.
-	// Standby says that the old side gets a standby's mirror back.
-	Replaced *Replaced         `json:"replaced,omitempty"`
+
+	// Offsets has the changes of the old side's group offsets.
+	Offsets []OffsetChange `json:"offsets,omitempty"`
+	// Cuts says that the old side loses records, in these topics or in others.
+	Cuts bool `json:"cuts,omitempty"`
+	// Recopied is ReverseResult.Recopied of StepCheck, which permits these cuts.
+	Recopied map[string]model.Offset `json:"recopied,omitempty"`
+	// Replaced is the promoted cluster's mirror, which the old side keeps until it is reversed in turn.
+	Replaced *Replaced `json:"replaced,omitempty"`
+	// Settings repeats the overrides of that mirror.
 	Settings map[string]string `json:"settings,omitempty"`
-	Standby  bool              `json:"standby,omitempty"`
+	// Standby says that the old side gets a standby's mirror back.
+	Standby bool `json:"standby,omitempty"`
 	// SchemasOpposite says that the mirror copies no schemas only because the promoted cluster's still does.
 	SchemasOpposite bool `json:"schemas_opposite,omitempty"`
-
-	// Shared is for StepFollow too: the result of StepRights.
+	// Shared is the result of StepRights.
 	Shared SharedRights `json:"shared,omitzero"`
-	// Mirrors is for StepRights. It says that the old side becomes a mirror.
-	Mirrors bool `json:"mirrors,omitempty"`
 
 	// Close stops writes to promoted topics, and returns when their transactions have ended.
 	Close []string `json:"close,omitempty"`
