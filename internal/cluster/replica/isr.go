@@ -7,6 +7,18 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
+// Who is in sync
+//
+// The leader decides, and the controller records its proposal in the metadata. A follower leaves the ISR when its broker is down, or
+// when it has lacked records or a connection for replica.lag.time.max.ms. It joins when it has caught up.
+//
+// An election trusts the ISR in the metadata, so every change has to keep this true: a majority of the ISR has every record that
+// may be committed. For example, in the ISR {1, 2, 3}, the leader 1 and node 3 have committed up to offset 10, and node 2 is at 8.
+//
+//  1. Node 3 dies. The leader may not drop it yet (safeToShrink). An election in {1, 2} takes one answer, which could be node 2's.
+//  2. Node 2 acknowledges 10. The leader proposes {1, 2}, and until it sees the result, commits only by a quorum of both sets.
+//  3. Node 3 returns. It joins once it has all that may be committed (mayJoin), so the larger set's majority has that too.
+
 // pendingISR is a proposed ISR that may already be in force. It ends only when metadata with a newer partition epoch is
 // applied. The controller bumps that epoch for every proposal that is not outdated, even if it refuses the ISR, so
 // that no duplicate of the proposal can take effect after the leader has dropped it.

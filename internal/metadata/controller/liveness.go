@@ -9,6 +9,17 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs/diskwatch/health"
 )
 
+// When a node counts as dead
+//
+// Each node sends the active controller heartbeats. If they stay away for broker.session.timeout.ms, the controller fences the node:
+// it commits a record that takes the node's leaderships away, which opens the elections (elections.go). If the node's connection
+// closes, and a probe finds that nothing listens at its address, the controller does that at once.
+//
+// The node may only be cut off, and still think that it leads. So it serves clients only while it holds a lease, which the answer
+// to each heartbeat renews. The lease is shorter than the session, and counts from when the heartbeat was sent, so it ends before a
+// successor is elected. That keeps consumers and acks=1 from a stale leader. No committed record depends on it, or on any clock: the
+// replicas that have answered an election refuse the old leader's records.
+
 // brokerSession is what the Supervisor knows about a registered broker in addition to its registration.
 //
 //	                session timeout, or its process is gone
