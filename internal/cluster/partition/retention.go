@@ -133,10 +133,14 @@ func (r *Retention) removeBelowStarts(ctx context.Context) {
 
 // RemoveBelowStart removes the segments whose records are all below the log's start, unless the rules keep them.
 func (p *Partition) RemoveBelowStart() {
-	if p.limits().keepSegments {
+	// applyRole raises the log's start before it publishes the State that the rules go by. Under role the two match.
+	p.role.RLock()
+	start, keep := p.log().StartOffset(), p.limits().keepSegments
+	p.role.RUnlock()
+	if keep {
 		return
 	}
-	removed, err := p.log().RemoveBelowStart()
+	removed, err := p.log().RemoveBelow(start)
 	p.logRetentionFailure(err)
 	if err == nil && removed.Segments > 0 {
 		p.set.logger.Info("Deleted old segments", "partition", p.name, "segments", removed.Segments,

@@ -178,3 +178,30 @@ func TestANodeWithoutAStoreKeepsTheSegmentsBelowALocalStart(t *testing.T) {
 		t.Errorf("after the release the first segment begins at %d", first)
 	}
 }
+
+// interruptedRules runs a function once it has answered limits.
+type interruptedRules struct {
+	rules
+	then func()
+}
+
+func (r interruptedRules) limits(image *meta.Image, start model.Offset) limits {
+	defer r.then()
+	return r.rules.limits(image, start)
+}
+
+// Goal: a removal that was allowed for one start takes no segments below a later one, whose copies are not confirmed. Method: the
+// log's start is raised just after the rules have answered, as it may be while the removal waits for the cleaner.
+func TestARemovalKeepsToTheStartThatWasChecked(t *testing.T) {
+	n, _ := withBucket(t)
+	p := n.create(self)
+	n.commit("a", "b")
+	require.NoError(t, p.log().Seal())
+	state := *p.State()
+	state.rules = interruptedRules{state.rules, func() { require.NoError(t, p.log().AdvanceStart(2)) }}
+	p.state.Store(&state)
+	p.RemoveBelowStart()
+	if first := p.Eviction.FirstSegment(); first != 0 {
+		t.Errorf("the segments below %d are gone", first)
+	}
+}

@@ -105,11 +105,14 @@ func (l *Log) RetentionStart(now model.Timestamp, highWatermark model.Offset) (m
 }
 
 // RemoveBelowStart removes the segments that are wholly below the log's start. Appends go on meanwhile.
+func (l *Log) RemoveBelowStart() (Retained, error) { return l.RemoveBelow(l.StartOffset()) }
+
+// RemoveBelow is RemoveBelowStart for a start that the caller has seen, and may have checked. The log's start may be higher by now.
 //
 // Crash points: before the first file is renamed, what remains is synced, with its name, and the
 // start is in the log-start checkpoint and the manifest. A later crash may bring any of the
 // files back, and recovery removes them.
-func (l *Log) RemoveBelowStart() (Retained, error) {
+func (l *Log) RemoveBelow(start model.Offset) (Retained, error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	l.write.Lock()
@@ -118,8 +121,9 @@ func (l *Log) RemoveBelowStart() (Retained, error) {
 	if err != nil {
 		return Retained{}, err
 	}
-	n := segmentFor(list.segments, list.start)
-	if list.start == list.end && list.segments[n].base < list.end { // the active segment too: a new one takes its place
+	start = min(start, list.start)
+	n := segmentFor(list.segments, start)
+	if start == list.end && list.segments[n].base < list.end { // the active segment too: a new one takes its place
 		if n, err = l.rollUnchanged(&list); err != nil {
 			return Retained{}, err
 		}
