@@ -148,7 +148,8 @@ func (p *Partition) replicate(
 // before it is written, so that the producer knows it to be absent.
 //
 // The lease is the node's permission to serve, which the controller renews at each heartbeat. A node without it may be cut off, and
-// another may lead by now, although this node's metadata does not say so.
+// another may lead by now, although this node's metadata does not say so. It still accepts records for about a second, in case the
+// lease is renewed, but acknowledges them only then (Pending.checkLease).
 func (p *Partition) checkAccepting(state *State, acks Acks) error {
 	lease := p.set.options.Lease
 	switch accepting := lease.Accepting(); {
@@ -206,7 +207,7 @@ func (p *Partition) awaitLocked(end model.Offset, acks Acks) (*waiter, error) {
 // may be called before Wait, not after.
 func (p *Pending) TryWait() (done bool, err error) {
 	if p.waiter == nil {
-		return true, nil
+		return true, p.checkLease(context.Background(), nil)
 	}
 	select {
 	case err := <-p.waiter.done:
@@ -226,7 +227,7 @@ func (p *Pending) Wait(ctx context.Context) error { return p.WaitUntil(ctx, nil)
 // context for each request.
 func (p *Pending) WaitUntil(ctx context.Context, late <-chan time.Time) error {
 	if p.waiter == nil {
-		return nil
+		return p.checkLease(ctx, nil)
 	}
 	var ended error
 	select {
@@ -258,12 +259,16 @@ func (p *Pending) release() {
 }
 
 // checkLease returns err, or ErrNotLeader if the node's lease has expired and is not renewed soon. Another node may be
-// the leader by now, and this one must not acknowledge what that one might not have.
+// the leader by now, and this one must not acknowledge what that one might not have. That holds also if there was nothing to
+// wait for: the leader accepts records for a moment after its lease has ended.
 func (p *Pending) checkLease(ctx context.Context, err error) error {
-	if lease := p.partition.set.options.Lease; err == nil && !lease.Serving() && !lease.Await(ctx) {
+	if err != nil || p.acks == AcksNone {
+		return err
+	}
+	if lease := p.partition.set.options.Lease; !lease.Serving() && !lease.Await(ctx) {
 		return ErrNotLeader
 	}
-	return err
+	return nil
 }
 
 // WaitCommitted returns once the high watermark has reached end: everything below is final and
@@ -277,10 +282,9 @@ func (p *Partition) WaitCommitted(ctx context.Context, end model.Offset) error {
 		return err
 	}
 	pending := Pending{partition: p, acks: AcksAll, waiter: w}
-	// Check the lease also if there was nothing to wait for.
-	err = pending.checkLease(ctx, pending.Wait(ctx))
+	err = pending.Wait(ctx)
 	if err == nil && !p.set.options.Lease.Serving() {
-		return ErrNotLeader // the caller may be reading, for which holding the lease is not enough
+		return ErrNotLeader // it has the lease, but its metadata is known to be outdated, and the caller may be reading
 	}
 	return err
 }

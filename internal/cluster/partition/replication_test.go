@@ -3,7 +3,9 @@ package partition
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
+	"time"
 
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/cluster/replica"
@@ -255,6 +257,33 @@ func TestCommittedIsNoAnswerWithoutALease(t *testing.T) {
 	if err := p.WaitCommitted(t.Context(), 1); !errors.Is(err, ErrNotLeader) {
 		t.Errorf("with outdated metadata: %v", err)
 	}
+}
+
+// Goal: a leader whose lease has ended acknowledges nothing, also if the fsync was faster than the producer's wait. Method: a retry
+// of a batch that is durable already has nothing to wait for.
+func TestAnAppendWithNothingToWaitForNeedsTheLeaseToo(t *testing.T) {
+	n := newNode(t, vfs.NewMem())
+	n.startDisk()
+	p := n.create(self)
+	b := record.NewBuilder(record.BuildOptions{Producer: &record.Producer{ID: 1}})
+	b.Append(model.TimestampOf(time.Now()), nil, []byte("a"))
+	first := b.Build()
+	send := func(acks Acks) *Pending {
+		t.Helper()
+		pending, err := p.Append(slices.Clone(first), Append{Acks: acks, Epoch: model.NoLeaderEpoch})
+		require.NoError(t, err)
+		return &pending
+	}
+	require.NoError(t, n.wait(send(AcksAll)))
+	require.NoError(t, send(AcksLeader).Wait(t.Context()))
+	n.set.options.Lease = expiredLease{}
+	if err := send(AcksLeader).Wait(t.Context()); !errors.Is(err, ErrNotLeader) {
+		t.Errorf("acks=1: %v", err)
+	}
+	if _, err := send(AcksAll).TryWait(); !errors.Is(err, ErrNotLeader) {
+		t.Errorf("acks=all: %v", err)
+	}
+	require.NoError(t, send(AcksNone).Wait(t.Context()))
 }
 
 // outdatedLease is held by a node that has yet to apply the loss of its partitions.
