@@ -2,7 +2,7 @@
 // replica.Replica, a pure state machine that decides what is committed. The Partition tells the replica what has happened (an
 // event), and carries out what the replica answers (its effects). The metadata gives it its role: leader, follower, or neither.
 //
-// Read partition.go (the state, and a change of role), then append.go (a producer's batch), then effects.go.
+// Read append.go (a producer's batch), then effects.go, then partition.go (the state, and a change of role).
 //
 // # A batch with acks=all
 //
@@ -31,7 +31,8 @@
 //   - The table has one entry for each partition name: its open log, why it is offline, its loss, and its directories.
 //   - The reconciler applies metadata. It gathers facts, has package lifecycle decide, and carries out the plans.
 //   - LogDirs finds, makes and renames directories, Mover moves logs between them, and Asides lists what is set aside.
-//   - Retention, Cleaner, LossReporter, the normal epochs and the scrubbers do the background work, which Set.Run starts.
+//   - Retention, Cleaner, LossReporter, the scrubbers and normalEpochs (which saves what elections need) do the background work,
+//     which Set.Run starts.
 //
 // Mirroring, tiered storage, restore points and adoption are optional, and have files with their names. The general code asks them
 // through a partition's rules, to which an ordinary topic gives trivial answers; see features.go.

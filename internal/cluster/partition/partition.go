@@ -61,7 +61,7 @@ type Partition struct {
 		sync.Mutex
 		replica *replica.Replica
 		// committed has the appends with acks=all, which wait for the high watermark. durable has those with acks=1, which wait for
-		// this node's fsync (replica.Acknowledgeable).
+		// this node's fsync, and during a planned change of leader for the followers too (replica.Acknowledgeable).
 		committed, durable waiters
 		// watches has the fetches that wait for more records.
 		watches map[*Watch]struct{}
@@ -75,7 +75,8 @@ type Partition struct {
 
 // State is a partition's role on this node, as the metadata gives it. It is immutable: a change of role publishes a new one.
 type State struct {
-	// Partition has the replicas, the ISR, the leader and the leader epoch.
+	// Partition has the replicas, the ISR, the leader and the leader epoch. Its ISR is the one that producers see: without a last
+	// follower that is down, and that the metadata keeps only so that it can be elected (meta.Partition.ActiveISR).
 	meta.Partition
 	// Start is the log start offset that the metadata has.
 	Start model.Offset
@@ -158,7 +159,8 @@ func (p *Partition) applyRole(to *placement) error {
 	p.values.Store(to.values)
 	prev := p.state.Load()
 	t := &transition{placement: *to, prev: prev, beforeElection: prev, leaderChanged: to.next.LeaderEpoch > max(prev.LeaderEpoch, 0)}
-	// For an ordinary topic the steps move the log's start to the metadata's, and skip offsets that an only replica may have lost.
+	// For an ordinary topic the steps move the log's start to the metadata's. And if an only replica may have lost its newest records,
+	// they skip some offsets, so that new records do not get offsets that consumers have already passed (possible_loss.go).
 	for _, step := range logSteps {
 		if err := step(p, t); err != nil {
 			return err

@@ -23,7 +23,9 @@ import (
 //
 // The leader sends before its own fsync has ended, so a commit takes about one fsync and one round trip. Kafka would wait for step
 // 4. Not waiting has a price: after step 3, C is in the ISR and lacks a committed record. So the controller cannot elect just any
-// member of the ISR. It first asks enough of them to meet one of every quorum (isr.ElectionAnswers), and takes the most complete.
+// member of the ISR. It first asks enough of them to meet one of every quorum (isr.ElectionAnswers), and compares their logs.
+//
+// If the replicas are in three or more racks, the quorum may also have to span two of them (racks.go).
 //
 // Two rules keep that election right:
 //

@@ -7,21 +7,25 @@
 // epoch's leader had when it was elected. Only normal replicas count for the high watermark, and elections prefer the
 // highest normal epoch. docs/internals/replication.md has the protocol, and the reasons for its rules.
 //
+// Three more terms. A View is what the metadata says about the partition: leader, epochs and ISR. A stream is one follower's
+// replication from the moment that it reports its position; any break begins a new one. To start over is to discard a log and begin it
+// at the leader's start, because the leader no longer has the records in between.
+//
 // # The contract with the caller
 //
 // After any event method the caller takes the effects with Take and carries them out in order. It has to guarantee
 // the following:
 //
 //  1. StartEpoch: the epoch's start offset is added to the log's epoch history. It need not be durable before the
-//     epoch's first record is, because followers never learn of an epoch without records.
+//     epoch's first record is, because followers' logs get their epochs only from records.
 //  2. SaveNormal: the normal epoch is durable before NormalSaved is called, and the log up to the end reported by
 //     Synced is durable before that. A replica, the leader included, asks for it only once it has synced what the
 //     leader had when elected.
 //  3. Truncate, StartOver: the truncation is durable before Truncated is called. It also removes the epochs that
 //     start at or after the offset, even if that is the log's end. Nothing is appended in between. StartOver is all
 //     or nothing: no crash leaves the log empty with another start.
-//  4. Synced(end): every record below end is durable. A sync that began before a truncation is not reported after it,
-//     since other records may have those offsets by then.
+//  4. Synced(end): every record below end is durable, in its segment or in the journal. A sync that began before a truncation
+//     is not reported after it, since other records may have those offsets by then.
 //  5. Send may be lost, delayed, duplicated and reordered. A message that is lost, or whose batches are refused
 //     (checksum, offsets), is a broken connection: the caller tells the leader with Disconnected, and then the
 //     follower with Reconnect.
@@ -29,8 +33,9 @@
 //     a View.
 //  7. A producer's batch is appended only while Leads is true, with no Apply in between: a log end that was reported
 //     to an election must not move any more.
-//  8. A batch with acks=0 or acks=1 is reported with RequestAck, and is not acknowledged beyond Acknowledgeable. A node
-//     that stops calls Stop, and waits for Settled before it hands over.
+//  8. A batch with acks=0 or acks=1 is reported with RequestAck, and is not acknowledged beyond Acknowledgeable. That is
+//     the durable end, except around a planned change of leader, when acknowledgements wait for the followers (handover.go).
+//     A node that stops calls Stop, and waits for Settled before it hands over.
 //
 // Effects may point to memory of the replica. It is valid until the next event.
 //

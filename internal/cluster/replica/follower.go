@@ -222,7 +222,7 @@ func (r *Replica) acknowledge() {
 	epoch := r.follow.epoch
 	complete := r.durable >= r.follow.electedEnd
 	if complete && r.durable >= r.follow.confirmAt {
-		r.unconfirmed = false
+		r.unconfirmed = false // whatever its disk may have lost in a crash, it has now got back
 	}
 	if complete && r.normal < epoch && !r.follow.saving {
 		r.follow.saving = true

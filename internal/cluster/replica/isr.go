@@ -10,10 +10,13 @@ import (
 // Who is in sync
 //
 // The leader decides, and the controller records its proposal in the metadata. A follower leaves the ISR when its broker is down, or
-// when it has lacked records or a connection for replica.lag.time.max.ms. It joins when it has caught up.
+// when it has lacked records or a connection for replica.lag.time.max.ms. It joins when it has caught up. The last follower may
+// stay although it is down (lastFollower). A member is "lost" while its disk is known to lack records, which catching up ends too.
 //
-// An election trusts the ISR in the metadata, so every change has to keep this true: a majority of the ISR has every record that
-// may be committed. For example, in the ISR {1, 2, 3}, the leader 1 and node 3 have committed up to offset 10, and node 2 is at 8.
+// An election trusts the ISR in the metadata, and relies on this: a majority of the ISR has every committed record. A new leader does not
+// know what was committed, so it changes the ISR only if that holds for all that may have been (maybeCommitted).
+//
+// For example, in the ISR {1, 2, 3}, the leader 1 and node 3 have committed up to offset 10, and node 2 is at 8.
 //
 //  1. Node 3 dies. The leader may not drop it yet (safeToShrink). An election in {1, 2} takes one answer, which could be node 2's.
 //  2. Node 2 acknowledges 10. The leader proposes {1, 2}, and until it sees the result, commits only by a quorum of both sets.
@@ -112,9 +115,11 @@ func (r *Replica) checkISR(now time.Time) {
 	}
 }
 
-// lastFollower returns a follower that stays in the ISR although its broker is down, if next has no other, dropping it would commit
-// nothing, and it has every acknowledged record. Without it, stopping all nodes would leave only the last one in the ISR, and the
-// partition would depend on that one disk although another has all that clients were promised (ADR 39).
+// lastFollower returns a follower that stays in the ISR although its broker is down. There is one only if the leader would be alone in
+// next, no waiting record would be committed by that, and the follower has every acknowledged record.
+//
+// Without this rule, stopping all nodes would leave only the last one in the ISR. The partition would then depend on that one disk,
+// although another has all that clients were promised (ADR 39).
 func (r *Replica) lastFollower(next members, now time.Time) (last members) {
 	if next.count() > 1 || r.awaitsSmallerISR() {
 		return 0

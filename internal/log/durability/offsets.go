@@ -17,12 +17,12 @@ import (
 // a log at its first hole, so an append counts only if all before it do. That gives the one rule of this type:
 //
 //	The log is durable up to synced. It is durable up to journaled too, unless an append that has
-//	bypassed the journal is not synced yet.
+//	bypassed the journal is not synced yet. What was durable once stays so.
 //
-// In this picture B has bypassed the journal, and J is in it. The fourth append is safe in the journal, but a power loss
-// could tear the third, so neither is durable:
+// In this picture the appends marked S have bypassed the journal, and need a sync; those marked J are in the journal. The second
+// became durable before the third arrived. The fourth is safe in the journal, but a power loss could tear the third, so neither is durable:
 //
-//	│   B   │   J   │   B   │   J   │   J   │
+//	│   S   │   J   │   S   │   J   │   J   │
 //	        ▲       ▲       ▲       ▲       ▲
 //	     synced  durable bypassed journaled end
 //

@@ -17,7 +17,7 @@ import (
 // An append has two moments. When Append returns, its records have offsets and can be read, so followers copy them while this
 // disk still works. When Options.Durable reports their end, they survive a power loss, and only then does this replica count
 // towards acknowledging them. In between lies one fsync, which many appends share. "Commit" in this package means such a shared
-// fsync, not that a record is replicated.
+// fsync (a group commit), not that a record is replicated. A topic can waive the fsync; see the exceptions at the end.
 //
 // There are three write paths (journal_choice.go chooses):
 //

@@ -28,7 +28,8 @@ const (
 //
 // Appends gather in memory, in the next commit. A commit becomes one frame in the journal's file. The frames of one file are a
 // generation. When the file is full, a new generation begins in the other file, the segments that the old one covers are synced,
-// and it is retired, which means that it is never replayed (journal_checkpoint.go).
+// and it is retired, which means that it is never replayed. That is a checkpoint of the journal (journal_checkpoint.go). A checkpoint
+// of a log does the like for one log: it syncs what recovery would otherwise have to check and rebuild.
 //
 // Invariants:
 //

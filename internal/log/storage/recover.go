@@ -26,9 +26,10 @@ import (
 //  3. The newest producer snapshot at or below the recovery point is loaded, and the batches from there on are read
 //     (recover_load.go). Those above the point are checked: length, CRC, ascending offsets, and epochs that do not go back. Each
 //     good batch goes into indexes, epochs and producers, as it did when it was appended.
-//  4. The first invalid batch ends the log (recover_finish.go). It is damage if it lies below one of the two offsets, or if it
-//     was written whole and has changed since, which no crash does. So is a log that simply ends too early. Otherwise it is
-//     cut off with all behind it. Valid batches among that are kept in a file for a while, in case this was wrong (recover_torn.go).
+//  4. The first invalid batch ends the log (recover_finish.go). A log that then ends below one of the two offsets is damaged.
+//     So is one whose invalid batch is complete, but has a wrong CRC: a crash leaves a file short, or sectors of zeros, and never
+//     changes single bytes. Otherwise the batch is torn, and is cut off with all behind it. Valid batches among that are kept in
+//     a file for a while, in case this was wrong (recover_torn.go).
 //  5. What remains is synced, unless step 1 has done that, and only then counts as durable. After a kill, rather than a power
 //     loss, it may have been in the page cache only.
 //

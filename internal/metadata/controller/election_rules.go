@@ -13,12 +13,14 @@ import (
 // choose returns the member to elect, or nil if the election has to wait. elections.go explains the terms. candidates is empty
 // unless an unclean election is necessary and allowed.
 //
+// A member is leaving if it had better not lead, for example because its node is stopping. Its answer counts all the same.
+//
 // The first of rules 1 to 10 that applies decides. If it names a winner, the first of rules 11 to 13 that applies has the last word.
 // Each wait has a limit, except those for the answers without which no election is possible (rules 1 and 4).
 func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeID) *member {
 	t := s.tally(e)
 	e.handover.next = nil
-	if !t.quorum || !t.unconfirmed {
+	if !t.enough || !t.unconfirmed {
 		e.wait = memberWait{}
 	}
 	var winner *member
@@ -33,9 +35,9 @@ func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeI
 	case len(t.silent) > 0 && s.waitsUntil(now, e.opened.Add(t.answerTimeout(e))):
 		return nil
 	// 4. Wait for n − m + 1 answers. Fewer may all lack a committed record.
-	case !t.quorum:
+	case !t.enough:
 		return nil
-	// 5. If the quorum depends on an unconfirmed answer, wait a while for the rest of the ISR, even for members that are down.
+	// 5. If there are enough answers only with an unconfirmed one, wait a while for the rest of the ISR, even for members that are down.
 	case t.unconfirmed && s.awaitsMembersAfterCrash(now, e):
 		return nil
 	// 6. With an unconfirmed answer only the best log is safe. Rules 7 and 8 pass it over, by counting on each disk to be whole.
@@ -44,7 +46,7 @@ func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeI
 	// 7. A preferred leader election takes the first replica, if that has all that may be committed.
 	case t.preferred != nil && e.hasAllCommitted(t.preferred):
 		winner = t.preferred
-	// 8. If the members that are not leaving are a quorum by themselves, take the best of them. This is the usual case.
+	// 8. If enough members have answered that are not leaving, take the best of them. After a failure this is the usual case.
 	case len(t.staying) >= s.answersNeeded(e):
 		winner = best(t.staying)
 	// 9. Before electing one that is leaving, wait briefly if rule 8 may yet apply. The answers, or the repeated question, lead back here.
@@ -74,8 +76,8 @@ type tally struct {
 	answered, silent, staying []*member
 	// mayStay counts those that are not leaving, whether they have answered or not.
 	mayStay int
-	// quorum is set if there are enough answers, and unconfirmed if any answer is unconfirmed.
-	quorum, unconfirmed bool
+	// enough is set if there are n − m + 1 answers, and unconfirmed if any answer is unconfirmed.
+	enough, unconfirmed bool
 	// preferred is the first replica, if this is a preferred leader election and that is among staying.
 	preferred *member
 	// former is the result of election.formerLeader.
@@ -101,7 +103,7 @@ func (s *Supervisor) tally(e *election) tally {
 			t.staying = append(t.staying, m)
 		}
 	}
-	t.quorum, t.preferred = len(t.answered) >= s.answersNeeded(e), e.preferredAmong(t.staying)
+	t.enough, t.preferred = len(t.answered) >= s.answersNeeded(e), e.preferredAmong(t.staying)
 	return t
 }
 
@@ -273,7 +275,7 @@ func (s *Supervisor) awaitsMembersAfterCrash(now time.Time, e *election) bool {
 	return s.waitsFor(now, &wait.all) && s.waitsFor(now, &wait.next)
 }
 
-// missingAfterCrash returns the members of the ISR that have not answered, unless the confirmed answers are a quorum. One more answer
+// missingAfterCrash returns the members of the ISR that have not answered, unless the confirmed answers are enough. One more answer
 // would make up for one bad disk, but all disks may be snapshots. Lost members count on neither side.
 func (s *Supervisor) missingAfterCrash(e *election) (missing []*member) {
 	confirmed, unconfirmed := 0, false

@@ -15,8 +15,8 @@ import (
 //
 //   - The ISR is the partition's set of in-sync replicas, as the metadata has it. It has n members, and a majority of them is
 //     m = ⌊n/2⌋+1. A member is lost if its disk is known to lack records. It still counts in n, but is not asked.
-//   - A record is committed once at least m members have it on disk. Only then is acks=all acknowledged. Unlike in Kafka, a member
-//     of the ISR may therefore lack committed records, and the controller has to ask before it elects.
+//   - A committed record is on the disks of at least m members. A commit may demand more (replica/commit.go), but elections rely only
+//     on that. Unlike in Kafka, a member of the ISR may therefore lack committed records, and the controller has to ask before it elects.
 //   - A replica is normal in a leader epoch once it has on disk all that the epoch's leader had when it was elected. Only normal
 //     replicas count for a commit. Each stores its normal epoch: the last epoch in which it was normal.
 //   - Of two logs, the better has the greater normal epoch or, if those are equal, the greater end.
@@ -62,12 +62,13 @@ import (
 // # Where that argument is not enough
 //
 //   - acks=1 is acknowledged before the commit, as node 1's last two records may have been. A leader that fails loses such
-//     records, as in Kafka. One that hands over, because it stops, is reassigned or unfit, or another is preferred, must not. It is
-//     still up, and says in its answer how far it has acknowledged (rules 2 and 11 to 13).
+//     records, as in Kafka. One that hands over, because it stops, is reassigned or unfit (slow or cut off in part), or another is
+//     preferred, must not. It is still up, and says in its answer how far it has acknowledged (rules 2 and 11 to 13).
 //   - The argument trusts disks. One that was restored from a snapshot looks to its node exactly like one that has crashed (ADR 39),
 //     so a replica's answers are unconfirmed from a crash until it has caught up with a leader. Had node 3 answered (4, 6) from a
 //     snapshot, only node 1 would have had offsets 8 and 9. So the election waits a while for the other members (rules 5 and 6). If
 //     it goes on without one, it is recorded as doubtful, and replicas set aside what they truncate.
+//   - A topic with flush.ms or flush.messages counts records before their fsync. After a power loss, its replica is marked as lost.
 //   - With fewer than n − m + 1 members left, the partition waits, for ever if need be. Only an operator can allow an unclean
 //     election, which may lose committed records (rule 1, and unclean.go for when it is allowed).
 //

@@ -16,18 +16,21 @@ import (
 // closes, and a probe finds that nothing listens at its address, the controller does that at once.
 //
 // The node may only be cut off, and still think that it leads. So it serves clients only while it holds a lease, which the answer
-// to each heartbeat renews. The lease is shorter than the session, and counts from when the heartbeat was sent, so it ends before a
-// successor is elected. That keeps consumers and acks=1 from a stale leader. No committed record depends on it, or on any clock: the
-// replicas that have answered an election refuse the old leader's records.
+// to each heartbeat renews. The lease is shorter than the session, and counts from when the heartbeat was sent, so a silent node's lease
+// ends before a successor is elected. That keeps consumers and acks=1 from a stale leader. The controller does not wait for the lease of
+// a process that is gone, nor for that of a node whose disk hangs, which it tells in the answer to a heartbeat. No committed record
+// depends on leases, or on any clock: the replicas that have answered an election refuse the old leader's records.
 
 // brokerSession is what the Supervisor knows about a registered broker in addition to its registration.
 //
-//	                session timeout, or its process is gone
-//	registered ─▶ ┌────────┐ ◀───────────────────────────── ┌────────┐
-//	              │ fenced │ ─────────────────────────────▶ │ leads  │
-//	              └────────┘  heartbeat: fencing is applied └────────┘
+//	                  session timeout, or its process is gone
+//	registered ─▶ ┌────────┐ ◀────────────────────────────────── ┌──────────┐
+//	              │ fenced │ ──────────────────────────────────▶ │ unfenced │
+//	              └────────┘  a heartbeat from a broker that has └──────────┘
+//	                          learned that it was fenced
 //
-// The image says which state holds. A heartbeat with Leave takes a broker from "leads" to meta.Broker.Leaving.
+// Only an unfenced broker may lead. The metadata says which state holds. A heartbeat with Leave begins a clean shutdown: the
+// broker stays unfenced, and hands its partitions over (meta.Broker.Leaving).
 type brokerSession struct {
 	epoch  model.BrokerEpoch
 	fenced bool

@@ -27,9 +27,10 @@ import (
 // v10 leader hints (KIP-951); v12 transactions without
 // AddPartitionsToTxn (KIP-890); v13 topic ids (KIP-516).
 // A topic can have its records checked against the schema registry first (produce_schemas.go).
-// Divergence: acks=1 waits for the leader's fsync, as acks=-1 does for that of a quorum of the ISR. A transaction's
-// first batch in a partition waits until the transaction coordinator has verified that the partition is in the
-// transaction (KIP-890), and so do later requests on the connection. From v12 on, this adds the partition.
+// Divergence: acks=-1 waits until a quorum of the in-sync replicas (ISR) has fsynced the batch, where Kafka waits for all of them
+// and for no fsync. acks=1 waits for the leader's fsync. A transaction's first batch in a partition waits until the transaction
+// coordinator has verified that the partition is in the transaction (KIP-890), and so do later requests on the connection.
+// From v12 on, this adds the partition.
 
 // produceTimeoutMinMillis is the shortest wait for an acknowledgement. In Kafka a timeout of 0 is enough if no follower
 // is waited for; here even a single replica waits for its fsync.
@@ -66,9 +67,9 @@ func startProduce(h *Handler, ctx context.Context, req *server.Request, kreq kms
 	}, nil
 }
 
-// withProducedPartitions is withFreshImage for a Produce request. Another node may have told the client of a partition
-// before this node has learned that it leads it. The client would retry much later, and with acks=0 it would lose its
-// records. So the request waits, and with it the later requests on its connection.
+// withProducedPartitions fetches newer metadata (an image) if the request names a partition that this node does not know.
+// Another node may have told the client of it before this node has learned that it leads it. The client would retry much later,
+// and with acks=0 it would lose its records. So the request waits, and with it the later requests on its connection.
 func (c call) withProducedPartitions(ctx context.Context, r *kmsg.ProduceRequest) call {
 	return c.withFreshImage(ctx, len(r.Topics), func(c call, i int) bool {
 		topic, err := c.topicByNameOrID(13, r.Topics[i].Topic, r.Topics[i].TopicID)
