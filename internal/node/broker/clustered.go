@@ -46,8 +46,9 @@ const (
 	// are back by then.
 	uncleanAfter = 3 * time.Second
 	// restartWait and recoveryWait bound how long an election after a crash waits for one more replica (controller.Timing).
+	// A partition is to be served within 15 s of a majority's return, of which finding a controller takes up to four.
 	restartWait  = 3 * time.Second
-	recoveryWait = 30 * time.Second
+	recoveryWait = 10 * time.Second
 )
 
 // newClustered binds the cluster port and builds the components that use it.
