@@ -12,6 +12,10 @@ import (
 // loadReportInterval is how often a slow load logs its progress.
 const loadReportInterval = 2 * time.Second
 
+// loadBytes is how much of the log a load reads at a time: enough for sequential disk speed, and little memory for
+// fifty shards that load at once.
+const loadBytes = 256 << 10
+
 // load reads the whole log into a new machine, and makes the shard active.
 func (s *shard[M]) load() (err error) {
 	began := time.Now()
@@ -29,12 +33,12 @@ func (s *shard[M]) load() (err error) {
 		}
 	}()
 	start, end := log.Bounds()
-	reported := began
+	reported, buffer := began, make([]byte, loadBytes) // the buffer is not the log's, which lives as long as the leadership
 	for at := start; at < end; {
 		if s.resigned() {
 			return ErrNotLeader
 		}
-		batches, err := log.Read(at)
+		batches, err := log.Read(at, buffer)
 		if err != nil {
 			return fmt.Errorf("read partition %d at %d: %w", s.partition, at, err)
 		}

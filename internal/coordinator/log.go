@@ -24,8 +24,8 @@ type Log interface {
 	WaitCommitted(ctx context.Context, end model.Offset) error
 	// Read returns whole batches from the log, whether committed or not, and at
 	// least one unless from is the log's end. The first may begin below from.
-	// They are valid until the next Read.
-	Read(from model.Offset) ([]byte, error)
+	// They are read into the buffer, unless the first is larger.
+	Read(from model.Offset, buffer []byte) ([]byte, error)
 	// Bounds returns the log start offset and the log end offset.
 	Bounds() (start, end model.Offset)
 }

@@ -13,10 +13,6 @@ import (
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
-// loadBytes is how much of the log a load reads at a time: enough for sequential disk speed, and little memory for
-// fifty shards that load at once.
-const loadBytes = 256 << 10
-
 // downloadWaitMax bounds a load's wait for the object store. It needs that only if its topic is no longer compacted.
 const downloadWaitMax = 5 * time.Second
 
@@ -24,7 +20,6 @@ const downloadWaitMax = 5 * time.Second
 type partitionLog struct {
 	partition *partition.Partition
 	epoch     model.LeaderEpoch
-	buffer    []byte // reused by Read
 }
 
 // OpenLog returns the Log of a partition that this node leads in epoch.
@@ -33,7 +28,7 @@ func OpenLog(set *partition.Set, name model.TopicPartition, epoch model.LeaderEp
 	if found == nil {
 		return nil, fmt.Errorf("%s: %w", name, ErrNotLeader)
 	}
-	return &partitionLog{partition: found, epoch: epoch, buffer: make([]byte, loadBytes)}, nil
+	return &partitionLog{partition: found, epoch: epoch}, nil
 }
 
 // Append implements Log.
@@ -81,12 +76,12 @@ func (l *partitionLog) WaitCommitted(ctx context.Context, end model.Offset) erro
 }
 
 // Read implements Log.
-func (l *partitionLog) Read(from model.Offset) ([]byte, error) {
+func (l *partitionLog) Read(from model.Offset, buffer []byte) ([]byte, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), downloadWaitMax)
 	defer cancel()
 	result, err := l.partition.ReadWait(ctx, partition.Read{
-		From: from, MaxBytes: loadBytes, MinOneBatch: true, Isolation: partition.ReadLogEnd,
-		Epoch: l.epoch, LastEpoch: model.NoLeaderEpoch, Buffer: l.buffer,
+		From: from, MaxBytes: len(buffer), MinOneBatch: true, Isolation: partition.ReadLogEnd,
+		Epoch: l.epoch, LastEpoch: model.NoLeaderEpoch, Buffer: buffer,
 	})
 	if err != nil {
 		return nil, translateError(err)

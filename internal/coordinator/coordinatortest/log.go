@@ -123,7 +123,7 @@ func (l *Log) WaitCommitted(ctx context.Context, _ model.Offset) error {
 }
 
 // Read implements coordinator.Log.
-func (l *Log) Read(from model.Offset) ([]byte, error) {
+func (l *Log) Read(from model.Offset, _ []byte) ([]byte, error) {
 	f, err := l.await(context.Background(), func(f Faults) bool { return f.BlockReads })
 	if err := cmp.Or(err, f.ReadErr); err != nil {
 		return nil, err
