@@ -38,7 +38,14 @@ func newPublisher(publish func(meta.Delta, *meta.Image), lead func(uint64)) *pub
 }
 
 // offer queues an image, which must not be older than earlier ones, with the replies that wait for it.
+// The loop offers its image after every Raft message, so an offer of nothing new must not wake the goroutine.
 func (p *publisher) offer(image *meta.Image, replies []Reply) {
+	if image != p.image.Load() || len(replies) > 0 {
+		p.queue(image, replies)
+	}
+}
+
+func (p *publisher) queue(image *meta.Image, replies []Reply) {
 	p.mu.Lock()
 	p.mu.offered = image
 	p.mu.replies = append(p.mu.replies, replies...)
@@ -55,7 +62,7 @@ func (p *publisher) offerLead(term uint64, image *meta.Image) {
 	p.mu.Lock()
 	p.mu.leading = term
 	p.mu.Unlock()
-	p.offer(image, nil)
+	p.queue(image, nil)
 }
 
 func (p *publisher) take() (*meta.Image, []Reply, uint64) {
