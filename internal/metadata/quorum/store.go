@@ -211,9 +211,10 @@ func (s *store) Compact(from *raftpb.Snapshot, keep uint64) error {
 			return err
 		}
 		s.base, s.baseTerm = base, term
-		if err := s.log.dropBefore(base + 1); err != nil {
-			return err
-		}
+	}
+	// Even if base has not moved: a start sets it to the snapshot's index, and leaves the entries below it on the disk.
+	if err := s.log.dropBefore(s.base + 1); err != nil {
+		return err
 	}
 	s.noteSnapshot(snap)
 	return s.removeOldSnapshots()
