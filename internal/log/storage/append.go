@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -82,7 +83,7 @@ func (l *Log) appendIfNew(batches []byte, a Append, c *Config) (Appended, *produ
 		base++
 	}
 	assignOffsets(batches, l.end, a.LeaderEpoch, logAppendTime)
-	r, err := nextRun(batches, math.MaxInt64)
+	r, err := nextRun(batches, math.MaxInt64, 0)
 	if err != nil {
 		return Appended{}, nil, err
 	}
@@ -103,10 +104,14 @@ type batchRun struct {
 	newest     model.Timestamp
 }
 
-// nextRun returns as many of the batches as fit into a segment, by bytes and offsets, but at
-// least one.
-func nextRun(batches []byte, limit int64) (batchRun, error) {
+// nextRun returns as many of the batches as fit into a segment, by bytes, offsets and timestamps, but at least one. An age of 0
+// does not limit the timestamps.
+//
+// The age matters to a replica that catches up on a quiet log, and gets weeks of records at once. In one segment, the oldest of
+// them would stay until retention.ms has passed for the newest.
+func nextRun(batches []byte, limit int64, age time.Duration) (batchRun, error) {
 	var r batchRun
+	var first model.Timestamp
 	for rest := batches; len(rest) > 0; {
 		b, after, err := record.Split(rest)
 		if err != nil {
@@ -114,8 +119,9 @@ func nextRun(batches []byte, limit int64) (batchRun, error) {
 		}
 		n := len(batches) - len(after)
 		if len(r.batches) == 0 {
-			r.base, r.newest = b.BaseOffset(), b.MaxTimestamp()
-		} else if int64(n) > limit || b.LastOffset()-r.base > segment.RelativeOffsetMax {
+			r.base, r.newest, first = b.BaseOffset(), b.MaxTimestamp(), b.MaxTimestamp()
+		} else if int64(n) > limit || b.LastOffset()-r.base > segment.RelativeOffsetMax ||
+			age > 0 && first >= 0 && int64(b.MaxTimestamp()-first) > age.Milliseconds() {
 			break
 		}
 		r.batches, r.last, r.newest = batches[:n], b.LastOffset(), max(r.newest, b.MaxTimestamp())

@@ -88,9 +88,9 @@ func (l *Log) appendChecked(batches []byte, follower bool) (model.Offset, error)
 			return model.NoOffset, err
 		}
 	}
-	limit := l.config().SegmentBytes
+	c := l.config()
 	for rest := batches; len(rest) > 0; {
-		r, err := nextRun(rest, limit)
+		r, err := nextRun(rest, c.SegmentBytes, c.SegmentAge)
 		if err != nil {
 			return model.NoOffset, err
 		}
