@@ -25,6 +25,10 @@ const (
 // min.incremental.fetch.session.eviction.ms, which is no setting there either).
 const sessionEvictAfter = 2 * time.Minute
 
+// sessionIdleMax is how long the session of a consumer that has vanished is kept at least, if nobody needs its slot. It holds
+// on to its partitions, also deleted ones. A consumer that has only paused for longer pays with one full fetch.
+const sessionIdleMax = time.Hour
+
 // sessionPartitionsMax returns how many partitions all sessions of one user may have on a node. Each takes about 300 bytes, and
 // they get an eighth of the memory at most. A memory of 0 is unknown.
 func sessionPartitionsMax(memoryBytes int64) int64 {
@@ -58,6 +62,7 @@ type fetchSessions struct {
 		sync.Mutex
 		byID              map[int32]*fetchSession
 		slots, partitions *quota.Pool[model.Principal]
+		swept             time.Time // see sweepLocked
 	}
 }
 
@@ -208,6 +213,7 @@ func nextSessionEpoch(e int32) int32 {
 
 // openLocked puts the plan's session into the cache, if there is a slot for it.
 func (s *fetchSessions) openLocked(r *kmsg.FetchRequest, plan *fetchPlan, now time.Time) {
+	s.sweepLocked(now)
 	session := plan.session
 	if r.Version < 7 || session.partitions.len() == 0 || !s.makeRoomLocked(session, now) {
 		return
@@ -220,6 +226,20 @@ func (s *fetchSessions) openLocked(r *kmsg.FetchRequest, plan *fetchPlan, now ti
 	s.mu.slots.Add(session.user, 1)
 	s.mu.partitions.Add(session.user, session.counted)
 	plan.sessionID = session.id
+}
+
+// sweepLocked ends the sessions that have been idle for sessionIdleMax. It looks only once in that time, and needs no timer: while
+// no session is opened, the cache does not grow.
+func (s *fetchSessions) sweepLocked(now time.Time) {
+	if now.Sub(s.mu.swept) < sessionIdleMax {
+		return
+	}
+	s.mu.swept = now
+	for id, session := range s.mu.byID {
+		if !session.inUse && now.Sub(session.lastUsed) > sessionIdleMax {
+			s.removeLocked(id)
+		}
+	}
 }
 
 // makeRoomLocked reports whether there is room for a new session. If not, it evicts the session that has been idle

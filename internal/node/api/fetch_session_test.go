@@ -69,6 +69,23 @@ func TestIdleFetchSessionsMakeRoom(t *testing.T) {
 	}
 }
 
+func TestAbandonedFetchSessionsEndAlthoughThereIsRoom(t *testing.T) {
+	s, began := newFetchSessions(10, sessionPartitionsMax(0)), time.Unix(1_700_000_000, 0)
+	fetch := func(id, epoch int32, after time.Duration) int32 {
+		t.Helper()
+		plan, err := s.begin(sessionRequest(id, epoch, 1), model.AnonymousPrincipal(), began.Add(after))
+		require.NoError(t, err)
+		s.end(plan)
+		return plan.sessionID
+	}
+	_, paused := fetch(0, 0, 0), fetch(0, 0, time.Second)
+	fetch(0, 0, sessionIdleMax+time.Second)
+	fetch(paused, 1, sessionIdleMax+time.Second)
+	if n := s.len(); n != 2 {
+		t.Errorf("there are %d sessions, want the paused one and the new one", n)
+	}
+}
+
 // Where all sessions are in use, a new one takes the slot of the smallest that is
 // smaller than it, once that has been used for more than two minutes.
 func TestSmallFetchSessionsMakeRoomForLargerOnes(t *testing.T) {
