@@ -69,7 +69,7 @@ MYPY := .cache/mypy-$(MYPY_VERSION)/bin/mypy
 
 .DEFAULT_GOAL := help
 .PHONY: help build release packages test race structure lint format web web-check console screenshots interop acceptance \
-	faults matrix fuzz crash sweep sim model plants explore nightly apis extensions metrics dashboard settings clean
+	faults matrix fuzz crash sweep sim model month plants explore nightly apis extensions metrics dashboard settings clean
 
 help: ## list the tasks
 	@awk -F ':.*## ' 'FNR == 1 { print (NR == 1 ? "Build and test" : "\nMeasure") } \
@@ -193,6 +193,9 @@ sim: ## run seeded clusters in virtual time, and check their invariants: SEEDS=2
 model: ## run whole nodes in virtual time, and compare each replica with a model: SEEDS=2000 SEED=1 REPLAY=seed|file ARGS=-model.survey
 	$(CHECKED) go test ./internal/testkit/modeltest -run '^$(if $(REPLAY),TestReplay,TestSeeds)$$' -count=1 -v -timeout 0 \
 		-args -model.seeds $(SEEDS) -model.from $(SEED) -model.replay '$(or $(abspath $(wildcard $(REPLAY))),$(REPLAY))' $(ARGS)
+
+month: ## run three whole nodes for 30 days of virtual time: nothing may grow, expire early or stay alarmed
+	go test ./internal/testkit/monthtest -run '^TestMonth$$' -count=1 -v -cpu 1 -timeout 2h -args -month
 
 # Two of the mistakes are first found after more than 1,500 seeds.
 plants: SEEDS = 20000

@@ -51,7 +51,7 @@ jobs:
         part:
           - test windows-rules race crash packages
           - faults interop
-          - matrix large distant
+          - matrix large distant month
           - sim sim-groups model
           - plants fuzz
           - explore explore-deep explore-plants

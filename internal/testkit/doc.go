@@ -7,6 +7,7 @@
 //   - kafkadir writes the directories of a stopped Kafka, for the tests of their adoption.
 //   - observer checks that clients get only answers that Kafka can give, in the model test and in the fault tests.
 //   - modeltest runs whole nodes in virtual time, and compares each replica with a model (docs/internals/model-test.md).
+//   - monthtest runs three nodes for 30 virtual days, and looks for leaks and early expiry (docs/internals/month-test.md).
 //   - brokertest runs real brokers, in the test's process or as processes.
 //   - virtual runs real brokers in virtual time, with disks and network in memory, for tests that wait for their timers.
 //   - testclient is the client that the nodes of both return. It creates topics, writes and reads.

@@ -54,12 +54,10 @@ func (b *Broker) newObservability(ctx context.Context) error {
 	return nil
 }
 
-// buildAdmin builds the admin listener's HTTP server, once all other components exist.
-func (b *Broker) buildAdmin() error {
-	if b.adminListener == nil {
-		return nil
-	}
-	m, err := metrics.New(metrics.Sources{
+// NewMetrics returns a source of the node's metrics, which also works without an admin listener. Other packages may call it once
+// Ready is closed.
+func (b *Broker) NewMetrics() (*metrics.Metrics, error) {
+	return metrics.New(metrics.Sources{
 		Alarms: b.Alarms,
 		Node:   b.config.NodeID, Incarnation: b.incarnation, Version: release.Version,
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Server: b.server.Stats, Requests: b.handler.Stats,
@@ -72,6 +70,14 @@ func (b *Broker) buildAdmin() error {
 		LogDirs: b.logDirUsages(), LogFiles: b.disk.WriteFiles(), UserReplicasMax: b.replicasMax(),
 		Elections: b.observability.elections, Replication: &b.observability.replication, Transactions: b.observability.transactions,
 	})
+}
+
+// buildAdmin builds the admin listener's HTTP server, once all other components exist.
+func (b *Broker) buildAdmin() error {
+	if b.adminListener == nil {
+		return nil
+	}
+	m, err := b.NewMetrics()
 	if err != nil {
 		return err
 	}
