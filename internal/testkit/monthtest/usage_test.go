@@ -27,12 +27,13 @@ const (
 )
 
 // measures has, for each measure, by how many percent its peak may exceed that of the week before. Disks and the metadata log
-// rise and fall with segments and snapshots, so their peaks depend on the hour at which they are measured.
+// rise and fall with segments and snapshots, so their peaks depend on the hour at which they are measured. In the heap, bounded
+// caches such as the history of changes are still filling two weeks after a restart.
 var measures = [measureCount]struct {
 	name    string
 	percent int64
 }{
-	heapKiB: {"heap KiB", 3}, heapObjects: {"objects", 1}, goroutines: {"goroutines", 2}, files: {"files", 1}, openFiles: {"open files", 2},
+	heapKiB: {"heap KiB", 3}, heapObjects: {"objects", 3}, goroutines: {"goroutines", 2}, files: {"files", 1}, openFiles: {"open files", 2},
 	diskKiB: {"disk KiB", 10}, metadataKiB: {"metadata KiB", 15}, series: {"series", 1},
 }
 
