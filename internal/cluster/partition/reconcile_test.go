@@ -121,12 +121,15 @@ func TestADamagedCopyExpiresOnlyOnceItsReplicaIsInSync(t *testing.T) {
 	n := newNode(t, vfs.NewMem())
 	p := n.create(2, self)
 	damaged := n.disk.NewAside(p.name, storage.AsideDamaged)
-	require.NoError(t, n.fs.MkdirAll(damaged.Path))
+	unreplayed := n.disk.NewAside(p.name, storage.AsideUnreplayed)
+	require.NoError(t, errors.Join(n.fs.MkdirAll(damaged.Path), n.fs.MkdirAll(unreplayed.Path)))
 	for _, isr := range [][]model.NodeID{{2}, {2, self}} {
 		n.apply(&meta.PartitionChangeRecord{Topic: topicID, ISR: isr})
 		n.set.Asides.removeExpired(time.Now().AddDate(0, 0, 8))
-		if n.exists(damaged.Path) != (len(isr) == 1) {
-			t.Errorf("with the ISR %v the copy exists: %t", isr, n.exists(damaged.Path))
+		for _, path := range []string{damaged.Path, unreplayed.Path} {
+			if n.exists(path) != (len(isr) == 1) {
+				t.Errorf("with the ISR %v, %s exists: %t", isr, path, n.exists(path))
+			}
 		}
 	}
 }

@@ -48,10 +48,11 @@ func (r *Asides) removeExpired(now time.Time) {
 	}
 }
 
-// mayBeNeeded reports whether damaged files may still have the only copy of some records, because the replica that replaces them is not
-// complete. If their name does not tell the partition, that goes for any replica of this node.
+// mayBeNeeded reports whether damaged files, or the journal's records of a missing partition, may still be the only copy of some records,
+// because the replica that replaces them is not complete. If their name does not tell the partition, that goes for any
+// replica of this node.
 func (r *Asides) mayBeNeeded(a storage.Aside) bool {
-	if a.Kind != storage.AsideDamaged {
+	if a.Kind != storage.AsideDamaged && a.Kind != storage.AsideUnreplayed {
 		return false
 	}
 	names := []model.TopicPartition{a.Of}
