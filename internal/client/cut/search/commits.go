@@ -50,7 +50,8 @@ func commitOf(r *kgo.Record) (e event, _ error) {
 // non-transactional commit counts only below commitEnds.
 func (s *Searcher) addCommit(finder *cut.Finder, in model.TopicPartition, e event, commitEnds Offsets) error {
 	transactional := e.Kind != cut.NonTransactional
-	if !s.tracksOffsets(e.commit.Key.TopicPartition) || !s.Groups(e.commit.Key.Group) || !transactional && e.First >= commitEnds[in] {
+	selected := s.Groups != nil && s.Groups(e.commit.Key.Group)
+	if !selected || !s.tracksOffsets(e.commit.Key.TopicPartition) || !transactional && e.First >= commitEnds[in] {
 		return nil
 	}
 	if transactional {
