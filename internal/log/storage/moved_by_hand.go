@@ -115,4 +115,3 @@ func (d *Disk) passOnRecords(disks []*Disk, moved map[model.TopicPartition]bool)
 	}
 	return nil
 }
-
