@@ -76,6 +76,7 @@ func startMirrors(ctx context.Context, e *environment, c *cluster.Cluster, serve
 		return nil, err
 	}
 	writing, end := context.WithCancel(ctx)
+	closeProducer := sync.OnceFunc(m.producer.Close)
 	var written int64
 	failed := make(chan error, 1)
 	go func() {
@@ -83,7 +84,7 @@ func startMirrors(ctx context.Context, e *environment, c *cluster.Cluster, serve
 		for ; err == nil && sleepUntil(writing, time.Now().Add(inboundEvery)); written++ {
 			err = m.producer.ProduceSync(ctx, kgo.StringRecord(strconv.FormatInt(written, 10))).FirstErr()
 		}
-		m.producer.Close()
+		closeProducer()
 		failed <- err
 	}()
 	var routine sync.WaitGroup
@@ -93,6 +94,8 @@ func startMirrors(ctx context.Context, e *environment, c *cluster.Cluster, serve
 	m.stop = func() (int64, error) {
 		end()
 		routine.Wait()
+		// A standby that has died never answers, and only Close makes the client give up on a record that it has sent.
+		defer time.AfterFunc(time.Minute, closeProducer).Stop()
 		err := <-failed
 		return written, errors.Join(err, recreateErr)
 	}
