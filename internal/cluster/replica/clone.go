@@ -150,7 +150,9 @@ func (w *stateWriter) leading(l *leaderState, compacted bool) {
 		w.num(int64(p.next), int64(p.acked), int64(p.hwSent), int64(p.startSent), int64(p.markEnd))
 		w.age(p.caughtUp)
 		w.deadline(p.lag.Due())
-		w.num(int64(p.lag.Rest()))
+		rest, spare := p.lag.Rest()
+		w.num(int64(rest))
+		w.num(int64(spare))
 		w.age(p.mark)
 	}
 	w.flags(l.pending.open)

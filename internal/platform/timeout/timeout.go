@@ -2,20 +2,24 @@
 //
 // A process that was paused (SIGSTOP, a frozen virtual machine, swapping) wakes up to find all its deadlines passed, while the messages
 // that would have met them are still unread or unsent. So a Timeout runs in two halves, and the second begins only when the process
-// sees that the first is over. One pause, however long, can swallow only one half: whoever times out was silent for at least half
-// the length while the process ran. Without a pause, a Timeout expires after exactly its length.
+// sees that the first is over. If it sees the end of the second half late, it adds that delay once, up to another half. So no
+// Timeout expires at the moment that a pause ends. Without a pause, it expires after exactly its length.
 //
-// For example, a session of 10 s begins at 0 s, and the process is paused from 2 s to 60 s. It then sees that the first half is over,
-// and the session expires at 65 s, unless a heartbeat begins a new one.
+// For example, a session of 10 s begins at 0 s, and the process is paused until 60 s. Whether the pause has begun at 2 s or at 8 s,
+// the session expires at 65 s, unless a heartbeat begins a new one. A pause that ends before its half does is not noticed.
 package timeout
 
 import "time"
 
 // Timeout is one wait. Its owner calls Expired when Due comes. The zero value has expired.
 type Timeout struct {
-	due  time.Time     // the end of the current half
-	rest time.Duration // the length of the second half, until that begins
+	due   time.Time     // the end of the current half
+	rest  time.Duration // the length of the second half, until that begins
+	spare time.Duration // during the second half, the most that may be added for a pause
 }
+
+// lateMax is how late a timer may be without a pause.
+const lateMax = 100 * time.Millisecond
 
 // Start returns a Timeout that has begun at a time.
 func Start(since time.Time, length time.Duration) Timeout {
@@ -28,17 +32,20 @@ func At(at time.Time) Timeout { return Timeout{due: at} }
 // Due returns when Expired has to be called next. It is zero for the zero value.
 func (t *Timeout) Due() time.Time { return t.due }
 
-// Rest returns how long the wait goes on after Due.
-func (t *Timeout) Rest() time.Duration { return t.rest }
+// Rest returns how long the wait goes on after Due in any case, and how much may be added for a pause.
+func (t *Timeout) Rest() (rest, spare time.Duration) { return t.rest, t.spare }
 
-// Expired reports whether both halves are over. If only the first is, it begins the second, and so moves Due.
+// Expired reports whether both halves are over. If it returns false, it may have moved Due.
 func (t *Timeout) Expired(now time.Time) bool {
-	if now.Before(t.due) {
-		return false
-	}
-	if t.rest <= 0 {
+	switch late := now.Sub(t.due); {
+	case late < 0:
+	case t.rest > 0:
+		*t = Timeout{due: now.Add(t.rest), spare: t.rest}
+	case t.spare > 0 && late > lateMax:
+		*t = At(now.Add(min(late, t.spare)))
+	default:
+		t.spare = 0 // it stays expired
 		return true
 	}
-	t.due, t.rest = now.Add(t.rest), 0
 	return false
 }
