@@ -128,6 +128,10 @@ func (r *Replica) maybeSaveNormal() {
 // are told to retry rather than that an offset is out of range (KIP-207).
 func (r *Replica) ElectedEnd() model.Offset { return r.lead.electedEnd }
 
+// returnWait is how long a last follower, which has stayed in the ISR while its broker was down, has for a new stream once the broker
+// is back. It is short, since producers see the follower as in sync meanwhile, and their writes wait instead of being refused.
+const returnWait = 2 * time.Second
+
 // viewChanged handles new metadata within the same leader epoch: a changed ISR, replicas or brokers.
 func (r *Replica) viewChanged(old View, now time.Time) {
 	if !slices.EqualFunc(r.view.Members, old.Members, func(a, b Member) bool { return a.Node == b.Node }) {
@@ -138,10 +142,12 @@ func (r *Replica) viewChanged(old View, now time.Time) {
 		r.noteBrokerDown(i, now)
 		was := old.index(m.Node)
 		joined := was < 0 || !old.Members[was].InSync
-		// A last follower has stayed in the ISR while its broker was down, and may need a moment for its new stream.
-		returned := !joined && old.Members[was].Down && !m.Down && p.has(r.log.EndOffset())
-		if m.InSync && (joined || returned) {
+		switch {
+		case !m.InSync:
+		case joined:
 			r.setCaughtUp(p, now)
+		case old.Members[was].Down && !m.Down && !p.agreed && p.has(r.log.EndOffset()):
+			p.lag = timeout.Start(now, min(r.lagMax, returnWait))
 		}
 	}
 	if r.lead.pending.change.PartitionEpoch < r.view.PartitionEpoch {

@@ -100,7 +100,7 @@ func TestTheLastFollowerHasTimeToReconnectWhenItsBrokerReturns(t *testing.T) {
 	s.apply(view(self, 1, 1, "i", "id"))
 	s.runFor(time.Hour)
 	s.apply(view(self, 1, 1, "i", "i"))
-	s.runFor(lag - 1)
+	s.runFor(returnWait - 1)
 	s.wantProposal(0)
 	s.runFor(1)
 	s.wantProposal(1)
