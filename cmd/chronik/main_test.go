@@ -58,7 +58,7 @@ func (s suite) Run() int {
 func TestScripts(t *testing.T) {
 	server, err := buildServer()
 	require.NoError(t, err)
-	oldData, err := filepath.Abs("../../internal/testkit/brokertest/testdata/metadata-version-31")
+	oldData, err := filepath.Abs("../../internal/node/nodetest/testdata/metadata-version-31")
 	require.NoError(t, err)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",

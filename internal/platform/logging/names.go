@@ -42,6 +42,7 @@ var loggerOfPackage = map[string]string{
 	"internal/node/validate":           "validation",
 	"internal/node/server":             "server",
 	"internal/coordinator/share":       "share",
+	"internal/log/producers":           "storage",
 	"internal/log/storage":             "storage",
 	"internal/log/tier":                "tiering",
 	"internal/bucket/tiering":          "tiering",
