@@ -274,7 +274,8 @@ func (l *nodeLog) Handle(_ context.Context, r slog.Record) error {
 	provoked := begins("A mirrored partition has halted", "A topic is no longer mirrored", "Unclean election", "Elected leader uncleanly")
 	provoked = provoked || l.node.fullness.Load() == exhausted && strings.Contains(text, syscall.ENOSPC.Error()) &&
 		begins("Moving a partition to another log directory failed")
-	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged") ||
+	damaged := l.node.harmed.Load() && begins("A replica lacks records", "This node's metadata is damaged", "The journal is damaged",
+		"The journal has records of a partition whose directory is missing") ||
 		l.world.harmsDisks && begins("Refused to drop committed records")
 	failed := l.process.failed.Load() != nil || l.process.readFailed.Load() || l.node.olderCopy
 	if r.Level >= slog.LevelError && !l.expectedOfStore(text) && !damaged && !provoked && !l.process.Killed() && !failed {
