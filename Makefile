@@ -197,7 +197,7 @@ model: ## run whole nodes in virtual time, and compare each replica with a model
 month: ## run three whole nodes for 30 days of virtual time: nothing may grow, expire early or stay alarmed
 	go test ./internal/testkit/monthtest -run '^TestMonth$$' -count=1 -v -cpu 1 -timeout 2h -args -month
 
-# Two of the mistakes are first found after more than 1,500 seeds.
+# A few of the mistakes are first found after thousands of seeds.
 plants: SEEDS = 20000
 plants: ## plant each mistake, and run seeds or its test until it is found: SEEDS=20000
 	go run ./cmd/chronik-sim -plants -seeds $(SEEDS)

@@ -197,6 +197,17 @@ func TestASearchFindsTheLowestSeedThatOnlyTheMistakeBreaks(t *testing.T) {
 	}
 }
 
+func TestAnInterruptedSearchClaimsNothing(t *testing.T) {
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	var out bytes.Buffer
+	found, err := findAll(ctx, nil, os.Args[0], options{from: 1, seeds: 1, workers: 1}, &out, io.Discard)
+	want := fmt.Sprintf("0 found, 0 not found, %d not searched for", len(mistakes.Table()))
+	if found || err != nil || !strings.Contains(out.String(), want) {
+		t.Errorf("found %t, %v:\n%s", found, err, &out)
+	}
+}
+
 // A few seeds find these planted mistakes; make plants finds all. The build with the mistakes is too slow for every run.
 func TestPlantedMistakesAreFound(t *testing.T) {
 	if !require.Long() {

@@ -158,26 +158,30 @@ func findAll(ctx context.Context, build *mistakes.Build, program string, o optio
 	}
 	all := searchAll{build: build, program: program, o: o, log: log, line: newProgress(log)}
 	table := slices.DeleteFunc(mistakes.Table(), func(m mistakes.Mistake) bool { return o.tiered && !m.Tiered })
+	searched := 0
 	for _, m := range table {
 		look := all.simulate
 		if m.Test != "" {
 			look = all.test
 		}
+		missing := all.missing
 		row, err := look(ctx, m)
+		if ctx.Err() != nil { // a search that was cut short shows nothing
+			all.missing = missing
+			break
+		}
 		if err != nil {
 			return false, err
 		}
 		if _, err := io.WriteString(out, row); err != nil {
 			return false, err
 		}
-		if ctx.Err() != nil {
-			break
-		}
+		searched++
 	}
 	var b strings.Builder
 	printUnplanted(&b, all.unplanted, o)
-	fmt.Fprintf(&b, "\n%d planted mistakes, %d not found, %s seeds in %s\n",
-		len(table), all.missing, grouped(all.seeds), time.Since(began).Round(time.Second))
+	fmt.Fprintf(&b, "\n%d planted mistakes, %d found, %d not found, %d not searched for, %s seeds in %s\n",
+		len(table), searched-all.missing, all.missing, len(table)-searched, grouped(all.seeds), time.Since(began).Round(time.Second))
 	_, err = io.WriteString(out, b.String())
 	return all.missing == 0 && len(all.unplanted) == 0 && ctx.Err() == nil, err
 }
