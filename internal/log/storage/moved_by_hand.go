@@ -89,8 +89,11 @@ func (d *Disk) passOnRecords(disks []*Disk, moved map[model.TopicPartition]bool)
 		if err != nil {
 			return err
 		}
+		if to == nil {
+			continue
+		}
 		// A record outlives the deletion of its log for a while. It is not about a later log of that name.
-		if to == nil || to.cutOf(tp) == 0 || to.cutOf(tp) > record.ledger.revision() {
+		if cut := to.cutOf(tp); cut == 0 || cut > record.ledger.revision() {
 			continue
 		}
 		d.logger.Info("A partition was moved to another log directory", "tp", tp.String(), "from", d.dir, "to", to.dir)

@@ -2,8 +2,8 @@
 //
 // A process that was paused (SIGSTOP, a frozen virtual machine, swapping) wakes up to find all its deadlines passed, while the messages
 // that would have met them are still unread or unsent. So a Timeout runs in two halves, and the second begins only when the process
-// sees that the first is over. If it sees the end of the second half late, it adds that delay once, up to another half. So no
-// Timeout expires at the moment that a pause ends. Without a pause, it expires after exactly its length.
+// sees that the first is over. If it sees the end of the second half late, it adds that delay, up to another half. It does so
+// only once, so that a process that is always late still gives up. Without a pause, a Timeout expires after exactly its length.
 //
 // For example, a session of 10 s begins at 0 s, and the process is paused until 60 s. Whether the pause has begun at 2 s or at 8 s,
 // the session expires at 65 s, unless a heartbeat begins a new one. A pause that ends before its half does is not noticed.
