@@ -164,7 +164,7 @@ func (r *reconciler) assign(s *subject) {
 		return
 	}
 	if s.plan.Loss == lifecycle.Incomplete && s.facts.Loss != lifecycle.Incomplete {
-		s.loss.cause = fmt.Errorf("the directory %s is missing, or has no log", s.name)
+		s.loss.cause = fmt.Errorf("the directory %s is missing, is a symbolic link, or has no log", s.name)
 		if s.facts.UndeleteNeedsLog() {
 			s.loss.cause = errReplicaMissing
 		}
