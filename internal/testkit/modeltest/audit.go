@@ -317,9 +317,10 @@ func (w *world) compareOffsets(c comparison, row loss.Row) {
 	for key, was := range before.offsets {
 		is, exists := after.offsets[key]
 		t, now := before.topics[key.topic], after.topics[key.topic]
-		switch l := now.log(int(key.partition)); {
+		switch old, l := t.log(int(key.partition)), now.log(int(key.partition)); {
 		case t == nil, !c.includes(key.topic), exists && is >= was, !exists && !after.knows(row.Kind):
 		case exists && l != nil && was <= l.start: // it reads the same records
+		case exists && old != nil && is >= old.end: // its offset was beyond the log, which had lost its end
 		case c.mirrors(c.was) && !c.sourceHas(key, was):
 		case names(c.told, loss.KindGroup, key.group), c.namesTopic(c.told, key.topic), c.finishedEarlier():
 		case c.mayLag():

@@ -229,8 +229,15 @@ func (w *world) loseObject(a arguments) bool {
 		o.Start, o.End = max(o.Start, model.Offset(lost[0].From)), min(o.End, model.Offset(lost[0].End))
 	}
 	w.checkNamed(lost, p, o)
+	// Compaction may have left no record just before the lost offsets. A fetch from there asks for the first lost one.
+	before := v.start
+	for _, r := range v.records {
+		if r.offset < int64(o.Start) {
+			before = max(before, r.offset+1)
+		}
+	}
 	w.must("read around the lost offsets", func() error {
-		return errors.Join(w.fetchRange(v, v.start, int64(o.Start), readCommitted), w.fetchRange(v, int64(o.End), v.stable, readCommitted))
+		return errors.Join(w.fetchRange(v, v.start, before, readCommitted), w.fetchRange(v, int64(o.End), v.stable, readCommitted))
 	})
 	if a["back"] == 1 {
 		_ = w.store.Put(context.Background(), o.Key, was) // it has no hook

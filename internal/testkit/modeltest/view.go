@@ -160,7 +160,7 @@ func (w *world) fetchRange(v *view, from, to int64, isolation int8) error {
 	for from < to {
 		answer, err := w.fetch(v, from, isolation)
 		if err != nil {
-			return err
+			return fmt.Errorf("%s: a fetch from %d: %w", v, from, err)
 		}
 		asked, abortedFrom := from, answer.AbortedTransactions
 		for rest := answer.RecordBatches; len(rest) > 0 && from < to; {
