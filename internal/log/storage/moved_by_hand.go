@@ -28,8 +28,9 @@ func (d *Disk) hasArrived(tp model.TopicPartition, from *Disk) (bool, error) {
 		return false, err
 	}
 	there, err := from.record(tp)
-	known := here.ledger.revision()
-	return known == 0 || known < max(there.ledger.Revision, d.cutOf(tp)), err
+	// A start replays the journals before it gives any log a new manifest, even if a coarse clock shows the same time for both.
+	known, usedThere := here.ledger, max(there.ledger.Revision, d.cutOf(tp))
+	return known.revision() == 0 || known.Revision < usedThere && known.ReplayedAt <= usedThere, err
 }
 
 // cutOf returns the revision at which a closed log was last created or truncated, or 0 if its manifest cannot be read.

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"syscall"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -108,4 +110,24 @@ func TestAnOldJournalDoesNotReachALogThatHasGoneOnElsewhere(t *testing.T) {
 	if end := openOn(t, second).log.EndOffset(); end != 6 || len(first.Asides()) != 1 {
 		t.Fatalf("the log ends at %d; set aside: %+v", end, first.Asides())
 	}
+}
+
+// The clock stands still, so the first start notes the replay and makes the new manifest at the same time.
+func TestALogThatHasLostItsManifestIsFollowedBack(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		mem, name := vfs.NewMem(), "/"+testPartition.String()
+		withJournalOnly(t, mem)
+		mem = mem.Crash()
+		moveByHand(t, mem)
+		require.NoError(t, mem.Remove(secondDir+name+"/"+ManifestFile))
+		time.Sleep(time.Second)
+		_, second, err := startTwoDisks(mem)
+		require.NoError(t, err)
+		openOn(t, second)
+
+		require.NoError(t, mem.Rename(secondDir+name, testDir+name))
+		if arrived, err := newQuietDisk(mem, testDir).hasArrived(testPartition, second); !arrived || err != nil {
+			t.Errorf("the second disk's journal would not follow the log: %v", err)
+		}
+	})
 }
