@@ -1,7 +1,10 @@
 package modeltest
 
 import (
+	"errors"
+	"maps"
 	"path/filepath"
+	"slices"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -10,6 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/kraft"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -108,4 +113,38 @@ func (w *world) moveDir(a arguments) bool {
 	}
 	w.tracef("    %s at node %d to %s: %v", p, n.id, dir, err)
 	return err == nil
+}
+
+// moveByHand ends a node, or all, and moves every so many of its partitions' directories to its other log directory, as an operator
+// does with mv. The node stays down until it is repaired. It must then have all that it had, and report nothing.
+func (w *world) moveByHand(a arguments) bool {
+	dirs := logDirs(w.cluster["log-dirs"])
+	if len(dirs) == 1 {
+		return false
+	}
+	if a["stop"] == cleanStop {
+		w.stop(a)
+	}
+	n := w.markFaulty(a)
+	disk := w.takeDown(n, a["stop"], a["all"] == 1 && a["stop"] != cleanStop)
+	places := map[string][]int{} // of each partition: the log directories that have it
+	for i, dir := range dirs {
+		entries, _ := disk.ReadDir(dir) // a node that has never started has none
+		for _, e := range entries {
+			if _, ok := storage.ParsePartitionDir(e.Name); ok && e.Name != kraft.DirName {
+				places[e.Name] = append(places[e.Name], i)
+			}
+		}
+	}
+	moved := false
+	for i, name := range slices.Sorted(maps.Keys(places)) {
+		if at := places[name]; i%a["every"] == 0 && len(at) == 1 {
+			from, to := dirs[at[0]], dirs[1-at[0]]
+			err := errors.Join(disk.Rename(filepath.Join(from, name), filepath.Join(to, name)), disk.SyncDir(to), disk.SyncDir(from))
+			w.tracef("    %s at node %d to %s: %v", name, n.id, to, err)
+			moved = moved || err == nil
+		}
+	}
+	w.restartCrashed()
+	return moved
 }

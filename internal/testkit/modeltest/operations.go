@@ -126,7 +126,7 @@ func operations() []*operation {
 // allOperations returns the operations that a scenario may have.
 func allOperations() []*operation {
 	return slices.Concat(operations(), addedOperations(),
-		[]*operation{policyOperation(), serveOperation(), outlastOperation(), preferRackOperation()}, plannedOperations(),
+		[]*operation{policyOperation(), serveOperation(), outlastOperation(), preferRackOperation(), moveByHandOperation()}, plannedOperations(),
 		diskOperations(), storeOperations(), schemaOperations(), mirrorOperations(),
 		stagedOperations(), sidesOperations())
 }
@@ -166,6 +166,11 @@ func addedOperations() []*operation {
 }
 
 func serveOperation() *operation { return row("serve", 0, 0, (*world).serve) }
+
+func moveByHandOperation() *operation {
+	return row("move-by-hand", 0, 0, (*world).moveByHand,
+		oneOf("node", 1, 2, 3, 4, 5), oneOf("stop", cleanStop, kill, kill, powerLoss), oneOf("every", 1, 2, 3), oneOf("all", 0, 1))
+}
 
 func outlastOperation() *operation {
 	return outlastRow("outlast", 0, killed, powerLost, stopped, isolated, cutOutward, cutInward, blockedOutward, blockedInward)
