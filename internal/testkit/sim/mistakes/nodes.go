@@ -18,7 +18,9 @@ func nodes() []Mistake {
 		modelled("tombstones-missed", "lets a follower continue that has missed a tombstone which the leader removed", "deleted-key",
 			Edit{replicaDir + "/position.go", `reply.End < removedTo && !p.continues`, `reply.End < removedTo && false`},
 		),
-		modelled("stale-retention", "lets each replica apply retention with its own, possibly stale, settings", "start-ahead",
+		// Clients rarely see this one: the replica finds that nobody has deleted its records, and is copied again.
+		tested("stale-retention", "lets each replica apply retention with its own, possibly stale, settings",
+			"internal/testkit/modeltest", "TestScenarios/outdated-retention",
 			Edit{partitionDir + "/retention.go", `if due = keepExpired(due, parallelism, startOf); len(due) == 0`, `due = keepExpired(due, parallelism, startOf)
 	for _, d := range due {
 		_ = d.Partition.advanceOwnStart(d.Before, d.epoch)
