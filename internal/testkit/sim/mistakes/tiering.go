@@ -106,6 +106,7 @@ func tieringShells() []Mistake {
 		),
 		modelled("source-swept", "deletes objects of the cluster that it was restored from, without having taken over", "bucket",
 			Edit{rulesDir + "/sweep.go", `if s.Owned {`, `if true {`},
+			Edit{"internal/bucket/restorepoint/sweep_owner.go", `if !source.Owned {`, `if false {`},
 		),
 	}
 }
