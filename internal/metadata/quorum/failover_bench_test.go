@@ -1,9 +1,9 @@
 package quorum
 
 import (
-	"container/heap"
 	"math/rand/v2"
 	"slices"
+	"sort"
 	"testing"
 	"time"
 
@@ -54,10 +54,12 @@ type timedNode struct {
 	store *memoryStore
 	busy  bool
 
-	began    time.Duration // of ticks
-	timerSet bool          // a timer is pending
-	since    uint64        // what Machine.TicksAhead returned when the timer was set
-	timers   int           // how many timers were set; only the last one counts
+	began time.Duration // of ticks
+	// The timer delivers ticks when it is due. Like the loop's, it allocates nothing when it is set.
+	due   time.Duration
+	ticks int
+	since uint64 // what Machine.TicksAhead returned with ticks
+	fire  func()
 }
 
 type timedEvent struct {
@@ -65,28 +67,16 @@ type timedEvent struct {
 	do func()
 }
 
-// timeline is a heap of events.
-type timeline []timedEvent
-
-func (l timeline) Len() int           { return len(l) }
-func (l timeline) Less(i, j int) bool { return l[i].at < l[j].at }
-func (l timeline) Swap(i, j int)      { l[i], l[j] = l[j], l[i] }
-func (l *timeline) Push(e any)        { *l = append(*l, e.(timedEvent)) }
-func (l *timeline) Pop() any {
-	e := (*l)[len(*l)-1]
-	*l = (*l)[:len(*l)-1]
-	return e
-}
-
 type timedCluster struct {
 	b      testing.TB
 	now    time.Duration
-	events timeline
+	events []timedEvent // in order
 	nodes  []*timedNode // nil: dead
 }
 
 func (c *timedCluster) after(d time.Duration, do func()) {
-	heap.Push(&c.events, timedEvent{c.now + d, do})
+	i := sort.Search(len(c.events), func(i int) bool { return c.events[i].at > c.now+d })
+	c.events = slices.Insert(c.events, i, timedEvent{c.now + d, do})
 }
 
 // setTimer schedules a node's next ticks, as the quorum's loop does.
@@ -96,23 +86,25 @@ func (c *timedCluster) setTimer(id int) {
 		return
 	}
 	ticks, since := n.m.TicksAhead()
-	if n.timerSet && since == n.since {
+	if n.ticks > 0 && since == n.since {
 		return
 	}
-	n.timerSet, n.since = true, since
-	n.timers++
-	count := n.timers
-	c.after(time.Duration(ticks)*TickInterval-(c.now-n.began)%TickInterval, func() {
-		if n != c.nodes[id] || n.timers != count {
-			return
-		}
-		n.timerSet = false
-		for range ticks {
-			n.m.Tick()
-		}
-		c.setTimer(id)
-		c.drive(id)
-	})
+	wait := time.Duration(ticks)*TickInterval - (c.now-n.began)%TickInterval
+	n.ticks, n.since, n.due = ticks, since, c.now+wait
+	c.after(wait, n.fire)
+}
+
+// fire delivers a node's ticks, unless its timer has been set again.
+func (c *timedCluster) fire(id int) {
+	n := c.nodes[id]
+	if n == nil || n.due != c.now {
+		return
+	}
+	for ; n.ticks > 0; n.ticks-- {
+		n.m.Tick()
+	}
+	c.setTimer(id)
+	c.drive(id)
 }
 
 // drive carries out a Ready, in the time that it takes.
@@ -161,8 +153,8 @@ func (c *timedCluster) send(messages []*Message) {
 // lead runs until a node can decide, and tells which.
 func (c *timedCluster) lead() int {
 	for {
-		e := heap.Pop(&c.events).(timedEvent)
-		c.now = e.at
+		e := c.events[0]
+		c.now, c.events = e.at, slices.Delete(c.events, 0, 1)
 		e.do()
 		for id, n := range c.nodes {
 			if n != nil && n.m.CanDecide() {
@@ -179,12 +171,16 @@ func failover(b testing.TB, seed uint64) time.Duration {
 		store := newMemoryStore(0, 1, 2)
 		m := mustNewMachine(b, model.NodeID(id), store)
 		c.nodes = append(c.nodes, &timedNode{m: m, store: store, began: -time.Duration(rng.Int64N(int64(TickInterval)))})
+		c.nodes[id].fire = func() { c.fire(id) }
 		c.setTimer(id)
 	}
-	for end := time.Second + time.Duration(rng.Int64N(int64(time.Second))); c.now < end; {
-		c.lead()
-	}
+	// The leader dies at any moment, and not at the next event: how long ago the last heartbeat was decides the result.
+	end := time.Second + time.Duration(rng.Int64N(int64(time.Second)))
+	c.after(end, func() {})
 	leader := c.lead()
+	for c.now < end {
+		leader = c.lead()
+	}
 	c.nodes[leader] = nil
 	died := c.now
 	c.lead()
