@@ -21,7 +21,7 @@ func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeI
 	t := s.tally(e)
 	e.handover.next = nil
 	if !t.enough || !t.unconfirmed {
-		e.wait = memberWait{}
+		e.wait = nil
 	}
 	var winner *member
 	switch {
@@ -84,8 +84,10 @@ type tally struct {
 	former *member
 }
 
+// tally returns an election's tally, which is valid until the next call.
 func (s *Supervisor) tally(e *election) tally {
-	t, p := tally{former: e.formerLeader()}, e.state()
+	room := &s.tallyRoom
+	t, p := tally{former: e.formerLeader(), answered: room[0][:0], silent: room[1][:0], staying: room[2][:0]}, e.state()
 	for i := range e.inSync() {
 		m := &e.members[i]
 		if !mayLead(s.image, p, m.node) {
@@ -240,7 +242,7 @@ func (t *tally) answerTimeout(e *election) time.Duration {
 
 // Rule 5.
 
-// memberWait is an election's wait for the rest of the ISR after a crash. It is zero while rule 5 does not apply.
+// memberWait is an election's wait for the rest of the ISR after a crash.
 type memberWait struct {
 	// since is when the wait began or, if that is later, the last sign that an awaited member is recovering its logs.
 	since time.Time
@@ -251,18 +253,19 @@ type memberWait struct {
 // awaitsMembersAfterCrash reports whether the election still waits for a member of missingAfterCrash. One that is recovering its logs
 // is going to answer, so it prolongs the wait, but only while its process is known to run: it may have died again.
 func (s *Supervisor) awaitsMembersAfterCrash(now time.Time, e *election) bool {
-	missing, wait := s.missingAfterCrash(e), &e.wait
+	missing := s.missingAfterCrash(e)
 	if len(missing) == 0 {
 		return false
 	}
+	if e.wait == nil {
+		all := timeout.Start(now, max(s.timing.Recovery, s.timing.Restart))
+		e.wait = &memberWait{since: now, next: timeout.Start(now, s.timing.Restart), all: all}
+	}
+	wait := e.wait
 	renew := func(at time.Time) {
 		if at.After(wait.since) {
 			wait.since, wait.next = at, timeout.Start(at, s.timing.Restart)
 		}
-	}
-	if wait.since.IsZero() {
-		wait.all = timeout.Start(now, max(s.timing.Recovery, s.timing.Restart))
-		renew(now)
 	}
 	for _, m := range missing {
 		if w := s.brokers[m.node]; s.isRecovering(m) {

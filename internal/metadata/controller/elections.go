@@ -131,7 +131,7 @@ type election struct {
 	submitted time.Time    // when ElectLeaders last named a leader; zero: never
 	leader    model.NodeID // the leader that it named
 	unclean   uncleanState
-	wait      memberWait
+	wait      *memberWait // nil while rule 5 does not apply
 	handover  handover
 	deferred  bool // it is in Supervisor.deferred
 }

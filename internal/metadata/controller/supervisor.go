@@ -51,6 +51,8 @@ type Supervisor struct {
 	// of a topic as for a few.
 	electing time.Time
 	deferred []*election
+	// tallyRoom holds the three lists of a tally, unless they are longer. One failure opens thousands of elections.
+	tallyRoom [3][5]*member
 
 	commands  []Command
 	questions map[model.NodeID][]QuestionItem
