@@ -165,7 +165,10 @@ func TestOldNodesStopOnceThereIsAPath(t *testing.T) {
 func TestAStartDoesNotWaitForANodeThatRefusesConnections(t *testing.T) {
 	synctest.Test(t, withCluster([]int{1, 2, 3}, func(c *machines) {
 		c.stop(1, 2, 3)
-		c.start(1, 2)
+		// In the other order, the wait for the absent voter begins only after an election timeout, and the two may add up to 2 s.
+		c.start(1)
+		synctest.Wait()
+		c.start(2)
 		time.Sleep(1900 * time.Millisecond)
 		if !c.processes[1].Serving() || !c.processes[2].Serving() {
 			c.t.Error("the nodes are still waiting")
