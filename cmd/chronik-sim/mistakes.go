@@ -145,7 +145,6 @@ type searchAll struct {
 	log     io.Writer
 	line    *progress
 
-	missing   int
 	seeds     uint64
 	unplanted []sim.Result
 }
@@ -158,16 +157,14 @@ func findAll(ctx context.Context, build *mistakes.Build, program string, o optio
 	}
 	all := searchAll{build: build, program: program, o: o, log: log, line: newProgress(log)}
 	table := slices.DeleteFunc(mistakes.Table(), func(m mistakes.Mistake) bool { return o.tiered && !m.Tiered })
-	searched := 0
+	hits, misses := 0, 0
 	for _, m := range table {
 		look := all.simulate
 		if m.Test != "" {
 			look = all.test
 		}
-		missing := all.missing
-		row, err := look(ctx, m)
+		row, hit, err := look(ctx, m)
 		if ctx.Err() != nil { // a search that was cut short shows nothing
-			all.missing = missing
 			break
 		}
 		if err != nil {
@@ -176,18 +173,22 @@ func findAll(ctx context.Context, build *mistakes.Build, program string, o optio
 		if _, err := io.WriteString(out, row); err != nil {
 			return false, err
 		}
-		searched++
+		if hit {
+			hits++
+		} else {
+			misses++
+		}
 	}
 	var b strings.Builder
 	printUnplanted(&b, all.unplanted, o)
 	fmt.Fprintf(&b, "\n%d planted mistakes, %d found, %d not found, %d not searched for, %s seeds in %s\n",
-		len(table), searched-all.missing, all.missing, len(table)-searched, grouped(all.seeds), time.Since(began).Round(time.Second))
+		len(table), hits, misses, len(table)-hits-misses, grouped(all.seeds), time.Since(began).Round(time.Second))
 	_, err = io.WriteString(out, b.String())
-	return all.missing == 0 && len(all.unplanted) == 0 && ctx.Err() == nil, err
+	return misses == 0 && len(all.unplanted) == 0 && ctx.Err() == nil, err
 }
 
 // simulate runs seeds until one finds the mistake.
-func (a *searchAll) simulate(ctx context.Context, m mistakes.Mistake) (row string, err error) {
+func (a *searchAll) simulate(ctx context.Context, m mistakes.Mistake) (row string, found bool, err error) {
 	of := a.o
 	of.plant = m.Name
 	h := newSearch(ctx, of)
@@ -195,24 +196,20 @@ func (a *searchAll) simulate(ctx context.Context, m mistakes.Mistake) (row strin
 	a.line.end()
 	a.seeds += h.seeds.next - a.o.from
 	a.unplanted = append(a.unplanted, h.unplanted...)
-	if h.found == nil {
-		a.missing++
-	}
-	return h.row(m.Name, a.o.from), err
+	return h.row(m.Name, a.o.from), h.found != nil, err
 }
 
 // test runs the test that must find the mistake.
-func (a *searchAll) test(ctx context.Context, m mistakes.Mistake) (row string, err error) {
+func (a *searchAll) test(ctx context.Context, m mistakes.Mistake) (row string, found bool, err error) {
 	output, err := a.build.Find(ctx, m)
 	by := m.Test
 	switch seed, _, _ := strings.Cut(output, ":"); {
 	case output == "":
-		a.missing++
 		by = "NOT FOUND by " + m.Test
 	case m.Kind != "":
 		by = fmt.Sprintf("the model test: %s, %s", m.Kind, seed)
 	}
-	return fmt.Sprintf("%-*s  %s\n", plantWidth(), m.Name, by), err
+	return fmt.Sprintf("%-*s  %s\n", plantWidth(), m.Name, by), output != "", err
 }
 
 func (h *search) row(mistake string, from uint64) string {
