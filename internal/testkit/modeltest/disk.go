@@ -14,7 +14,6 @@ import (
 
 	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/log/storage"
-	"github.com/chronik/chronik/internal/metadata/kraft"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -115,8 +114,8 @@ func (w *world) moveDir(a arguments) bool {
 	return err == nil
 }
 
-// moveByHand ends a node, or all, and moves every so many of its partitions' directories to its other log directory, as an operator
-// does with mv. The node stays down until it is repaired. It must then have all that it had, and report nothing.
+// moveByHand ends a node, or all, and moves its partitions' directories to its other log directory, as an operator does with mv. With
+// every=2 it moves every second one. The node stays down until it is repaired. It must then have all that it had, and report nothing.
 func (w *world) moveByHand(a arguments) bool {
 	dirs := logDirs(w.cluster["log-dirs"])
 	if len(dirs) == 1 {
@@ -131,7 +130,7 @@ func (w *world) moveByHand(a arguments) bool {
 	for i, dir := range dirs {
 		entries, _ := disk.ReadDir(dir) // a node that has never started has none
 		for _, e := range entries {
-			if _, ok := storage.ParsePartitionDir(e.Name); ok && e.Name != kraft.DirName {
+			if _, ok := storage.ParsePartitionDir(e.Name); ok && e.Name != storage.MetadataLogDir {
 				places[e.Name] = append(places[e.Name], i)
 			}
 		}
