@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
@@ -118,6 +119,21 @@ func awaitEarlierPointsDeleted(t *testing.T, store *memstore.Store, p *point.Poi
 	})
 }
 
+// awaitCompletion waits for a point in which a transaction is recorded as complete. Its coordinator writes that a little after the
+// markers. Restored from an earlier point, it sends them again, and each takes an offset.
+func awaitCompletion(t *testing.T, store *memstore.Store) {
+	awaitPoint(t, store, "with a complete transaction", func(p *point.Point) bool {
+		for name, entries := range contents(t, store, p) {
+			var last kmsg.TxnMetadataValue
+			if name.Topic == point.TransactionTopic && last.ReadFrom(entries[len(entries)-1].value) == nil &&
+				last.State == kmsg.TransactionStateCompleteCommit {
+				return true
+			}
+		}
+		return false
+	})
+}
+
 // Node 3 goes on serving "alone", but no longer uploads. One producer writes to both topics, and another only to "rest".
 func TestARestoreHoldsBackTheTransactionsOfAPartitionThatIsHeldBack(t *testing.T) {
 	for name, v := range map[string]struct{ copied, coordinatorHeld, expired bool }{
@@ -162,6 +178,9 @@ func TestARestoreHoldsBackTheTransactionsOfAPartitionThatIsHeldBack(t *testing.T
 			}
 			transact(both, "saved", "rest", "alone")
 			awaitCut(t, store, "alone", 3)
+			if v.coordinatorHeld {
+				awaitCompletion(t, store)
+			}
 			transact(other, "before", "rest")
 
 			denied.Store(true)
