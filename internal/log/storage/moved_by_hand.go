@@ -84,7 +84,8 @@ func (d *Disk) passOnRecords(disks []*Disk, moved map[model.TopicPartition]bool)
 		}
 		delete(absent, tp)
 	}
-	left := make(map[*Disk][]model.TopicPartition)
+	var left []model.TopicPartition
+	followed := make(map[*Disk][]model.TopicPartition)
 	for tp, record := range absent {
 		to, err := d.findMoved(tp, disks)
 		if err != nil {
@@ -93,29 +94,30 @@ func (d *Disk) passOnRecords(disks []*Disk, moved map[model.TopicPartition]bool)
 		if to == nil {
 			continue
 		}
+		left = append(left, tp)
 		// A record outlives the deletion of its log for a while. It is not about a later log of that name.
-		if cut := to.cutOf(tp); cut == 0 || cut > record.ledger.revision() {
-			continue
+		if cut := to.cutOf(tp); cut != 0 && cut <= record.ledger.revision() {
+			d.logger.Info("A partition was moved to another log directory", "tp", tp.String(), "from", d.dir, "to", to.dir)
+			moved[tp], followed[to] = true, append(followed[to], tp)
 		}
-		d.logger.Info("A partition was moved to another log directory", "tp", tp.String(), "from", d.dir, "to", to.dir)
-		moved[tp], left[to] = true, append(left[to], tp)
 	}
-	for to, logs := range left {
+	for to, logs := range followed {
 		err := to.changeLedger(func(p *checkpointFiles) {
 			for _, tp := range logs {
 				*p.recordLocked(tp) = absent[tp]
 			}
 		})
-		if err == nil { // a log that comes back must not look as if it had never left
-			err = d.changeLedger(func(p *checkpointFiles) {
-				for _, tp := range logs {
-					p.dropLocked(tp)
-				}
-			})
-		}
-		if err := ignoreNoSpace(err); err != nil { // a full disk has to start
-			return err
+		if err != nil {
+			return ignoreNoSpace(err) // a full disk has to start
 		}
 	}
-	return nil
+	if len(left) == 0 {
+		return nil
+	}
+	// A log that comes back must not look as if it had never left, whether its record has followed it or not.
+	return ignoreNoSpace(d.changeLedger(func(p *checkpointFiles) {
+		for _, tp := range left {
+			p.dropLocked(tp)
+		}
+	}))
 }

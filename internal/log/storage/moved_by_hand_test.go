@@ -112,6 +112,24 @@ func TestAnOldJournalDoesNotReachALogThatHasGoneOnElsewhere(t *testing.T) {
 	}
 }
 
+// A new manifest is not synced, so each power loss may tear it. The first disk's record cannot follow the log then.
+func TestALogWithATornManifestIsFollowedThereAndBack(t *testing.T) {
+	mem, name := vfs.NewMem(), "/"+testPartition.String()
+	withJournalOnly(t, mem)
+	mem = mem.Crash()
+	moveByHand(t, mem)
+	require.NoError(t, vfs.WriteFile(mem, secondDir+name+"/"+ManifestFile, nil))
+	_, second, err := startTwoDisks(mem)
+	require.NoError(t, err)
+	openOn(t, second)
+
+	require.NoError(t, vfs.WriteFile(mem, secondDir+name+"/"+ManifestFile, nil))
+	require.NoError(t, mem.Rename(secondDir+name, testDir+name))
+	if arrived, err := newQuietDisk(mem, testDir).hasArrived(testPartition, newQuietDisk(mem, secondDir)); !arrived || err != nil {
+		t.Errorf("the second disk's journal would not follow the log: %v", err)
+	}
+}
+
 // The clock stands still, so the first start notes the replay and makes the new manifest at the same time.
 func TestALogThatHasLostItsManifestIsFollowedBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
