@@ -147,7 +147,12 @@ func (f *ActiveController) Heartbeat(ctx context.Context, beat controller.Heartb
 	}
 	now := time.Now()
 	answer := f.mu.supervisor.Heartbeat(arrived, now, beat)
-	if beat.Node == f.o.Node && f.mu.supervisor.Verdicts()[beat.Node].Grade != controller.Fit {
+	late := f.mu.supervisor.AnswersTooLate(beat.Node)
+	if late {
+		f.o.Logger.Warn("The active controller hands over: it is too slow to reach the other voters, so nodes get no lease; check its network",
+			"node", beat.Node, "took", now.Sub(arrived).Round(time.Millisecond))
+	}
+	if late || beat.Node == f.o.Node && f.mu.supervisor.Verdicts()[beat.Node].Grade != controller.Fit {
 		f.o.Quorum.TransferLeadershipAvoiding(f.mu.supervisor.NoSuccessors())
 	}
 	f.performEffectsLocked(now)

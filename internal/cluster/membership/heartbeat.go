@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/metadata/quorum"
 )
 
 // heartbeatsInFlightMax bounds the heartbeats that one controller has not answered yet.
@@ -19,6 +20,9 @@ const heartbeatsInFlightMax = 4
 // heartbeatNow skips that delay. The controller answers all brokers together, when it has confirmed its
 // leadership, so an idle node wakes up once for the response and the next heartbeat. Heartbeats to an unresponsive
 // controller do not delay those to its successor.
+//
+// While responses are late, heartbeats overlap, one in each interval. A response takes up to three round trips and a ProofInterval:
+// 1.3 s if the controller is 150 ms away. Two such heartbeats in a row would outlast the lease, which counts from the sending.
 func (m *Member) heartbeatLoop(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	inFlight, asked := new(atomic.Int32), model.NoNode
@@ -38,6 +42,11 @@ func (m *Member) heartbeatLoop(ctx context.Context) error {
 		}
 		if leader := m.o.Quorum.Leader(); leader != asked {
 			inFlight, asked = new(atomic.Int32), leader
+		}
+		if inFlight.Load() == 0 {
+			next.Reset(max(m.o.Heartbeat, quorum.ProofInterval) * 3 / 2) // a response is late by then
+		} else {
+			next.Reset(m.o.Heartbeat)
 		}
 		if count := inFlight; count.Load() < heartbeatsInFlightMax {
 			count.Add(1)
@@ -76,7 +85,7 @@ func (m *Member) LeaderChanged() {
 // heartbeat sends one heartbeat and waits for the answer, which renews the lease from the
 // moment of sending. It returns how long the next heartbeat may wait.
 func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, m.o.Session/2)
+	ctx, cancel := context.WithTimeout(ctx, m.o.leaseLength()) // a later answer renews nothing
 	defer cancel()
 	m.mu.Lock()
 	beat := controller.Heartbeat{

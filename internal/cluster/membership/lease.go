@@ -11,12 +11,16 @@ import (
 // graceMargin allows for timers that fire late on both sides, and for an election.
 const graceMargin = 150 * time.Millisecond
 
+// leaseLength returns how long a lease lasts. The controller fences a broker that was silent for a session. The lease is shorter,
+// and begins earlier, so it has expired by then.
+func (o *Options) leaseLength() time.Duration { return o.Session - o.Heartbeat }
+
 // grace is how long after its expiry a lease may still be renewed. A newly elected controller renews it by
 // answering the next heartbeat. Also, an isolated node must not redirect its clients before the others have
 // elected new leaders: a client that arrives there too early is sent back, and franz-go then waits for five
 // seconds.
 //
-// The lease is one Heartbeat shorter than the session (New), and counts from when the last answered heartbeat was
+// The lease is one Heartbeat shorter than the session, and counts from when the last answered heartbeat was
 // sent. The session counts from the heartbeat after that one, which is sent a Heartbeat later, or when the
 // controller has confirmed its leadership and answered.
 func (m *Member) grace() time.Duration {

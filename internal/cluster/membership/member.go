@@ -102,9 +102,7 @@ func New(o Options) *Member {
 	m.peers.o, m.peers.changed, m.peers.wake = &m.o, m.heartbeatNow, make(chan struct{}, 1)
 	m.answers.wake, m.answers.mu.asker = make(chan struct{}, 1), model.NoNode
 	m.proposals.wake, m.proposals.mu.changes = make(chan struct{}, 1), make(map[partitionKey]controller.ISRChange)
-	// The controller fences a broker that was silent for a session. The lease is shorter,
-	// and begins earlier, so it has expired by then.
-	m.mu.lease = replica.NewLease(o.Session - o.Heartbeat)
+	m.mu.lease = replica.NewLease(o.leaseLength())
 	m.mu.renewed = make(chan struct{})
 	return m
 }

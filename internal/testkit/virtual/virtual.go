@@ -254,6 +254,9 @@ func (c *Cluster) SetCut(a, b int, cut bool) {
 	c.network.SetCut(b, a, cut)
 }
 
+// SetDelay adds to the latency of all routes of a node.
+func (c *Cluster) SetDelay(id int, delay time.Duration) { c.network.SetDelay(id, delay) }
+
 // Client is a client that knows all nodes, closed with the test.
 func (c *Cluster) Client(opts ...kgo.Opt) *testclient.Client {
 	c.t.Helper()
