@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // This file has the check that surrounds each command that changes sides or restores. It reads both sides as a client, before the
@@ -33,6 +34,8 @@ type audit struct {
 	change
 	before map[*site]*holdings
 	after  map[*site]*holdings
+	// mirror is other's, as the command begins, or nil.
+	mirror *meta.Mirror
 	// told has the accounts of all attempts, and final that of the last, unless an earlier one may have had an effect.
 	told, final loss.Account
 	attempts    int
@@ -64,6 +67,9 @@ func (w *world) beginAudit(c change) *audit {
 				}
 			}
 		}
+	}
+	if c.follows {
+		w.at(c.other, func() { a.mirror = w.image().Mirrors.ByName(mirrorName) })
 	}
 	w.audit = a
 	for _, t := range w.created {
@@ -298,7 +304,11 @@ func (w *world) wouldHaveGone(c comparison, r *heldRecord) bool {
 		bytes += int64(size)
 	}
 	age := c.after[c.is].at.Sub(r.Timestamp).Milliseconds()
-	return r.doomed || slices.ContainsFunc(w.retentionsOf(c, r.Topic), func(keeps retention) bool {
+	retentions := w.retentionsOf(c, r.Topic)
+	if source := c.before[c.from].topics[r.Topic]; source != nil && c.mirrors(c.is) && c.mirror != nil && !c.mirror.OwnRetention(r.Topic) {
+		retentions = append(retentions, retention{millis: source.retention.millis, bytes: source.retention.bytes}) // the copy starts where it does
+	}
+	return r.doomed || slices.ContainsFunc(retentions, func(keeps retention) bool {
 		return keeps.compacts && replaced || keeps.millis >= 0 && age >= keeps.millis || keeps.bytes >= 0 && bytes >= keeps.bytes
 	})
 }

@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
@@ -136,7 +137,9 @@ func (w *world) checkBackup() {
 	}
 	for _, c := range w.commits {
 		got, has := all[c.partition]
-		covers := func(saved archive.Commit) bool { return saved.Group == c.group.name && saved.Offset >= c.offset }
+		covers := func(saved archive.Commit) bool {
+			return saved.Group == c.group.name && saved.Offset >= *cmp.Or(c.restoredAs, &c.offset)
+		}
 		if has && transactions[c.txn] && c.offset > c.partition.topic.deletedAt && !slices.ContainsFunc(got.Commits, covers) {
 			w.report(kindBackup, "the backup has a transaction without its offset %s of %s for %s", c, c.group.name, c.partition)
 		}

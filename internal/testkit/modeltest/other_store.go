@@ -57,6 +57,7 @@ func (w *world) checkHeld(p *partition, inDoubt []*node) {
 
 // accept runs chronik cluster store accept.
 func (w *world) accept(asked bucketjob.Accept) {
+	asked.AllowLoss = asked.AllowLoss || w.lostOfDeleted
 	w.must("accept the store", func() error {
 		accepted, err := w.bucketJobs().Accept(context.Background(), asked)
 		w.tracef("    accept %+v: %+v, %v", asked, accepted, err)
@@ -156,6 +157,7 @@ func (w *world) replaceBucket(a arguments) bool {
 		p.deleteBelow = max(p.deleteBelow, offset)
 	}
 	if refusal != nil {
+		w.lostOfDeleted = len(w.image().SoftDeleted.Sorted()) > 0
 		w.accept(bucketjob.Accept{AllowLoss: true})
 	}
 	for _, e := range w.records {

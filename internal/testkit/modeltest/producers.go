@@ -294,8 +294,8 @@ func (w *world) checkProducers(l leader, p *partition, agreed map[model.Producer
 		fenced := last.txn != nil && client.kip890 && last.txn.outcome != open
 		before, compared := agreed[id]
 		switch {
-		case !known && fenced && w.mayBeShared(id):
-			continue // after a restart, the log cannot tell whose marker has raised the epoch
+		case !known && (fenced || last.txn != nil && last.txn.outcome == aborted) && w.mayBeShared(id):
+			continue // after a restart, the log cannot tell whose marker has raised the epoch, as a coordinator's own abort does too
 		case !known:
 			w.report(kindProducer, "%s is not known, and has written %s", who, last.entries[0])
 		case s.epoch < epoch || s.epoch == epoch && (fenced || !more && s.lastSequence != sequence):

@@ -58,6 +58,7 @@ func (w *world) checkTransactions(last *audit) {
 			case l == nil:
 			case l.hasKey(t.key):
 				has = append(has, name)
+			case l.open >= 0: // consumers do not get what lies behind an open transaction yet
 			case l.start == 0 && (used == nil || used.start == 0 || used.hasKey(t.key)): // or else retention or an erasure may have taken it
 				lacks = append(lacks, name)
 			}

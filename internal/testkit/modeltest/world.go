@@ -143,6 +143,8 @@ type world struct {
 	harmless     bool        // the scenario has only the work of clients and operators
 	hasItems     bool        // the scenario has an operation that changes a Listed row of the inventory, without sides
 	losesRecords atomic.Bool // the test has destroyed the only copy of some records
+	// lostOfDeleted is set if a deleted topic may have lost records with its store. It cannot be trimmed, so each accept reports them.
+	lostOfDeleted bool
 
 	topics        [topicsMax]*topic // by the number in their names; nil: none
 	deleted       [topicsMax]*topic // the last soft-deleted topic of each name
