@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -56,6 +57,12 @@ func startLinked(t *testing.T, topics ...string) *link {
 	return l
 }
 
+// passUpTo raises the limit between two responses. In the middle of one, the link would drop a batch and pass the next.
+func (l *link) passUpTo(limit int64) {
+	synctest.Wait()
+	l.limit.Store(limit)
+}
+
 // transact commits a transaction of 20 records in each topic. Fewer might be taken for a gap at the end of a log.
 func (s *sites) transact(id string, topics ...string) {
 	t := s.source.t
@@ -89,7 +96,7 @@ func TestAPartitionThatIsBehindHoldsBackOnlyItsTransactions(t *testing.T) {
 		l.transact("both", "slow", "joined")
 		l.source.kafka.Write("plain", "c")
 		l.target.awaitCheckpoint(l.targetNode, "plain", 3)
-		l.limit.Store(22)
+		l.passUpTo(22)
 		l.target.awaitCheckpoint(l.targetNode, "joined", 22)
 		l.sourceNode.Stop()
 		l.needsConsent(mirrorjob.Failover{}, "partition:joined-0", "partition:slow-0")
@@ -102,7 +109,7 @@ func TestAPartitionThatIsBehindHoldsBackOnlyItsTransactions(t *testing.T) {
 func TestAPlainPartitionThatIsBehindKeepsAllAndRejoins(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		l := startLinked(t, "slow", "plain")
-		l.limit.Store(5)
+		l.passUpTo(5)
 		l.source.kafka.Write("slow", slices.Repeat([]string{"b"}, 30)...)
 		l.source.kafka.Write("plain", "b")
 		l.target.awaitCheckpoint(l.targetNode, "plain", 2)
@@ -110,7 +117,7 @@ func TestAPlainPartitionThatIsBehindKeepsAllAndRejoins(t *testing.T) {
 		if !slices.Equal(namesOf(plan.Exceptions), []string{"partition:slow-0"}) || plan.Partitions[1].End != 5 {
 			t.Errorf("the plan is %+v", plan)
 		}
-		l.limit.Store(100)
+		l.passUpTo(100)
 		l.target.awaitCheckpoint(l.targetNode, "slow", 31)
 		l.sourceNode.Stop()
 		for _, e := range l.target.mustFailover(mirrorjob.Failover{}).Account {
