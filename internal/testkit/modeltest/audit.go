@@ -305,8 +305,10 @@ func (w *world) wouldHaveGone(c comparison, r *heldRecord) bool {
 	}
 	age := c.after[c.is].at.Sub(r.Timestamp).Milliseconds()
 	retentions := w.retentionsOf(c, r.Topic)
-	if source := c.before[c.from].topics[r.Topic]; source != nil && c.mirrors(c.is) && c.mirror != nil && !c.mirror.OwnRetention(r.Topic) {
-		retentions = append(retentions, retention{millis: source.retention.millis, bytes: source.retention.bytes}) // the copy starts where it does
+	if c.mirror != nil && c.mirrors(c.is) && !c.mirror.OwnRetention(r.Topic) { // the copy starts where its source does
+		if source := c.before[c.from].topics[r.Topic]; source != nil {
+			retentions = append(retentions, retention{millis: source.retention.millis, bytes: source.retention.bytes})
+		}
 	}
 	return r.doomed || slices.ContainsFunc(retentions, func(keeps retention) bool {
 		return keeps.compacts && replaced || keeps.millis >= 0 && age >= keeps.millis || keeps.bytes >= 0 && bytes >= keeps.bytes
