@@ -1,6 +1,8 @@
 package nodetest_test
 
 import (
+	"context"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +23,12 @@ func TestTheErasureDeadlineHoldsAfterATakeOverWithoutPoints(t *testing.T) {
 			return time.Duration(nodeinfo.Request{Store: true}.Report(c.ctx(), c.kafka.SeedBrokers()[0]).Store.DeletionMillis) * time.Millisecond
 		}
 		usual := deadline()
+		c.store.(*memstore.Store).SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+			if strings.HasSuffix(call.Key, "/hold") { // so the node is asked before it has read the hold
+				time.Sleep(100 * time.Millisecond)
+			}
+			return memstore.None
+		})
 		c.restore(bucketjob.Restore{TakeOver: true})
 		_, err := c.admin.DeleteTopic(c.ctx(), "t")
 		require.NoError(c.t, err)

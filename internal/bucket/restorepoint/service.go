@@ -176,6 +176,7 @@ type Status struct {
 
 	// HeldUntil is when the last hold of a folder that was taken over ends; see point.Hold.
 	HeldUntil time.Time
+	holdsRead int // the number of folders that HeldUntil covers
 
 	// The rest counts what this node has done since it started, mostly as the active controller.
 	Written, Failed int64 // attempts to write a point
@@ -207,6 +208,10 @@ func (s *Service) Status() Status {
 	status.Active = sched.active
 	status.Newest = image.Bucket.Newest
 	status.Oldest = image.Bucket.Oldest
+	// A new hold is read only when the running sweep has ended. It lasts for at least this cluster's retention.
+	if least := now.Add(sched.RestoreRetention); sched.owned > status.holdsRead && least.After(status.HeldUntil) {
+		status.HeldUntil = least
+	}
 	if !status.Enabled || !image.Version.HasRemoteLogs() {
 		status.Failure = ""
 		status.FailingSince = time.Time{}

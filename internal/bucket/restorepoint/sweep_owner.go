@@ -57,7 +57,7 @@ func (s *sweeper) freeSources(ctx context.Context, sched schedule) (free []meta.
 			free = append(free, source)
 		}
 	}
-	s.update(func(status *Status) { status.HeldUntil = until })
+	s.update(func(status *Status) { status.HeldUntil, status.holdsRead = until, sched.owned })
 	return free, nil
 }
 
