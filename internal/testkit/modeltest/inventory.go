@@ -290,9 +290,11 @@ func (w *world) compareOpen(c comparison, row loss.Row) {
 			}
 			return e.Kind == row.Kind && (e.Name == name || e.Name == topic) || e.Kind == loss.KindPartition && e.Name == name
 		})
+		// The old side of a way back may have an open transaction of its own at that offset.
+		own := !c.follows && c.was != c.is && c.before[c.is].Items[row.Kind][name] == first && names(c.told, row.Kind, topic)
 		switch {
 		case !c.includes(topic):
-		case c.after[c.is].Items[row.Kind][name] == first && !c.namesTopic(c.told, topic):
+		case c.after[c.is].Items[row.Kind][name] == first && !own && !c.namesTopic(c.told, topic):
 			w.report(kindStable, "%s still has the open transaction at offset %s of %s", c, first, name)
 		case !told && (c.rewinds || c.after[c.was].Items[row.Kind][name] == first): // otherwise it has ended in time
 			w.report(kindAccount, "%s lacks the open transaction at offset %s of %s, and the account is: %s", c, first, name, describe(c.told))

@@ -64,7 +64,8 @@ func (w *world) roll(a arguments) bool {
 		w.observer.ExpectLeaders(int32(n.id))
 	}
 	w.underLoad(a, n.process.Stop)
-	return w.stop(a)
+	w.stop(a) // it may have ended under the load already
+	return true
 }
 
 // electUnderLoad asks for another leader.
