@@ -126,6 +126,10 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 func (p *Partition) replicate(
 	state *State, appended storage.Appended, acks Acks,
 ) (pending Pending, followers []model.NodeID, err error) {
+	if acks == AcksLeader && len(state.Replicas) == 1 && state.MinInsync <= 1 {
+		// As in Kafka, consumers see all that an only replica has acknowledged. The same fsync serves both, except just after an election.
+		acks = AcksAll
+	}
 	pending = Pending{Appended: appended, partition: p, acks: acks}
 	p.mu.Lock()
 	defer p.mu.Unlock()

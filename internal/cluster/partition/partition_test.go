@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -36,6 +37,22 @@ func TestAppendIsAcknowledgedAndVisibleOnlyOnceSynced(t *testing.T) {
 	if o := p.Offsets(); o.HighWatermark != 3 {
 		t.Fatalf("after the sync the high watermark is %d", o.HighWatermark)
 	}
+}
+
+func TestAnOnlyReplicaShowsWhatItHasAcknowledged(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := newNode(t, vfs.NewMem())
+		n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: self, Epoch: 1}})
+		p := n.create(self)
+		go n.disk.Run(t.Context()) // it syncs the record, but the new leader's epoch is not saved yet
+		pending := n.append(p, AcksLeader, "v")
+		time.Sleep(time.Second)
+		if done, _ := pending.TryWait(); done {
+			t.Fatalf("the record is acknowledged, and the high watermark is %d", p.Offsets().HighWatermark)
+		}
+		go n.set.normalEpochs.run(t.Context())
+		require.NoError(t, n.wait(&pending))
+	})
 }
 
 func TestAppendWithoutAcksWaitsForNothing(t *testing.T) {

@@ -202,7 +202,7 @@ func (r *run) readBack(ctx context.Context, l *verify.Ledger) (result.Verified, 
 }
 
 // ends returns the partitions' end offsets. With acks=1, acknowledged records may still be above the high watermark, even with one
-// replica: a new leader commits nothing until it has saved its epoch. So it waits until the offsets have not changed for a second.
+// replica in releases before 0.7. So it waits until the offsets have not changed for a second.
 func (r *run) ends(ctx context.Context) (map[int32]int64, error) {
 	ends, err := r.target.Ends(ctx)
 	if err != nil || r.Plan.Acks == -1 {
