@@ -19,6 +19,9 @@ import (
 // routeRetryBackoff is the pause before retrying a command that no controller has accepted.
 const routeRetryBackoff = 20 * time.Millisecond
 
+// replacedCheckInterval is long enough for a controller that hands over to answer what it has received.
+const replacedCheckInterval = time.Second
+
 // ErrOutcomeUnknown means that the controller was lost after it had received a command, which may have been
 // executed.
 var ErrOutcomeUnknown = errors.New("the controller went away before it answered; the change may have been made")
@@ -115,7 +118,19 @@ func (r *Router) request(ctx context.Context, to model.NodeID, command controlle
 	if err != nil {
 		return nil, err
 	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go r.cancelOnceReplaced(ctx, to, cancel)
 	return r.network.RequestSince(ctx, since, to, KindCommand, body)
+}
+
+// cancelOnceReplaced ends the wait for a controller that has a successor. One whose disk hangs keeps its connections, and never answers.
+func (r *Router) cancelOnceReplaced(ctx context.Context, asked model.NodeID, cancel func()) {
+	for retry.Sleep(ctx, replacedCheckInterval) == nil {
+		if leader := r.quorum.Leader(); leader != asked && leader != model.NoNode {
+			cancel()
+		}
+	}
 }
 
 // Status returns the quorum's status from its leader, which alone knows the progress of the other nodes. If the
