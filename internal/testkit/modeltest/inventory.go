@@ -317,6 +317,12 @@ func (w *world) compareQueues(c comparison, row loss.Row) {
 			theirs := c.before[c.from].waiting(key)
 			maps.DeleteFunc(waiting, func(_ string, r *heldRecord) bool { return theirs[r.identity()] == nil })
 		}
+		// A way back does not repeat the jobs that a queue has finished at the old side.
+		if old := c.before[c.is]; c.was != c.is && !c.follows && w.sides != nil && w.sides.wentOn[key] == c.is {
+			maps.DeleteFunc(waiting, func(id string, r *heldRecord) bool {
+				return old.topics[key.topic].log(int(key.partition)).has(r) && old.waiting(key)[id] == nil
+			})
+		}
 		maps.DeleteFunc(waiting, func(id string, r *heldRecord) bool {
 			return stays[id] != nil || !after.topics[key.topic].log(int(key.partition)).has(r) // compareLogs judges the latter
 		})
@@ -370,6 +376,11 @@ func (w *world) changeItems(s *site, kind string, f func()) bool {
 				w.sides.removed[i] = true
 				w.sides.revoked[i] = w.sides.revoked[i] || s == w.site && (w.mirror == nil || w.mirror.state != notCreated)
 			}
+		}
+	}
+	for key, start := range after.queues {
+		if was, had := before.queues[key]; !had || was != start {
+			w.sides.wentOn[key] = s
 		}
 	}
 	return changed || !maps.Equal(before.queues, after.queues)

@@ -35,6 +35,8 @@ type sides struct {
 	own, apart map[item]bool
 	// newPassword has the users whose password was set on one side alone. No reading shows that, but an account names it.
 	newPassword map[item]bool
+	// wentOn has the side at which each queue has last moved.
+	wentOn map[groupPartition]*site
 	// overrides has the mirror's --set, and reversed is set once the mirror has changed its direction.
 	overrides map[string]string
 	reversed  bool
@@ -81,8 +83,8 @@ const (
 func (w *world) beginSides() {
 	w.sides = &sides{
 		erased: map[erasure]int64{}, revoked: map[item]bool{}, removed: map[item]bool{}, own: map[item]bool{}, apart: map[item]bool{},
-		newPassword: map[item]bool{},
-		abandoned:   map[string]bool{}, returned: map[[16]byte]bool{},
+		newPassword: map[item]bool{}, wentOn: map[groupPartition]*site{},
+		abandoned: map[string]bool{}, returned: map[[16]byte]bool{},
 	}
 	if w.cluster["sides"] != restoringSide {
 		w.beginMirrored()
