@@ -138,3 +138,29 @@ func TestAPartitionThatWasMovedAwayFromALostJournalIsReported(t *testing.T) {
 		})
 	}
 }
+
+// Only its manifest tells a log from an earlier one of its name, and a power loss may tear that.
+func TestAPartitionIsMovedToWhereADeletedOneOfItsNameWas(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		k := newKilledNode(t)
+		k.run(func(n *virtual.Node) {
+			client := n.Client(testclient.Prompt()...)
+			for _, replaced := range [][2]string{{"t", "v"}, {"u", "t"}} { // a new topic goes to the emptier directory
+				_, err := client.Admin.DeleteTopic(t.Context(), replaced[0])
+				require.NoError(t, err)
+				client.CreateTopic(replaced[1], 1, 1)
+			}
+			client = n.Client(testclient.Prompt()...)
+			client.WriteUnique("t", "a")
+			client.WriteUnique("t", "b")
+		})
+		require.NoError(t, vfs.WriteFile(k.disk, k.ofU+"/t-0/"+storage.ManifestFile, nil))
+		k.move(k.ofU+"/t-0", k.ofT+"/t-0")
+		k.run(func(n *virtual.Node) {
+			k.wantAlarms(n)
+			if got := n.Client(testclient.Prompt()...).WriteUnique("t", "new"); got != 2 {
+				t.Errorf("t goes on at %d", got)
+			}
+		})
+	})
+}

@@ -191,7 +191,7 @@ func (l *LogDirs) create(all []*subject) {
 			s.at, s.err = l.reserve(s.name, s.id.topic)
 		}
 		if s.err == nil {
-			s.err = errors.Join(l.normalEpochs.forget(s.id), s.at.Disk.Forget(s.name))
+			s.err = errors.Join(l.normalEpochs.forget(s.id), s.at.Disk.Forget(s.name), l.forgetElsewhere(s.name))
 		}
 	}
 	for d, some := range byDirectory(all, func(s *subject) *directory { return s.at }) {
@@ -206,6 +206,18 @@ func (l *LogDirs) create(all []*subject) {
 			}
 		}
 	}
+}
+
+// forgetElsewhere removes the records of earlier logs of a name from the log directories that have no such log. The new log may be moved
+// to one of them by hand, and must not be taken for the earlier one there (storage/moved_by_hand.go).
+func (l *LogDirs) forgetElsewhere(name model.TopicPartition) (err error) {
+	at := l.table.entry(name).at
+	for _, d := range l.all {
+		if !slices.Contains(at, d) {
+			err = errors.Join(err, d.Disk.Forget(name))
+		}
+	}
+	return err
 }
 
 // reserve takes a partition's name in the log directory that was asked for, or else in the one with the fewest partitions, as

@@ -195,6 +195,9 @@ func (r *reconciler) undelete(all []*subject) {
 				s.err = fmt.Errorf("%w by a topic whose name differs only in case; delete one of the two", storage.ErrNameTaken)
 			}
 			if s.err == nil {
+				s.err = r.Dirs.forgetElsewhere(s.name)
+			}
+			if s.err == nil {
 				taken[name], logs[s.name] = true, s.kept.SoftDeletedLog
 			}
 		}
