@@ -130,3 +130,16 @@ func TestOutOfTouchNodeHasBeenReplacedAsLeader(t *testing.T) {
 		}
 	})
 }
+
+// A late answer renews the lease only from when its heartbeat was sent. So the next heartbeat must not wait for it.
+func TestHeartbeatsOverlapWhileAnswersAreLate(t *testing.T) {
+	inCluster(t, func(t *testing.T, c *cluster) {
+		c.w.dropResponses(KindHeartbeat, true)
+		defer c.w.dropResponses(KindHeartbeat, false)
+		before := c.w.arrived(KindHeartbeat)
+		<-time.After(session)
+		if each := (c.w.arrived(KindHeartbeat) - before) / len(c.others()); each < heartbeatsInFlightMax {
+			t.Errorf("a broker has sent %d heartbeats in a session", each)
+		}
+	})
+}

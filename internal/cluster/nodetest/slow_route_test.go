@@ -14,12 +14,13 @@ import (
 
 // Each node is far away in turn, so one of them is the active controller then. It keeps that role unless the others' leases run out.
 func TestADistantControllerFencesNobody(t *testing.T) {
-	for delay, handsOver := range map[time.Duration]bool{150 * time.Millisecond: false, 190 * time.Millisecond: false, 400 * time.Millisecond: true} {
+	for delay, handsOver := range map[time.Duration]bool{145 * time.Millisecond: false, 220 * time.Millisecond: true, 400 * time.Millisecond: true} {
 		virtual.Run(t, fmt.Sprint(delay), func(t *testing.T) {
 			log := new(logtest.Buffer)
-			cluster := virtual.StartCluster(t, log.Logger(slog.LevelWarn), nil)
+			cluster := virtual.StartCluster(t, log.Logger(slog.LevelInfo), nil)
 			client := cluster.Client(kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
 			client.EnsureTopic("t", 3, 3)
+			elected := log.Count("state=Leader")
 			for node := 1; node <= 3; node++ {
 				cluster.SetDelay(node, delay)
 				for began := time.Now(); time.Since(began) < 15*time.Second; {
@@ -27,7 +28,7 @@ func TestADistantControllerFencesNobody(t *testing.T) {
 				}
 				cluster.SetDelay(node, 0)
 			}
-			if log.Count("Node is down") > 0 || log.Count("The active controller hands over") > 0 != handsOver {
+			if log.Count("Node is down") > 0 || log.Count("state=Leader") > elected != handsOver {
 				t.Error(log.String())
 			}
 		})

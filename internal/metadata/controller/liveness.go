@@ -124,7 +124,7 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	if h.Yielding && w.fitness.disk == nil { // an earlier controller may have deposed it
 		w.yield.deposedIn, w.yield.owed, w.yield.returnUntil = s.image.Index, true, now.Add(s.timing.Prefer)
 	}
-	w.fitness.confirmation = now.Sub(arrived)
+	s.noteAnswer(arrived, now, &h, w)
 	verdict := s.judge(now, &h, w)
 	answer := HeartbeatAnswer{Known: true, Fenced: b.Fenced, Yield: w.fitness.slowDisk, Hung: s.mustBeFenced(now, h.Node, w)}
 	answer.Compare, answer.CheckPeers = s.wantedChecks(now)

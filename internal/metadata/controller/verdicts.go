@@ -25,8 +25,6 @@ type fitnessSession struct {
 	stalled time.Duration
 	// leaseless is for how long the broker has been without a lease although it is not fenced: no answer arrives there.
 	leaseless time.Duration
-	// confirmation is how long the quorum took to confirm the controller for the broker's last heartbeat.
-	confirmation time.Duration
 	// unreachedSince is the broker's first heartbeat since another could not reach it, or zero.
 	unreachedSince time.Time
 	// silenceSince is its first heartbeat with Fitness.Silence, or zero.
@@ -214,17 +212,11 @@ func (s *Supervisor) othersAreAhead(node model.NodeID, f *fitnessSession) bool {
 	return s.halfOfOthers(node, func(other *fitnessSession) bool { return other.applied >= f.awaited })
 }
 
-// missesAnswers reports whether a broker's heartbeats arrive, and their answers do not. It then hears of no metadata either.
+// missesAnswers reports whether a broker's heartbeats arrive, and their answers do not. It then hears of no metadata either. Answers
+// that the controller itself gives too late do not count against it.
 func (s *Supervisor) missesAnswers(h *Heartbeat, f *fitnessSession) bool {
-	return h.Fitness != nil && f.leaseless >= leaselessMax && !s.AnswersTooLate(h.Node) &&
+	return h.Fitness != nil && f.leaseless >= leaselessMax && f.at.Sub(s.late.last) > s.timing.Session &&
 		s.halfOfOthers(h.Node, func(other *fitnessSession) bool { return !other.at.IsZero() && other.leaseless == 0 })
-}
-
-// AnswersTooLate reports whether a broker gets no lease because the controller is far from the other voters. The controller then has to
-// hand over: it is near only to its own broker, and would fence all others in turn. The limit is a round trip of 360 ms by default.
-func (s *Supervisor) AnswersTooLate(node model.NodeID) bool {
-	w := s.brokers[node]
-	return w != nil && w.fitness.leaseless >= leaselessMax && w.fitness.confirmation >= s.timing.Session/5
 }
 
 // halfOfOthers reports whether something holds for at least half of the other brokers that are up, and for at least one.
