@@ -207,6 +207,9 @@ func (w *world) cutCopy(p *partition, end int64) {
 		if e.batch.deleteAsked {
 			deleteBelow = max(deleteBelow, e.offset+1, end)
 		}
+		if p.expendable(e, p.end) && !p.expendable(e, end) { // retention.bytes has counted the records that are now cut off
+			deleteBelow = max(deleteBelow, e.offset+1)
+		}
 		if t := e.batch.txn; t != nil && e.offset >= end && t.outcome == undecided {
 			w.count(failoverCutsTransaction)
 		}
