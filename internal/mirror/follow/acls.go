@@ -156,6 +156,9 @@ func PlanReversedRights(ctx context.Context, m *site.Mirror, topics []string, fo
 	if reversal.Whole && !mirror.Spec.NoQuotas {
 		r.Shared.Quotas = slices.Sorted(maps.Keys(maps.Collect(note.CopiedQuota.All(mirror))))
 	}
+	if follows && len(r.Shared.Quotas) > 0 {
+		r.Account = append(r.Account, replacedQuotas(ctx, m, r.Shared.Quotas)...)
+	}
 	shares := note.CopiedACL.Any(mirror) || note.SharedACL.Any(mirror) || note.CommonACL.Any(mirror) || note.OwnACL.Any(mirror)
 	if !shares && (follows || mirror.Spec.NoACLs || m.Image().ACLs.Len() == 0) {
 		return r

@@ -134,6 +134,22 @@ func PreviewQuotas(
 	return withheld, named, err
 }
 
+// replacedQuotas returns a notice for each quota that was copied from the source, and that a reversal changes there.
+func replacedQuotas(ctx context.Context, m *site.Mirror, keys []string) (replaced loss.Account) {
+	atSource, err := sourceQuotas(ctx, m)
+	if err != nil {
+		replaced.Add(loss.KindQuota, loss.All, "it is unknown which of the old side's will change, since they cannot be read: %v", err)
+	}
+	for _, key := range keys {
+		if q, exists := atSource[key]; exists && q.lookup(m.Image().Quotas) != q.limit {
+			e := q.leftOut(fmt.Sprintf("it is %.10g there, and will be as in this cluster", q.limit.Rate))
+			e.Side = loss.OldSide
+			replaced = append(replaced, e)
+		}
+	}
+	return replaced.AsNotices()
+}
+
 // sourceQuota is a quota with its value at the source, which is unset if the source no longer has it.
 type sourceQuota struct {
 	quotaID
