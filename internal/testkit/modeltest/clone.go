@@ -97,6 +97,7 @@ func (w *world) cloneCluster(a arguments) bool {
 	w.runClone(w.copyDisks(s), func() { w.trickle(arguments{"batches": a["busy"]}) })
 	if a["same"] == 1 {
 		w.accept(bucketjob.Accept{DiscardOtherPoints: true})
+		s.repaired = time.Now() // the other nodes end their doubt only when they retry
 		w.awaitPoint()
 		w.count(folderShared)
 	}

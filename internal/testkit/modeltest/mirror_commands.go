@@ -169,7 +169,9 @@ func (w *world) reversal(o reverse.Options, c change, dry bool, timeout time.Dur
 		defer r.Close()
 		account = accountIn(r.Plan)
 		if !dry {
-			_, err = r.Run(ctx)
+			if _, err = r.Run(ctx); err == nil {
+				account = accountIn(r.Plan) // the command prints it again if the old side has changed since the plan
+			}
 		}
 		return err
 	})
