@@ -36,6 +36,7 @@ type audit struct {
 	after  map[*site]*holdings
 	// mirror is other's, as the command begins, or nil.
 	mirror *meta.Mirror
+	moved  []string // the groups that a command has moved to it
 	// told has the accounts of all attempts, and final that of the last, unless an earlier one may have had an effect.
 	told, final loss.Account
 	attempts    int
@@ -66,6 +67,11 @@ func (w *world) beginAudit(c change) *audit {
 					w.markRequested(t, a.before[c.from].topics[l.records[i].Topic], l.records[i], s == c.from || c.follows)
 				}
 			}
+		}
+	}
+	for _, g := range w.groups {
+		if g.moved {
+			a.moved = append(a.moved, g.name)
 		}
 	}
 	if c.follows {
@@ -335,6 +341,7 @@ func (w *world) compareOffsets(c comparison, row loss.Row) {
 		case exists && old != nil && is >= old.end: // its offset was beyond the log, which had lost its end
 		case c.mirrors(c.was) && !c.sourceHas(key, was):
 		case names(c.told, loss.KindGroup, key.group), c.namesTopic(c.told, key.topic), c.finishedEarlier():
+		case c.was != c.is && !exists && slices.Contains(c.moved, key.group): // a member that was left behind has committed it
 		case c.mayLag():
 		default:
 			w.report(kindAccount, "%s has the offset %d (%t) for %v instead of %d, and the account is: %s", c, is, exists, key, was, describe(c.told))
