@@ -171,11 +171,6 @@ func TestARestoreHoldsBackTheTransactionsOfAPartitionThatIsHeldBack(t *testing.T
 				end += 2
 				awaitCut(t, store, "rest", end)
 			}
-			commit := func(group string, at int64) {
-				var offsets kadm.Offsets
-				offsets.AddOffset("alone", 0, at, -1)
-				require.NoError(t, admin.CommitAllOffsets(t.Context(), group, offsets))
-			}
 			transact(both, "saved", "rest", "alone")
 			awaitCut(t, store, "alone", 3)
 			if v.coordinatorHeld {
@@ -186,8 +181,9 @@ func TestARestoreHoldsBackTheTransactionsOfAPartitionThatIsHeldBack(t *testing.T
 			denied.Store(true)
 			transact(both, "torn", "rest", "alone")
 			transact(other, "harmless", "rest")
-			commit(ahead, 1000)
-			commit(within, 2)
+			for group, at := range map[string]int64{ahead: 1000, within: 2} {
+				require.NoError(t, admin.CommitAllOffsets(t.Context(), group, kadm.Offsets{"alone": {0: {Topic: "alone", At: at, LeaderEpoch: -1}}}))
+			}
 			for _, value := range long(map[bool]int{false: 1, true: 8}[v.copied]) {
 				plain.Write("rest", value)
 				end++

@@ -5,6 +5,7 @@ import (
 	"context"
 	"net"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -35,6 +36,12 @@ func (m machine) run(t *testing.T, ahead time.Duration, do func(*cluster)) machi
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(ahead)
 		m.disk, m.store = m.disk.Crash(), m.store.Clone()
+		m.store.SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
+			if strings.HasSuffix(call.Key, "/hold") { // after a take-over, the node is thus asked before it has read the hold
+				time.Sleep(100 * time.Millisecond)
+			}
+			return memstore.None
+		})
 		config, err := inprocess.Configure(1, nil, map[string]any{
 			"log.dir": "/data", "remote.storage.url": url, "log.remote.storage.enable": true, "remote.storage.lag.max.ms": m.lag,
 			"remote.log.copy.interval.ms": 2000, "remote.sweep.interval.ms": 2000, "remote.restore.retention.ms": 10000,

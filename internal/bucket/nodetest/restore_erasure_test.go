@@ -1,8 +1,6 @@
 package nodetest_test
 
 import (
-	"context"
-	"strings"
 	"testing"
 	"time"
 
@@ -23,12 +21,6 @@ func TestTheErasureDeadlineHoldsAfterATakeOverWithoutPoints(t *testing.T) {
 			return time.Duration(nodeinfo.Request{Store: true}.Report(c.ctx(), c.kafka.SeedBrokers()[0]).Store.DeletionMillis) * time.Millisecond
 		}
 		usual := deadline()
-		c.store.(*memstore.Store).SetHook(func(_ context.Context, call memstore.Call) memstore.Fault {
-			if strings.HasSuffix(call.Key, "/hold") { // so the node is asked before it has read the hold
-				time.Sleep(100 * time.Millisecond)
-			}
-			return memstore.None
-		})
 		c.restore(bucketjob.Restore{TakeOver: true})
 		_, err := c.admin.DeleteTopic(c.ctx(), "t")
 		require.NoError(c.t, err)
