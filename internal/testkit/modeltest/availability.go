@@ -16,7 +16,7 @@ import (
 // it is in the ISR and not lost. A partition has to take a write with acks=all, and to serve its records, if:
 //
 //   - most voters of the metadata quorum are well;
-//   - most of its replicas are well, and at least min.insync.replicas;
+//   - most of its replicas are well, and at least min.insync.replicas, also after a reassignment that is under way;
 //   - those are in two racks, if the nodes have racks;
 //   - the same holds for the registry's topic, if the partition's values are validated.
 //
@@ -85,7 +85,9 @@ func (w *world) duePartitions(image *meta.Image, voters, faulty []*node) []*part
 			values, _ := image.TopicLayers(t, model.NoNode, nil).TopicValues()
 			minISR = max(minISR, values.MinInsyncReplicas)
 		}
-		return !w.mostlyWell(&t.Partitions[p.number], minISR, faulty)
+		now, moved := &t.Partitions[p.number], t.Partitions[p.number] // a reassignment may end at any moment
+		moved.Replicas, moved.ISR = now.Target(), now.Target()
+		return !w.mostlyWell(now, minISR, faulty) || !w.mostlyWell(&moved, minISR, faulty)
 	})
 }
 
