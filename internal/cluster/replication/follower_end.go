@@ -77,8 +77,11 @@ func (in *followerEnd) write(ctx context.Context) error {
 		case <-ctx.Done():
 			return ctx.Err()
 		}
-		if _, err := in.sender.send(); err != nil {
-			return fmt.Errorf("write: %w", err)
+		// A frame that trySend has left goes first, and alone. What was queued since shares its signal, and needs another frame.
+		for more := true; more; more = !in.out.empty() {
+			if _, err := in.sender.send(); err != nil {
+				return fmt.Errorf("write: %w", err)
+			}
 		}
 	}
 }
