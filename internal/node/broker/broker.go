@@ -240,19 +240,22 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 // indefinitely.
 func (b *Broker) startOrFail(ctx context.Context, running *stages) error {
 	starting, cancel := context.WithCancelCause(ctx)
-	defer cancel(nil)
+	watched := make(chan error)
 	go func() {
+		var cause error
 		select {
-		case err := <-b.failed:
-			b.fail(err) // put back for Run, in case the start has just succeeded
-			cancel(err)
+		case cause = <-b.failed:
+			b.fail(cause) // put back for Run, in case the start has just succeeded
 		case <-running.ended:
-			cancel(running.failure())
+			cause = running.failure()
 		case <-starting.Done():
 		}
+		cancel(cause)
+		watched <- cause
 	}()
 	err := b.start(starting, running)
-	switch cause := context.Cause(starting); {
+	cancel(nil)
+	switch cause := <-watched; { // the stages are not stopped before their failure is taken
 	case ctx.Err() != nil:
 		return nil
 	case cause != nil:
