@@ -257,7 +257,7 @@ func (b *Broker) startOrFail(ctx context.Context, running *stages) error {
 	cancel(nil)
 	switch cause := <-watched; { // the stages are not stopped before their failure is taken
 	case ctx.Err() != nil:
-		return nil
+		return nil //nolint:nilerr // the node was told to stop, which is no failure
 	case cause != nil:
 		return cause
 	}
