@@ -90,6 +90,14 @@ func evict(f *os.File, off, length int64) {
 	}
 }
 
+// writeBack starts the writing of dirty pages. It must not wait for them: a call that waits takes their error, which the next
+// fsync would then miss.
+func writeBack(f *os.File, off, length int64) {
+	if length > 0 { // 0 would mean everything
+		_ = onDescriptor(f, func(fd int) error { return unix.SyncFileRange(fd, off, length, unix.SYNC_FILE_RANGE_WRITE) })
+	}
+}
+
 // InMemory reports whether a range of a file is in memory as a whole. It returns false if that is
 // not known (before Linux 6.5, or on file systems that cannot tell), and for no bytes.
 func InMemory(f *os.File, off, n int64) bool {

@@ -205,6 +205,8 @@ func (f *faultyFile) Uncached() { f.f.Uncached() }
 
 func (f *faultyFile) Evict(off, length int64) { f.f.Evict(off, length) }
 
+func (f *faultyFile) WriteBack(off, length int64) { f.f.WriteBack(off, length) }
+
 func (f *faultyFile) WriteAt(p []byte, off int64) (int, error) {
 	return f.transfer(OpWrite, p, off, f.f.WriteAt)
 }

@@ -120,6 +120,9 @@ func (f *memFile) Uncached() {}
 // Evict implements File.
 func (f *memFile) Evict(int64, int64) {}
 
+// WriteBack implements File.
+func (f *memFile) WriteBack(int64, int64) {}
+
 // ReadAt implements File.
 func (f *memFile) ReadAt(p []byte, off int64) (int, error) {
 	f.m.mu.RLock()

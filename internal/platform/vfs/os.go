@@ -119,6 +119,7 @@ func (f *osFile) ReadCached(p []byte, off int64) int { return readCached(f, p, o
 func (f *osFile) NoReadAhead()                       { noReadAhead(f.f) }
 func (f *osFile) Uncached()                          { f.direct = setDirect(f.f, true) }
 func (f *osFile) Evict(off, length int64)            { evict(f.f, off, length) }
+func (f *osFile) WriteBack(off, length int64)        { writeBack(f.f, off, length) }
 func (f *osFile) Close() error                       { return f.f.Close() }
 func (f *osFile) Truncate(size int64) error          { return f.f.Truncate(size) }
 func (f *osFile) Sync() error                        { return f.f.Sync() }

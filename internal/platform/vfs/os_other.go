@@ -48,6 +48,9 @@ func Prefetch(*os.File, int64, int64) {}
 // evict does nothing; it is only an optimization.
 func evict(*os.File, int64, int64) {}
 
+// writeBack does nothing; it is only an optimization.
+func writeBack(*os.File, int64, int64) {}
+
 // lockAgainstJava is lockFile: only on Linux do flock and fcntl ignore each other.
 func lockAgainstJava(f *os.File) error { return lockFile(f) }
 

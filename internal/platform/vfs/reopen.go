@@ -280,6 +280,7 @@ func (f *reopeningFile) Sync() error     { return f.use(File.Sync) }
 
 // The hints do nothing on Windows.
 
-func (f *reopeningFile) NoReadAhead()       {}
-func (f *reopeningFile) Uncached()          {}
-func (f *reopeningFile) Evict(int64, int64) {}
+func (f *reopeningFile) NoReadAhead()           {}
+func (f *reopeningFile) Uncached()              {}
+func (f *reopeningFile) Evict(int64, int64)     {}
+func (f *reopeningFile) WriteBack(int64, int64) {}

@@ -66,6 +66,9 @@ type File interface {
 	// Evict drops the pages of [off, off+length) from the page cache, except those that are not
 	// on disk yet. It is a hint.
 	Evict(off, length int64)
+	// WriteBack starts writing the dirty pages of [off, off+length) to the disk, and does not wait for them. It is a hint: it makes nothing
+	// durable, and the next sync reports its errors.
+	WriteBack(off, length int64)
 	io.WriterAt
 	io.Closer
 	// Size is the length in bytes.
