@@ -29,7 +29,7 @@ type Maintenance struct {
 	Scrub              Scrub
 }
 
-// Run maintains the logs until ctx ends. It has a goroutine each for retention, for compaction
+// Run maintains the logs until ctx ends. It has a goroutine each for retention, for producers that expire, for compaction
 // (so that a long one does not let the disk run full), for saving normal epochs, for their checkpoint, for reporting losses, for
 // followers that start over, and two for each directory: for the logs that move there, and for the background check.
 func (s *Set) Run(ctx context.Context) error {
@@ -44,6 +44,7 @@ func (s *Set) Run(ctx context.Context) error {
 		})
 		return nil
 	})
+	group.Go(func() error { s.Retention.runExpiration(ctx); return nil })
 	group.Go(func() error { completeStartOvers(ctx, s.startOvers); return nil })
 	for _, d := range s.Dirs.all {
 		group.Go(func() error { s.Moves.run(ctx, d); return nil })

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -58,13 +59,31 @@ func (c *Cleaner) compactRound(ctx context.Context, now time.Time) (changed, com
 	if len(candidates) > 0 && !c.settingsAreCurrent(ctx) {
 		return false, compacted
 	}
+	pace := c.pace()
 	for _, n := range candidates {
 		if ctx.Err() != nil {
 			break
 		}
-		changed = c.compact(n, now) || changed
+		changed = c.compact(n, now, pace) || changed
 	}
 	return changed, compacted
+}
+
+// compactionLagShare is the part of the shortest max.compaction.lag.ms for which a round may yield to commits. A log that reaches its
+// lag during a round waits for the end of that.
+const compactionLagShare = 10
+
+// pace returns the options that say how a round that begins now yields to commits.
+func (c *Cleaner) pace() (o storage.CleanOptions) {
+	lag := time.Duration(math.MaxInt64)
+	for p := range c.table.all() {
+		if values := p.values.Load(); values.Compact {
+			o.Growth += p.log().Growth()
+			lag = min(lag, cmp.Or(logConfig(*values).MaxCompactionLag, lag))
+		}
+	}
+	o.Due = time.Now().Add(lag / compactionLagShare)
+	return o
 }
 
 // compactionCandidate is a log that is due for compaction.
@@ -127,14 +146,14 @@ func needsCompaction(values *settings.TopicValues, c storage.Cleanable) (needed,
 }
 
 // compact compacts a log once, and reports whether that changed it.
-func (c *Cleaner) compact(n compactionCandidate, now time.Time) bool {
+func (c *Cleaner) compact(n compactionCandidate, now time.Time, o storage.CleanOptions) bool {
 	p, began := n.partition, time.Now()
 	end, err := p.finalEnd(min(n.stable, p.Offsets().LastStable))
 	if err != nil {
 		c.markUncleanable(n, now, err)
 		return false
 	}
-	o := storage.CleanOptions{Now: now, EndOffset: end, MapBytes: c.config().CompactionMapBytes}
+	o.Now, o.EndOffset, o.MapBytes = now, end, c.config().CompactionMapBytes
 	p.mu.Lock()
 	o.Copied, o.Copying = p.mu.replica.Copied(began)
 	p.mu.Unlock()

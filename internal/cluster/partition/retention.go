@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/pacing"
 	"github.com/chronik/chronik/internal/log/storage"
 )
 
@@ -18,15 +19,10 @@ type Retention struct {
 	dirs *LogDirs
 }
 
-// run deletes old records and forgets silent producers, until ctx ends. It calls checked after each search for old records.
+// run deletes old records until ctx ends. It calls checked after each search for them.
 func (r *Retention) run(ctx context.Context, checked func()) {
-	upkeep := r.options.Maintenance
-	retention := time.NewTicker(upkeep.RetentionInterval)
+	retention := time.NewTicker(r.options.Maintenance.RetentionInterval)
 	defer retention.Stop()
-	expiration := time.NewTicker(cmp.Or(upkeep.ProducerExpirationInterval, upkeep.RetentionInterval))
-	defer expiration.Stop()
-	var earliest time.Time     // of the next expiration out of turn
-	var again <-chan time.Time // while the producers' budget is crowded
 	for {
 		select {
 		case <-ctx.Done():
@@ -35,6 +31,21 @@ func (r *Retention) run(ctx context.Context, checked func()) {
 			r.apply(ctx, model.TimestampOf(time.Now()))
 			r.removeBelowStarts(ctx)
 			checked()
+		}
+	}
+}
+
+// runExpiration forgets silent producers until ctx ends.
+func (r *Retention) runExpiration(ctx context.Context) {
+	upkeep := r.options.Maintenance
+	expiration := time.NewTicker(cmp.Or(upkeep.ProducerExpirationInterval, upkeep.RetentionInterval))
+	defer expiration.Stop()
+	var earliest time.Time     // of the next expiration out of turn
+	var again <-chan time.Time // while the producers' budget is crowded
+	for {
+		select {
+		case <-ctx.Done():
+			return
 		case <-expiration.C:
 			again = r.expireProducers()
 		case <-again:
@@ -123,22 +134,26 @@ func (p *Partition) retentionStart(now model.Timestamp, by rules) model.Offset {
 	return start
 }
 
+// removeBelowStarts removes the segments below the starts of all logs, spread over some time.
 func (r *Retention) removeBelowStarts(ctx context.Context) {
-	for p := range r.table.all() {
-		if ctx.Err() == nil {
-			p.RemoveBelowStart()
+	all := slices.Collect(r.table.all())
+	plan := pacing.Spread{Began: time.Now(), Within: min(storage.DeletionsWithin, r.options.Maintenance.RetentionInterval)}
+	for i, p := range all {
+		if ctx.Err() == nil && p.RemoveBelowStart() {
+			p.log().AwaitRemoval(ctx, plan, i+1, len(all))
 		}
 	}
 }
 
-// RemoveBelowStart removes the segments whose records are all below the log's start, unless the rules keep them.
-func (p *Partition) RemoveBelowStart() {
+// RemoveBelowStart removes the segments whose records are all below the log's start, unless the rules keep them. It reports
+// whether there were any.
+func (p *Partition) RemoveBelowStart() bool {
 	// applyRole raises the log's start before it publishes the State that the rules go by. Under role the two match.
 	p.role.RLock()
 	start, keep := p.log().StartOffset(), p.limits().keepSegments
 	p.role.RUnlock()
 	if keep {
-		return
+		return false
 	}
 	removed, err := p.log().RemoveBelow(start)
 	p.logRetentionFailure(err)
@@ -146,6 +161,7 @@ func (p *Partition) RemoveBelowStart() {
 		p.set.logger.Info("Deleted old segments", "partition", p.name, "segments", removed.Segments,
 			"bytes", removed.Bytes, "start", removed.StartOffset)
 	}
+	return removed.Segments > 0
 }
 
 // limits returns what retention and compaction have to leave alone at this moment.

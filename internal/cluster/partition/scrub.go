@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/pacing"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -96,6 +97,7 @@ type scrubber struct {
 	offset  model.Offset
 	hasFile bool
 	savedAt time.Time
+	floor   pacing.Floor
 }
 
 // runScrubber checks a directory's logs until ctx ends. Every start ends an interrupted pass and then makes a whole one: disks are
@@ -180,14 +182,17 @@ func (c *scrubber) remaining() []*Partition {
 	return all
 }
 
-// pace records a step, and waits until the next one is due.
+// pace records a step, and waits until the next one is due and the disk has room for it.
 func (c *scrubber) pace(ctx context.Context, step storage.ScrubStep) error {
 	c.dir.scrubbed.update(func(s *storage.ScrubStats) { s.Bytes += int64(step.Bytes) })
 	c.offset = max(c.offset, step.Checked)
 	if time.Since(c.savedAt) >= scrubSaveEvery {
 		c.save()
 	}
-	return retry.Sleep(ctx, c.options.Maintenance.Scrub.pause(step))
+	config := c.options.Maintenance.Scrub
+	next := time.Now().Add(config.pause(step))
+	c.dir.Disk.Yield(ctx, &c.floor, step.Bytes, 0)
+	return retry.Sleep(ctx, time.Until(next))
 }
 
 func (c *scrubber) path() string { return filepath.Join(c.dir.Path, scrubFile) }

@@ -240,9 +240,9 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Fallbacks: []string{"log.flush.scheduler.interval.ms"},
 		Doc:       "The default of the topic setting flush.ms."},
 	{Name: "log.flush.offset.checkpoint.interval.ms", Type: Int, Default: "60000", rule: atLeast(0),
-		Doc: "How long after a write a log's recovery point is advanced. After a crash, startup checks the records above it. " +
-			"Logs with less than 64 KiB above their recovery point are skipped. At most 512 logs are done in one interval, " +
-			"and more at once if a log directory has 768 MiB to check. A file of the journal is also emptied after this time."},
+		Doc: "How often a log's recovery point is advanced. The work is spread over this time. After a crash, startup checks " +
+			"the records above it. Logs with less than 64 KiB above their recovery point are skipped. At most 512 logs are done in one " +
+			"interval, and more if a log directory would otherwise have 768 MiB to check. A file of the journal is also emptied after this time."},
 	{Name: "log.flush.scheduler.interval.ms", Type: Long, Default: "9223372036854775807", rule: atLeast(0),
 		Doc: "The default of the topic setting flush.ms, if log.flush.interval.ms is not set."},
 	{Name: "log.index.interval.bytes", Type: Int, Update: ClusterWide, Since: 29, Default: "4096", rule: atLeast(0)},

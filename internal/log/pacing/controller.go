@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// Limit is the operator's choice of a pace: Adaptive, Unlimited, or a number of bytes per second.
+// Limit is the operator's choice of a pace for cold reads: Adaptive, Unlimited, or a number of bytes per second.
 type Limit int64
 
 // The limits that are not a rate.
@@ -17,7 +17,7 @@ const (
 
 // Rates are in bytes per second.
 const (
-	// rateMin is what the readers of a disk get together, however much commits suffer.
+	// rateMin is what the jobs of a disk get together, however much commits suffer.
 	rateMin = 16 << 20
 	// rateInitial is the rate before anything is known about its effect.
 	rateInitial = 128 << 20
@@ -31,6 +31,9 @@ const (
 	// stepUpMax and stepDownMax bound the factor by which one window changes the rate. The rate falls faster than it rises,
 	// because latency rises abruptly at a disk's limit, and few windows should be spent beyond it.
 	stepUpMax, stepDownMax = 1.1, 0.7
+	// The rate rises only while jobs ask for at least one usedShareMin-th of it. Otherwise the occasional large step of a slow job would
+	// raise it without end, and let the next reader in at full speed.
+	usedShareMin = 3
 	// baselineWindows is how many undisturbed windows the baseline is taken from.
 	baselineWindows = 16
 	// For probeLength of every probePeriod the rate is rateMin, so that the baseline can be measured under a reader that
@@ -44,18 +47,19 @@ const (
 	burstTime = 2 * time.Millisecond
 )
 
-// Controller paces the cold reads of one disk. The zero value is ready for use, with the limit Adaptive.
+// Controller is the budget of one disk's background work. The zero value is ready for use, with the limit Adaptive.
 //
 // It compares how long commits wait in each window with a baseline: how long they waited in recent windows that were
-// undisturbed, which means that readers had no more than rateMin and their floors. It lowers the rate while they wait
-// more than tolerance times as long, and otherwise raises it if it holds readers back. A commit's wait includes queueing
+// undisturbed, which means that jobs had no more than rateMin and what they could not wait for. It lowers the rate while they wait
+// more than tolerance times as long, and otherwise raises it if it holds jobs back. A commit's wait includes queueing
 // for a CPU as well as for the disk.
 type Controller struct {
 	Limit Limit
 
 	rate             float64   // the adaptive rate; 0 stands for rateInitial
 	paidUntil        time.Time // when the bytes admitted so far are paid for
-	disturbed        time.Time // when bytes last passed faster than at rateMin, other than by a floor
+	readsPaidUntil   time.Time // the same for reads under a fixed Limit
+	disturbed        time.Time // when the rate last admitted more than rateMin would have
 	window           window
 	undisturbed      [baselineWindows]time.Duration // a ring of the waits of such windows
 	undisturbedCount int                            // how many there have been
@@ -66,8 +70,9 @@ type window struct {
 	number         int64   // counted from the Unix epoch
 	waits, squares float64 // sums over the commits, in nanoseconds
 	disturbed      bool    // one of the commits was
-	admitted       bool    // the rate has let bytes pass
-	heldBack       bool    // the rate has made a reader wait
+	asked          int     // bytes of all steps
+	admitted       int     // bytes that the rate has let pass
+	heldBack       bool    // the rate has made a job wait
 }
 
 // wait returns the mean of the commits' waits, each weighted by its length. That is what a record sees that arrives at a random
@@ -91,34 +96,60 @@ func (c *Controller) Committed(now time.Time, waited time.Duration) {
 	w.disturbed = w.disturbed || now.Add(-waited).Before(c.disturbed.Add(settle))
 }
 
-// Bypassed records a read that was not paced.
+// Bypassed records a step that was not paced.
 func (c *Controller) Bypassed(now time.Time) { c.disturbed = now }
 
-// Admit charges bytes that a reader has just read or sent, and returns when it may go on. That is no later than latest,
-// unless latest has passed. Bytes that pass only because of latest are not charged, so that they do not delay other readers.
+// Admit charges the cost of a step in bytes, and returns when the job may go on. That is no later than latest, unless latest has
+// passed. Bytes that pass only because of latest are not charged, so that they do not delay other jobs.
 func (c *Controller) Admit(now time.Time, bytes int, latest time.Time) time.Time {
 	c.advanceTo(now)
-	rate := c.currentRate()
-	paid := later(c.paidUntil, now.Add(-burstTime)).Add(timeFor(bytes, rate))
-	latest = later(latest, now)
-	c.window.heldBack = c.window.heldBack || paid.After(now)
-	if paid.After(latest) {
-		return latest
+	w, rate := &c.window, c.currentRate()
+	at, charged := charge(&c.paidUntil, now, timeFor(bytes, rate), latest)
+	w.asked += bytes
+	w.heldBack = w.heldBack || !charged || at.After(now)
+	if charged {
+		w.admitted += bytes
 	}
-	c.paidUntil, c.window.admitted = paid, true
-	if rate > rateMin {
+	if charged && rate > rateMin && timeFor(w.admitted, rateMin) > windowLength {
 		c.disturbed = now
 	}
-	return later(paid, now)
+	return at
+}
+
+// AdmitRead is Admit for a cold read. Under a fixed Limit, reads share that rate instead of the budget.
+func (c *Controller) AdmitRead(now time.Time, bytes int, latest time.Time) time.Time {
+	if c.Limit == Adaptive {
+		return c.Admit(now, bytes, latest)
+	}
+	c.Bypassed(now)
+	if c.Limit == Unlimited {
+		return now
+	}
+	at, _ := charge(&c.readsPaidUntil, now, timeFor(bytes, float64(c.Limit)), latest)
+	return at
+}
+
+// AdmitConsumer is AdmitRead for a reader with a floor, whose partitions grow by so many bytes per second. A fixed Limit holds whatever
+// their growth.
+func (c *Controller) AdmitConsumer(f *Floor, now time.Time, bytes int, growth float64) time.Time {
+	if c.Limit != Adaptive {
+		growth = 0
+	}
+	return c.AdmitRead(now, bytes, f.Latest(now, bytes, growth))
+}
+
+// charge adds the time that a step takes at some rate to paidUntil, unless that would end after latest. It returns when the job may go on.
+func charge(paidUntil *time.Time, now time.Time, cost time.Duration, latest time.Time) (at time.Time, charged bool) {
+	paid := later(*paidUntil, now.Add(-burstTime)).Add(cost)
+	if latest = later(latest, now); paid.After(latest) {
+		return latest, false
+	}
+	*paidUntil = paid
+	return later(paid, now), true
 }
 
 func (c *Controller) currentRate() float64 {
-	switch {
-	case c.Limit == Unlimited:
-		return math.Inf(1)
-	case c.Limit != Adaptive:
-		return float64(c.Limit)
-	case c.undisturbedCount == 0 || c.window.probes():
+	if c.undisturbedCount == 0 || c.window.probes() {
 		return rateMin
 	}
 	return c.adaptiveRate()
@@ -138,7 +169,7 @@ func (c *Controller) advanceTo(now time.Time) {
 		return
 	}
 	if w := &c.window; w.waits > 0 {
-		if c.Limit == Adaptive && c.undisturbedCount > 0 && !w.probes() {
+		if c.undisturbedCount > 0 && !w.probes() {
 			c.adjustRate(w)
 		}
 		if !w.disturbed {
@@ -152,17 +183,18 @@ func (c *Controller) advanceTo(now time.Time) {
 // adjustRate moves the rate towards that at which commits wait as long as is tolerated. It leaves it if it has had no
 // effect in the window: a rate that nobody uses neither proves harmless nor is to blame.
 func (c *Controller) adjustRate(w *window) {
-	if !w.admitted && !w.heldBack {
+	if w.admitted == 0 && !w.heldBack {
 		return
 	}
 	step := math.Sqrt(tolerance * float64(c.baseline()) / float64(w.wait()))
-	if step > 1 && w.heldBack || step < 1 && w.admitted {
+	used := w.heldBack && usedShareMin*timeFor(w.asked, c.adaptiveRate()) >= windowLength
+	if step > 1 && used || step < 1 && w.admitted > 0 {
 		c.rate = max(c.adaptiveRate()*min(max(step, stepDownMax), stepUpMax), rateMin)
 	}
 }
 
 // baseline returns the upper quartile of the undisturbed windows' waits. Against the median, a disk whose latency varies
-// by itself would seem to suffer from any reader.
+// by itself would seem to suffer from any job.
 func (c *Controller) baseline() time.Duration {
 	ring := c.undisturbed
 	waits := ring[:min(c.undisturbedCount, baselineWindows)]

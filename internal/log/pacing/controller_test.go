@@ -63,7 +63,7 @@ func (d *disk) run(length time.Duration) outcome {
 			if r.next.After(d.now) {
 				continue
 			}
-			r.next = r.floor.Admit(&d.Controller, d.now, piece, r.growth).Add(r.took)
+			r.next = d.AdmitConsumer(&r.floor, d.now, piece, r.growth).Add(r.took)
 			r.pieces++
 			if r.pieces%32 == 0 {
 				r.next = r.next.Add(r.away)
@@ -258,4 +258,21 @@ func TestOperatorsLimitHoldsWhateverCommitsSuffer(t *testing.T) {
 	f(5*mebi, 4.9, 5.1)
 	f(200*mebi, 195, 201)
 	f(Unlimited, 1249, 1251)
+}
+
+func TestOperatorsLimitIsForReadsAlone(t *testing.T) {
+	d := newDisk(limitedTo(10_000))
+	d.Limit = mebi
+	never := d.now.Add(time.Hour)
+	between(t, "a read's pause", d.AdmitRead(d.now, 10*mebi, never).Sub(d.now).Seconds(), 9.9, 10)
+	between(t, "a job's pause", d.Admit(d.now, 10*mebi, never).Sub(d.now).Seconds(), 0.07, 0.08)
+}
+
+func TestOccasionalLargeStepsDoNotRaiseTheRate(t *testing.T) {
+	d := newDisk(limitedTo(10_000))
+	for range 200 {
+		d.Admit(d.now, mebi, d.now.Add(time.Hour))
+		d.run(100 * time.Millisecond)
+	}
+	between(t, "the controller's rate", d.adaptiveRate(), rateInitial, rateInitial)
 }

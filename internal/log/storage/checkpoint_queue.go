@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"sync"
 	"time"
 )
 
@@ -14,8 +15,8 @@ import (
 const uncheckedBytesMax = 64 << 10
 
 const (
-	// diskUncheckedBytesMax is how much all logs of a disk may have above their recovery points before checkpoints are made at
-	// once. It bounds the time of a recovery, whatever the load.
+	// diskUncheckedBytesMax is how much all logs of a disk may have above their recovery points.
+	// It bounds the time of a recovery, whatever the load.
 	diskUncheckedBytesMax = 768 << 20
 	// checkpointsPerIntervalMax limits the checkpoints that are made only because time has passed. Other logs wait for the next
 	// interval: thousands at once would take most of a cloud disk's allowance of writes.
@@ -25,27 +26,18 @@ const (
 	rolledCheckpointDelay, rolledCheckpointsMax = time.Second, 8
 )
 
-// serveCheckpoints makes checkpoints until ctx ends: of logs that have exceeded uncheckedBytesMax, one interval later, of logs
-// that have rolled, and at once if the disk exceeds diskUncheckedBytesMax. It sleeps otherwise, so idle logs cost nothing.
+// serveCheckpoints makes checkpoints until ctx ends: once an interval of the logs that have exceeded uncheckedBytesMax, of logs
+// that have rolled, and if the disk nears diskUncheckedBytesMax. Each kind is due at another time, and so has its own goroutine. They sleep
+// otherwise, so idle logs cost nothing. After an error the disk is fenced: nothing more will be written.
 func (d *Disk) serveCheckpoints(ctx context.Context) {
-	var due, rolledDue <-chan time.Time
-	for err := error(nil); err == nil; { // after an error the disk is fenced: nothing more will be written
-		queued, rolled := d.checkpointing.wake, d.rolled.wake
-		if due != nil {
-			queued = nil
-		}
-		if rolledDue != nil {
-			rolled = nil
-		}
+	var kinds sync.WaitGroup
+	defer kinds.Wait()
+	kinds.Go(func() {
+		d.checkpointing.rounds(ctx, d.checkpointInterval, func() error { return d.checkpointWaiting(ctx, d.checkpointInterval) })
+	})
+	kinds.Go(func() { d.rolled.rounds(ctx, rolledCheckpointDelay, func() error { return d.checkpointRolled(ctx) }) })
+	for err := error(nil); err == nil; {
 		select {
-		case <-queued:
-			due = time.After(d.checkpointInterval)
-		case <-due:
-			due, err = nil, d.checkpointWaiting(ctx)
-		case <-rolled:
-			rolledDue = time.After(rolledCheckpointDelay)
-		case <-rolledDue:
-			rolledDue, err = nil, d.checkpointRolled(ctx)
 		case <-d.muchUnchecked:
 			err = d.checkpointLargest(ctx)
 		case <-ctx.Done():
@@ -54,33 +46,34 @@ func (d *Disk) serveCheckpoints(ctx context.Context) {
 	}
 }
 
-// checkpointWaiting makes checkpoints of the queued logs. Logs that are queued meanwhile wait for the next round.
-func (d *Disk) checkpointWaiting(ctx context.Context) error {
-	logs := make([]*Log, min(d.checkpointing.len(), checkpointsPerIntervalMax))
-	for i := range logs {
-		l := d.checkpointing.take()
+// checkpointWaiting makes checkpoints of the queued logs, spread over some time. Logs that are queued meanwhile wait for the next round.
+func (d *Disk) checkpointWaiting(ctx context.Context, within time.Duration) error {
+	logs := d.checkpointing.takeUpTo(checkpointsPerIntervalMax)
+	for _, l := range logs {
 		l.mu.Lock()
 		l.saved.checkpointQueued = false
 		l.mu.Unlock()
-		logs[i] = l
 	}
-	return d.checkpointLogs(ctx, logs)
+	return d.checkpointLogs(ctx, logs, d.scheduler.spread(ctx.Done(), within))
 }
 
 // checkpointRolled makes checkpoints of the logs that have waited longest since they rolled.
 func (d *Disk) checkpointRolled(ctx context.Context) error {
-	logs := make([]*Log, min(d.rolled.len(), rolledCheckpointsMax))
-	for i := range logs {
-		logs[i] = d.rolled.take()
-		logs[i].saved.rollQueued.Store(false)
+	logs := d.rolled.takeUpTo(rolledCheckpointsMax)
+	for _, l := range logs {
+		l.saved.rollQueued.Store(false)
 	}
-	return d.checkpointLogs(ctx, logs)
+	return d.checkpointLogs(ctx, logs, d.scheduler.spread(ctx.Done(), rolledCheckpointDelay))
 }
 
-// checkpointLargest makes checkpoints of the logs with the most unchecked bytes, until the disk is a quarter below its limit.
+// uncheckedBytesNear is from how many bytes on a disk nears diskUncheckedBytesMax.
+func (d *Disk) uncheckedBytesNear() int64 { return d.diskUncheckedBytesMax / 4 * 3 }
+
+// checkpointLargest makes checkpoints of the logs with the most unchecked bytes, until the others have half of the disk's limit. It is
+// due when appends have used up the room that is left below the limit.
 func (d *Disk) checkpointLargest(ctx context.Context) error {
-	excess := d.uncheckedBytes.Load() - d.diskUncheckedBytesMax
-	if excess < 0 { // an earlier round has seen to it
+	all, appended := d.uncheckedBytes.Load(), d.scheduler.appended.bytes.Load()
+	if all < d.uncheckedBytesNear() { // an earlier round has seen to it
 		return nil
 	}
 	logs := d.openLogs()
@@ -92,20 +85,25 @@ func (d *Disk) checkpointLargest(ctx context.Context) error {
 	}
 	slices.SortFunc(logs, func(a, b *Log) int { return cmp.Compare(unchecked[b], unchecked[a]) })
 	n := 0
-	for excess += d.diskUncheckedBytesMax / 4; n < len(logs) && excess > 0; n++ {
-		excess -= unchecked[logs[n]]
+	for left := all; n < len(logs) && left > d.diskUncheckedBytesMax/2; n++ {
+		left -= unchecked[logs[n]]
 	}
-	return d.checkpointLogs(ctx, logs[:n])
+	job := d.scheduler.spread(ctx.Done(), 0)
+	if room := d.diskUncheckedBytesMax - all; room > 0 {
+		job.plan.Within = d.checkpointInterval
+		job.filled = func() float64 { return float64(d.scheduler.appended.bytes.Load()-appended) / float64(room) }
+	}
+	return d.checkpointLogs(ctx, logs[:n], job)
 }
 
-// checkpointLogs makes checkpoints, one at a time so that appends keep most of the disk, and writes the checkpoint files.
-func (d *Disk) checkpointLogs(ctx context.Context, logs []*Log) error {
-	began := time.Now()
+// checkpointLogs makes checkpoints, as the steps of a job, and writes the checkpoint files.
+func (d *Disk) checkpointLogs(ctx context.Context, logs []*Log, job spreadJob) error {
 	starts := d.points.startsRaised.Load()
 	if len(logs) == 0 && starts == d.points.startsSaved.Load() {
 		return nil
 	}
-	for _, l := range logs {
+	for i, l := range logs {
+		job.await(i, len(logs), checkpointCost)
 		if ctx.Err() != nil { // stopping makes a checkpoint of everything
 			break
 		}
@@ -117,7 +115,7 @@ func (d *Disk) checkpointLogs(ctx context.Context, logs []*Log) error {
 		return err
 	}
 	d.points.startsSaved.Store(starts)
-	d.logger.Debug("recovery points moved", "dir", d.dir, "logs", len(logs), "took", time.Since(began))
+	d.logger.Debug("recovery points moved", "dir", d.dir, "logs", len(logs), "took", time.Since(job.plan.Began))
 	return nil
 }
 
@@ -136,8 +134,12 @@ func (st *savedState) addUnchecked(n int64) {
 func (st *savedState) addUncheckedLocked(n int64) bool {
 	l := st.log
 	st.uncheckedBytes += n
-	if l.disk.uncheckedBytes.Add(n) >= l.disk.diskUncheckedBytesMax {
+	all := l.disk.uncheckedBytes.Add(n)
+	if all >= l.disk.uncheckedBytesNear() {
 		signal(l.disk.muchUnchecked)
+	}
+	if limit := l.disk.diskUncheckedBytesMax; all >= limit && all-n < limit {
+		l.disk.scheduler.wake() // checkpointLargest is due
 	}
 	return st.uncheckedBytes >= l.disk.uncheckedBytesMax && st.queueCheckpointLocked()
 }

@@ -119,7 +119,7 @@ func TestRecoveryIsFollowedByACheckpoint(t *testing.T) {
 		crashed := s.mem.Crash()
 		s.stop()
 		after := newFixture(t, crashed, bigSegments())
-		s.must(after.disk.checkpointWaiting(t.Context()))
+		s.must(after.disk.checkpointWaiting(t.Context(), 0))
 		again := newFixture(t, crashed.Crash(), bigSegments())
 		if got := again.found.BytesChecked; got > 2*4096 {
 			t.Errorf("%d bytes checked after the second crash, %d after the first", got, after.found.BytesChecked)
@@ -140,7 +140,7 @@ func TestTheCleanersProgressIsCheckpointed(t *testing.T) {
 	if _, err := b.log.Compactor().Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset()}); err != nil {
 		t.Fatal(err)
 	}
-	b.must(b.disk.checkpointWaiting(t.Context()))
+	b.must(b.disk.checkpointWaiting(t.Context(), 0))
 	after := newFixture(t, m.Crash(), c)
 	if got, want := after.log.compactor.cleanedTo, b.log.compactor.cleanedTo; got != want || want == model.Offset(0) {
 		t.Errorf("cleaned up to %d, want %d", got, want)

@@ -8,8 +8,6 @@ import (
 )
 
 const (
-	// coldReadCostMin is the least that a read from the disk is charged, in bytes: disks limit operations as well as bytes.
-	coldReadCostMin = 32 << 10
 	// pieceDoublingsMax lets a piece grow to what consumers fetch from a partition by default.
 	pieceDoublingsMax = 2
 	// fetchPauseEnough is after how much pausing a fetch should answer with what it has. A slow pace then makes responses
@@ -44,7 +42,7 @@ type ColdReader struct {
 
 // unsent is the cold records from one disk that a response has yet to send, and what is to be charged for them.
 type unsent struct {
-	disk        *coldReads
+	disk        *scheduler
 	bytes, cost int
 }
 
@@ -68,10 +66,10 @@ func (r *ColdReader) Sending() bool { return len(r.unsent) > 0 }
 // PaceSending tells r that its response has so many bytes from a read of this log that was Cold.
 func (l *Log) PaceSending(r *ColdReader, bytes int) {
 	r.measureGrowth()
-	i := slices.IndexFunc(r.unsent, func(u unsent) bool { return u.disk == &l.disk.cold })
+	i := slices.IndexFunc(r.unsent, func(u unsent) bool { return u.disk == &l.disk.scheduler })
 	if i < 0 {
 		i = len(r.unsent)
-		r.unsent = append(r.unsent, unsent{disk: &l.disk.cold})
+		r.unsent = append(r.unsent, unsent{disk: &l.disk.scheduler})
 	}
 	r.unsent[i].bytes += bytes
 	r.unsent[i].cost += max(bytes-r.prepaid, 0)
@@ -91,7 +89,7 @@ func (r *ColdReader) Sent() {
 	} else {
 		r.unsent = slices.Delete(r.unsent, 0, 1)
 	}
-	if disk.paces(false) {
+	if disk.pacesReads(false) {
 		r.pause(disk, cost)
 	}
 }
@@ -105,9 +103,9 @@ func (r *ColdReader) pieceBytes() int {
 	return coldPieceBytes << r.doublings
 }
 
-func (r *ColdReader) pauseAfterRead(disk *coldReads, bytes int) {
+func (r *ColdReader) pauseAfterRead(disk *scheduler, bytes int) {
 	r.measureGrowth()
-	cost := max(bytes/2, coldReadCostMin)
+	cost := max(bytes/2, accessCost)
 	r.prepaid += cost
 	before := r.paused
 	r.pause(disk, cost)
@@ -124,8 +122,10 @@ func (r *ColdReader) measureGrowth() {
 	}
 }
 
-func (r *ColdReader) pause(disk *coldReads, cost int) {
+func (r *ColdReader) pause(disk *scheduler, cost int) {
 	if r.paused < fetchPauseMax {
-		r.paused += disk.pause(func(c *pacing.Controller, now time.Time) time.Time { return r.floor.Admit(c, now, cost, r.growth) })
+		r.paused += disk.pauseRead(func(c *pacing.Controller, now time.Time) time.Time {
+			return c.AdmitConsumer(&r.floor, now, cost, r.growth)
+		})
 	}
 }

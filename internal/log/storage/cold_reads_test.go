@@ -48,7 +48,7 @@ func (d *slowDisk) read(size int, how Read) time.Duration {
 	d.t.Helper()
 	d.sizes = nil
 	began, got := time.Now(), make([]byte, size)
-	n, cold, err := d.log.disk.cold.readAt(&logSegment{}, d.file, got, 0, &how)
+	n, cold, err := d.log.disk.scheduler.readPaced(&logSegment{}, d.file, got, 0, &how)
 	if err != nil || n != size || !cold || !bytes.Equal(got, d.content[:size]) {
 		d.t.Fatalf("read %d of %d bytes, or other ones than were written; cold %t, %v", n, size, cold, err)
 	}
@@ -94,7 +94,7 @@ func TestColdReadsArePacedWhileThereAreCommits(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const size = 3*coldPieceBytes + 16
 		d := newSlowDisk(t)
-		c := &d.log.disk.cold
+		c := &d.log.disk.scheduler
 		f := func(when string, how Read, paced bool) {
 			t.Helper()
 			took := d.read(size, how)
@@ -119,11 +119,11 @@ func TestColdReadsArePacedWhileThereAreCommits(t *testing.T) {
 		c.beginCommit()
 		c.endCommit(time.Time{})
 		f("after a commit that nobody waited for", Read{}, false)
-		if stats := d.log.disk.ColdReadStats(); stats.Bytes != 8*size || stats.Paused <= 0 {
+		if stats := d.log.disk.BackgroundStats(); stats.ColdBytes != 8*size || stats.ColdPaused <= 0 {
 			t.Errorf("%+v after 8 reads of %d bytes", stats, size)
 		}
 		// A read beyond the end of the file is still an error.
-		if n, _, err := c.readAt(&logSegment{}, d.file, make([]byte, 10), int64(len(d.content))-4, &Read{}); n != 4 || err == nil {
+		if n, _, err := c.readPaced(&logSegment{}, d.file, make([]byte, 10), int64(len(d.content))-4, &Read{}); n != 4 || err == nil {
 			t.Errorf("%d bytes, %v", n, err)
 		}
 	})
@@ -137,7 +137,7 @@ func TestConsumerGetsTheFixedRateOfEachDisk(t *testing.T) {
 		limited.log.disk.SetColdReadLimit(20 << 20)
 		checkRate(t, 20, 0, 1<<20, limited)
 		checkRate(t, 20, 0, 128<<10, limited)
-		checkRate(t, 10, 0, coldReadCostMin/2, limited)
+		checkRate(t, 10, 0, accessCost/2, limited)
 		checkRate(t, 40, 0, 1<<20, limited, other)
 	})
 }
@@ -146,7 +146,7 @@ func TestConsumerGetsTheFixedRateOfEachDisk(t *testing.T) {
 func TestConsumerReadsTwiceAsFastAsItsPartitionsGrow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		d := newSlowDisk(t)
-		d.log.disk.cold.beginCommit()
+		d.log.disk.scheduler.beginCommit()
 		checkRate(t, 16, 0, 1<<20, d)
 		checkRate(t, 100, 50<<20, 1<<20, d)
 	})
@@ -192,7 +192,7 @@ func TestReadsForOthersThanConsumersPauseBriefly(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const pieces = 8
 		d := newSlowDisk(t)
-		d.log.disk.cold.beginCommit()
+		d.log.disk.scheduler.beginCommit()
 		if took := d.read(pieces*coldPieceBytes, Read{}); took != pieces*(1+briefPauseFactor)*slowDiskReadTime {
 			t.Errorf("it took %v", took)
 		}
@@ -258,13 +258,13 @@ func TestPagesBehindAConsumerAreEvicted(t *testing.T) {
 		f := &evictionRecorder{File: mem}
 		h := newHandle(f)
 		defer h.release()
-		var c coldReads
+		var c scheduler
 		if commits {
 			c.beginCommit()
 		}
 		for at, i := int64(0), 0; at < size; i++ {
 			p := make([]byte, min(size-at, int64(3*coldPieceBytes-1000*(i%7))))
-			n, _, err := c.readAt(&logSegment{}, h, p, at, &Read{Sequential: passes})
+			n, _, err := c.readPaced(&logSegment{}, h, p, at, &Read{Sequential: passes})
 			require.NoError(t, err)
 			at += int64(n)
 			check(f, at)

@@ -67,7 +67,8 @@ import (
 //     serves them all (commit_volume.go).
 //
 // No timer gathers appends, since it would delay a lone producer every time. A commit begins at once, and what arrives during
-// it shares the next one. So commits grow with the load by themselves.
+// it shares the next one. So commits grow with the load by themselves. Only on a disk that has met a limit of operations do the
+// journal's commits keep a distance (commit_spacing.go).
 //
 // There are two exceptions. If flush.messages or flush.ms relax a log (Config.Relaxed), its appends bypass the journal, and
 // count as durable as soon as they are written. And if a write or an fsync fails, the disk is fenced (see Disk): no commit
@@ -91,8 +92,9 @@ type commitState struct {
 	removalUnsynced bool       // segments before the first may come back after a crash
 	unsyncedCount   int64      // records since the last sync, for flush.messages
 	nextCommit      commitSize // what the next commit makes durable
-	syncBytes       int64      // the most that a recent sync had of appends that bypassed the journal
-	journaledBytes  int64      // what has gone to the journal since the last sync
+	syncBytes       int64      // how much recent commits had of the log's appends
+	journaledBytes  int64      // what has gone to the journal since its last commit
+	dirty           dirtyEnd
 	flushTimer      *time.Timer
 	syncEnded       chan struct{} // closed when a sync ends; nil if nobody waits
 
@@ -130,9 +132,8 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 	s.size.Add(bytes)
 	l.end = end
 	l.offsets.Appended(end, added)
-	// A journaled append needs no sync of its segment. But one is due now and then, so that the journal's checkpoint finds
-	// little to write.
-	commit, tell := !added || l.journaledBytes >= writeBehindBytes, false
+	commit, tell := !added, false
+	dirty := (added || c.Relaxed()) && l.dirty.add(bytes)
 	if c.Relaxed() {
 		// The records count as durable now. The disk's goroutine says so, since the caller holds locks.
 		tell = !l.inReportQueue
@@ -147,6 +148,9 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool) {
 	}
 	if added {
 		signal(l.disk.journal.wake)
+	}
+	if dirty {
+		l.disk.dirty.add(l)
 	}
 	if tell {
 		l.disk.report.add(l)
@@ -222,7 +226,7 @@ func (l *Log) takeUnsyncedLocked() unsynced {
 		// The peak fades by an eighth with each sync, so one small sync does not send a busy log back to the journal.
 		l.syncBytes = max(u.bytes, l.syncBytes-l.syncBytes/8)
 	}
-	l.sealedDirty, l.dirDirty, l.unsyncedCount, l.nextCommit, l.journaledBytes = nil, false, 0, commitSize{}, 0
+	l.sealedDirty, l.dirDirty, l.unsyncedCount, l.nextCommit, l.dirty.bytes = nil, false, 0, commitSize{}, 0
 	l.dirSyncing = u.dir
 	return u
 }
@@ -270,6 +274,7 @@ func (l *Log) commit() {
 			some = false
 		} else {
 			l.disk.commits.observe(u.commitSize, took)
+			l.disk.spacing.committed(took)
 		}
 	}
 	l.endCommit(u, some)
@@ -280,7 +285,7 @@ func (l *Log) commit() {
 func (l *Log) beginCommit() (u unsynced, some bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.disk.cold.beginCommit()
+	l.disk.scheduler.beginCommit()
 	l.queued, l.committing = false, true // an append from now on asks for another commit
 	if l.closed || l.disk.Err() != nil { // after a failed sync, the success of another one would prove nothing
 		return unsynced{}, false
@@ -300,7 +305,7 @@ func (l *Log) endCommit(u unsynced, synced bool) {
 		l.evictFollowerPages(&u)
 	}
 	u.release()
-	l.disk.cold.endCommit(u.since)
+	l.disk.scheduler.endCommit(u.since)
 	l.syncing.Unlock() // before the report: its receiver may wait for a lock whose holder is truncating this log
 	if grown {
 		report([]logEnd{{l, end}})

@@ -126,14 +126,19 @@ func (cp *Compactor) Clean(o CleanOptions) (Cleaned, error) {
 	if err := cp.sealOverdue(o); err != nil {
 		return Cleaned{}, err
 	}
+	if cp.interrupted { // retention, for one, could overtake every pass that pauses
+		o.Due = time.Time{}
+	}
 	pass, err := cp.beginPass(o)
 	if err != nil || pass == nil {
 		return Cleaned{}, err
 	}
-	if err := pass.run(); err != nil {
-		if (isCorrupt(err) || errors.Is(err, io.ErrUnexpectedEOF)) && pass.wasTruncated() {
-			err = ErrCleanStopped // it has read a file that was cut, or a new one of the same name
-		}
+	err = pass.run()
+	if (isCorrupt(err) || errors.Is(err, io.ErrUnexpectedEOF)) && pass.wasTruncated() {
+		err = ErrCleanStopped // it has read a file that was cut, or a new one of the same name
+	}
+	cp.interrupted = errors.Is(err, ErrCleanStopped)
+	if err != nil {
 		return pass.done, fmt.Errorf("clean %s: %w", cp.log.tp, err)
 	}
 	return pass.done, nil
@@ -175,7 +180,7 @@ func (cp *Compactor) beginPass(o CleanOptions) (*cleanPass, error) {
 	}
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
-	p := &cleanPass{log: l, now: model.TimestampOf(o.Now), config: *l.config()}
+	p := &cleanPass{log: l, now: model.TimestampOf(o.Now), config: *l.config(), due: o.Due, growth: o.Growth}
 	l.write.Lock()
 	if err := l.checkUsable(); err != nil {
 		l.write.Unlock()

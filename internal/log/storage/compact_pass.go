@@ -3,9 +3,11 @@ package storage
 import (
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/log/pacing"
 	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/log/segment"
 )
@@ -28,6 +30,10 @@ type cleanPass struct {
 	builder     *record.Builder
 	done        Cleaned
 
+	due    time.Time // see CleanOptions
+	growth float64
+	floor  pacing.Floor
+
 	keepsTombstones bool         // no tombstone or marker is removed
 	removedTo       model.Offset // the end of this group's last batch that has lost a tombstone or marker, or 0
 }
@@ -47,6 +53,7 @@ func (p *cleanPass) run() error {
 		if err := p.cleanGroup(segments[:n]); err != nil {
 			return err
 		}
+		p.yield(checkpointCost)
 		segments = segments[n:]
 	}
 	l := p.log
@@ -68,6 +75,17 @@ func (p *cleanPass) run() error {
 	}
 	p.done.DirtyStart = p.newest.end
 	return nil
+}
+
+// compactionCostFactor is what a new byte costs the cleaner at the default min.cleanable.dirty.ratio: it is read twice and written, and so,
+// but for the first reading, is an old one.
+const compactionCostFactor = 5
+
+// yield pauses after a step of the pass. The caller holds no lock but running.
+func (p *cleanPass) yield(cost int) {
+	if l := p.log; time.Now().Before(p.due) {
+		l.disk.scheduler.yield(nil, &l.compactor.running, &p.floor, cost, compactionCostFactor*p.growth)
+	}
 }
 
 // wasTruncated reports whether the log was truncated, or has started over, since the pass began.
@@ -204,6 +222,7 @@ func (p *cleanPass) batches(s *logSegment, do func(record.Batch) (more bool, err
 			return err
 		}
 		p.buf = batches[:cap(batches)]
+		p.yield(len(batches))
 		for len(batches) > 0 {
 			b := record.Batch(batches[:batchSize(batches)])
 			if err := order.Check(f.log(), batches, segment.Span{Position: position, Size: int64(len(b))}); err != nil {

@@ -308,7 +308,7 @@ func (w *compactWorld) clean(t *rapid.T) {
 	w.now = w.now.Add(time.Duration(rapid.IntRange(0, 90).Draw(t, "minutes")) * time.Minute)
 	w.want = table(t, w.b)
 	producers := w.b.log.Producers()
-	w.b.must(w.b.disk.checkpointLogs(context.Background(), []*Log{w.b.log})) // leaves the journal as it is
+	w.b.must(w.b.disk.checkpointLogs(context.Background(), []*Log{w.b.log}, w.b.disk.scheduler.spread(nil, 0))) // leaves the journal as it is
 	w.b.sync()
 	w.cleaning = true
 	w.b.clean(w.now, rapid.SampledFrom([]int{0, 1}).Draw(t, "map"))

@@ -24,7 +24,11 @@ func (p *cleanPass) cleanGroup(group []*logSegment) error {
 			if p.log.compactor.stopping.Load() {
 				return false, ErrCleanStopped
 			}
+			written := w.s.size.Load()
 			different, err := p.copy(w, b)
+			if more := w.s.size.Load() - written; more > 0 {
+				p.yield(int(more))
+			}
 			changed = changed || different
 			return true, err
 		})
@@ -162,6 +166,7 @@ func (w *cleanWriter) flush() error {
 	if _, err := w.s.file.WriteAt(w.buf, w.s.size.Load()); err != nil {
 		return w.log.disk.copyFailed("write cleaned segment", err)
 	}
+	w.s.file.WriteBack(w.s.size.Load(), int64(len(w.buf))) // or the sync at the end would write it all at once
 	w.s.size.Add(int64(len(w.buf)))
 	w.buf = w.buf[:0]
 	return nil

@@ -1,7 +1,6 @@
 package storage
 
 import (
-	"sync"
 	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -20,8 +19,9 @@ type Compactor struct {
 	log *Log
 
 	// running is held during a pass and during each step of a repair, so that there is one at a time.
-	running  sync.Mutex
-	stopping atomic.Bool // the log is being closed: a pass has to stop
+	running     jobLock
+	interrupted bool        // the last pass has ended with ErrCleanStopped; running guards it
+	stopping    atomic.Bool // the log is being closed: a pass has to stop
 
 	cleanedTo model.Offset // changed under Log.maintenance and Log.mu
 	changed   compactionMark

@@ -207,7 +207,7 @@ func (w *world) actions() map[string]func(*rapid.T) {
 		"epoch":      w.nextEpoch,
 		"checkpoint": func(*rapid.T) { w.must(w.withConcurrentAppends(w.b.disk.Checkpoint)); w.done() },
 		"checkpoints": func(*rapid.T) {
-			w.must(w.withConcurrentAppends(func() error { return w.b.disk.checkpointWaiting(context.Background()) }))
+			w.must(w.withConcurrentAppends(func() error { return w.b.disk.checkpointWaiting(context.Background(), 0) }))
 			w.done()
 		},
 		"recycle": func(*rapid.T) {

@@ -111,7 +111,8 @@ type Disk struct {
 	placeChecks  placeChecks
 	commits      commitHistograms
 	progress     commitProgress
-	cold         coldReads
+	spacing      commitSpacing
+	scheduler    scheduler
 	fileRecords  atomic.Int64 // number of FileRecords that are not released
 
 	fileRecordsMax   int64
@@ -122,13 +123,14 @@ type Disk struct {
 	report        queue // logs whose Durable has to be called without a commit
 	checkpointing queue // logs that need a checkpoint
 	rolled        queue // logs that need one soon, since they have a new segment
+	dirty         queue // logs with pages for writeBehind
 
 	checkpointInterval time.Duration
 	followerCacheBytes int64
 	// uncheckedBytesMax and diskUncheckedBytesMax are the constants of those names, except in tests.
 	uncheckedBytesMax, diskUncheckedBytesMax int64
 	uncheckedBytes                           atomic.Int64  // of all open logs
-	muchUnchecked                            chan struct{} // capacity 1: uncheckedBytes is above its limit
+	muchUnchecked                            chan struct{} // capacity 1: uncheckedBytes is near its limit
 }
 
 // NewDisk makes a Disk; it starts nothing.
@@ -137,7 +139,7 @@ func NewDisk(o DiskOptions) *Disk {
 		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown,
 		fenced: make(chan struct{}), commits: newCommits(),
 		volumes: make(chan vfs.Volume, syncsAtOnce+1), // and one for the journal's checkpoints
-		commit:  newQueue(), report: newQueue(), checkpointing: newQueue(), rolled: newQueue(),
+		commit:  newQueue(), report: newQueue(), checkpointing: newQueue(), rolled: newQueue(), dirty: newQueue(),
 		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
 		diskUncheckedBytesMax: diskUncheckedBytesMax, muchUnchecked: make(chan struct{}, 1),
 		zeros: make([]byte, aheadBytesMax+aheadBlock), writeFiles: cmp.Or(o.WriteFiles, NewWriteFiles(nil)),
@@ -153,7 +155,7 @@ func NewDisk(o DiskOptions) *Disk {
 	d.handles.fs, d.handles.max = o.FS, cmp.Or(o.ReadFilesMax, readFilesMax)
 	d.space.setting, d.space.filled = o.Reserve, make(chan struct{}, 1)
 	d.space.onLowSpace = o.OnLowSpace
-	d.remover.wake = make(chan struct{}, 1)
+	d.remover.wake, d.remover.removing.scheduler = make(chan struct{}, 1), &d.scheduler
 	d.points.open = make(map[model.TopicPartition]*Log)
 	d.points.records = make(map[model.TopicPartition]*logRecord)
 	d.points.deleted = make(map[model.TopicPartition]uint64)
@@ -178,6 +180,10 @@ func (d *Disk) Run(ctx context.Context) error {
 	g.Go(func() error { d.writeBuffers.serve(ctx); return nil })
 	g.Go(func() error { d.pollWhileFull(ctx); return nil })
 	g.Go(func() error { d.serveCheckpoints(ctx); return nil })
+	g.Go(func() error {
+		d.dirty.rounds(ctx, writeBehindInterval, func() error { return d.writeBehind(ctx, writeBehindInterval) })
+		return nil
+	})
 	g.Go(func() error { d.remover.serve(ctx, d); return nil })
 	err := g.Wait()
 	d.handles.closeAll()
@@ -299,6 +305,15 @@ func (q queue) take() *Log {
 		signal(q.wake)
 	}
 	return l
+}
+
+// takeUpTo returns the n logs that have waited for longest, or all if there are fewer. Only one goroutine may serve the queue.
+func (q queue) takeUpTo(n int) []*Log {
+	logs := make([]*Log, min(q.len(), n))
+	for i := range logs {
+		logs[i] = q.take()
+	}
+	return logs
 }
 
 // len returns how many logs wait.

@@ -42,14 +42,14 @@
 //   - writeBuffers.serve writes what is deferred once a second, while any write buffer has memory
 //   - report calls Options.Durable if no commit does: for logs that flush.messages or
 //     flush.ms relax, and after other syncs
-//   - checkpointing makes checkpoints of logs that have many bytes above their recovery point, one interval after the
-//     first of them was queued, or at once if the disk has too many
+//   - writeBehind hands dirty pages to the disk, so that the kernel does not write them all at once
+//   - serveCheckpoints, with three goroutines, makes checkpoints of logs that have many bytes above their recovery point or have rolled
 //   - remover removes deleted files after file.delete.delay.ms, and one more goroutine polls the free space while the
 //     disk is full
 //
 // Everything else runs on its caller's goroutine: appends and reads on those of
 // connections; Open with its recovery, retention, Clean and Checkpoint on their callers'. The
-// timer of flush.ms only queues the log for commit.
+// timer of flush.ms only queues the log for commit. All that no producer waits for takes its pace from one scheduler (scheduler.go).
 //
 // # Locks
 //
@@ -65,7 +65,7 @@
 //	          checkpointFiles.mu    for the points in memory
 //	            Log.mu          for what readers see, and what is durable
 //	              leaves: writeBuffer.writing and then writeBuffer.mu, writeBuffers.mu, diskJournal.mu, queue, remover, handleCache, WriteFiles.mu,
-//	                      indexFile, cursors, removal.file, coldReads, appendRate
+//	                      indexFile, cursors, removal.file, scheduler.mu, commitSpacing.mu, appendRate
 //
 // An append holds write while it writes to the file, but never during a sync. Its
 // acknowledgement needs syncing. So a slow sync of sealed segments holds up neither:

@@ -141,7 +141,9 @@ func (d *Disk) checkSpace() {
 	if r.full.Load() != nil {
 		d.remover.expedite() // deleted files must make room now, not after file.delete.delay.ms
 	}
-	if r.onLowSpace != nil && r.low(usage) {
+	low := r.low(usage)
+	d.scheduler.lowOnSpace.Store(low)
+	if low && r.onLowSpace != nil {
 		r.onLowSpace()
 	}
 }
@@ -173,6 +175,8 @@ func (d *Disk) markFullLocked(free, reserve uint64) {
 	d.space.full.Store(full)
 	d.logger.Warn("The disk is full except for its reserve: producers are refused, everything else continues", "dir", d.dir,
 		"free_bytes", free, "reserve_bytes", reserve, "advice", fullAdvice)
+	d.scheduler.lowOnSpace.Store(true)
+	d.scheduler.wake()
 	signal(d.space.filled)
 	signal(d.journal.filled)
 	if d.onFull != nil {

@@ -81,7 +81,7 @@ func (c *handleCache) open(path string) (*handle, error) {
 	if err != nil {
 		return nil, err
 	}
-	f.NoReadAhead() // see coldReads
+	f.NoReadAhead() // see cold_reads.go
 	h := newHandle(f)
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -42,15 +42,12 @@ const (
 //
 // An append never waits for room in the journal, but bypasses it. So a checkpoint that lags costs speed, and stops nobody.
 type diskJournal struct {
-	enabled  atomic.Bool
-	manyLogs atomic.Bool // recentLogs is above fewLogs
+	enabled atomic.Bool
 	// wake has capacity 1: the next commit has entries. used has capacity 1: a generation has got its first entry. filled has
 	// capacity 1: the generation or the disk is full.
 	wake, used, filled chan struct{}
 
-	// checkpointing has capacity 1, and is a lock that is held during a checkpoint, pauses included. It is taken before Log.syncing.
-	checkpointing chan struct{}
-	emptying      atomic.Bool // somebody waits for checkpoints, which therefore must not pause
+	checkpointing jobLock // is held during a checkpoint; taken before Log.syncing
 
 	// writing is held during a commit, until its logs know what is durable. Order: Log.syncing, writing, Log.mu, mu.
 	writing sync.Mutex
@@ -63,9 +60,8 @@ type diskJournal struct {
 	commits uint64
 	// generation is the number of the generation that next belongs to, and oldest that of the oldest one that is not retired.
 	generation, oldest uint64
-	logs               []*Log      // those with writes in the generation
-	bytes, bytesMax    int64       // of the generation
-	recentLogs         recentCount // logs that were appended to
+	logs               []*Log // those with writes in the generation
+	bytes, bytesMax    int64  // of the generation
 }
 
 // journalCommit is what one sync of the journal makes durable.
@@ -86,7 +82,7 @@ type journalEntries struct {
 
 func (j *diskJournal) init(d *Disk) {
 	j.wake, j.used, j.filled = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
-	j.checkpointing = make(chan struct{}, 1)
+	j.checkpointing.scheduler = &d.scheduler
 	j.writer = journal.NewWriter(d.fs, d.dir)
 	j.commits, j.generation, j.oldest, j.bytesMax = 1, 1, 1, journalFileBytesMax
 }
@@ -169,6 +165,10 @@ func (j *diskJournal) takeLocked() journalCommit {
 	c := j.next
 	j.next, j.spare = journalCommit{entries: j.spare.entries[:0], ends: j.spare.ends[:0]}, c
 	j.commits++
+	select {
+	case <-j.wake: // it was for these entries; an empty commit must not take the turn of another (commitSpacing)
+	default:
+	}
 	return c
 }
 
@@ -178,6 +178,7 @@ func (d *Disk) serveJournal(done <-chan struct{}) {
 	for stopping := false; !stopping; {
 		select {
 		case <-d.journal.wake:
+			d.spacing.await()
 		case <-done:
 			stopping = true
 		}
@@ -208,7 +209,7 @@ func (d *Disk) writeJournal(c *journalCommit, grown []logEnd) []logEnd {
 	if len(c.entries) == 0 || d.Err() != nil {
 		return grown
 	}
-	d.cold.beginCommit()
+	d.scheduler.beginCommit()
 	began := d.progress.begin()
 	err := d.journal.writer.Commit(c.entries)
 	if err == nil && c.cancels {
@@ -217,16 +218,18 @@ func (d *Disk) writeJournal(c *journalCommit, grown []logEnd) []logEnd {
 		err = d.journal.writer.Pin()
 	}
 	took := d.progress.end(began)
-	d.cold.endCommit(c.since)
+	d.scheduler.endCommit(c.since)
 	if err != nil {
 		_ = d.fail("commit the journal", err) // waiters get the error of the fence
 		return grown
 	}
 	d.commits.observe(c.commitSize, took)
+	d.spacing.committed(took)
 	d.commits.journalBytes.Add(int64(journal.FrameHeaderBytes + len(c.entries)))
 	for _, e := range c.ends {
 		l := e.log
 		l.mu.Lock()
+		l.noteJournalCommitLocked()
 		if !l.closed && l.offsets.Journaled(e.end) { // a log that was deleted meanwhile acknowledges nothing
 			grown = append(grown, logEnd{l, l.offsets.DurableEnd()})
 		}

@@ -7,13 +7,15 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/log/pacing"
 )
 
-// A checkpoint of the journal syncs journalSyncsAtOnce logs at a time, and then pauses, so that commits keep most of the disk
-// and of its allowance of writes.
 const (
+	// journalCheckpointShare is the part of the checkpoint interval after which a checkpoint of the journal is due, unless the other file
+	// is full before.
+	journalCheckpointShare = 3
+	// journalSyncsAtOnce is how many logs a checkpoint syncs at a time if it is late or must not pause. Otherwise it syncs one.
 	journalSyncsAtOnce = 4
-	journalSyncPause   = 8 * time.Millisecond
 )
 
 // serveJournalCheckpoints retires a generation of the journal when it is full, and after the checkpoint interval, until ctx
@@ -28,11 +30,11 @@ func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
 			select {
 			case <-j.used:
 				files = 1
+				timer.Reset(d.checkpointInterval)
 			case <-ctx.Done():
 				return
 			}
 		}
-		timer.Reset(d.checkpointInterval)
 		recycle := false
 		if d.Full() == nil {
 			select {
@@ -43,6 +45,7 @@ func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
 				return
 			}
 		}
+		timer.Reset(d.checkpointInterval)
 		if d.checkpointJournal(recycle, ctx.Done()) != nil {
 			return // the disk is fenced: nothing more will be written
 		}
@@ -54,15 +57,15 @@ func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
 }
 
 // checkpointJournal begins a new generation, syncs the logs that have writes in the old one, and retires that. Appends go on
-// meanwhile. It makes no pauses once hurry is closed, or if hurry is nil.
+// meanwhile. It makes no pauses once stop is closed, or if stop is nil: then the caller waits for it.
 //
 // Crash points: until the old generation is retired, both are replayed, which writes the same bytes once more.
-func (d *Disk) checkpointJournal(recycle bool, hurry <-chan struct{}) error {
+func (d *Disk) checkpointJournal(recycle bool, stop <-chan struct{}) error {
 	j := &d.journal
-	j.checkpointing <- struct{}{}
-	defer func() { <-j.checkpointing }()
+	j.checkpointing.Lock()
+	defer j.checkpointing.Unlock()
 	old, logs := d.rotateJournal(recycle)
-	if err := d.syncJournaled(logs, hurry); err != nil {
+	if err := d.syncJournaled(logs, stop); err != nil {
 		return err
 	}
 	// Only one of two syncs of a file gets its error. The other one has held the log's syncing until it had fenced the disk.
@@ -79,7 +82,7 @@ func (d *Disk) checkpointJournal(recycle bool, hurry <-chan struct{}) error {
 	j.mu.Lock()
 	j.oldest = j.generation
 	j.mu.Unlock()
-	if len(logs) == 0 || j.emptying.Load() || d.Full() != nil {
+	if len(logs) == 0 || stop == nil || d.Full() != nil {
 		return nil
 	}
 	return d.writeLedger() // the journal no longer shows how far the logs reach
@@ -113,27 +116,24 @@ func (d *Disk) rotateJournal(busy bool) (journal.Generation, []*Log) {
 	return j.writer.Rotate(), logs
 }
 
-// syncJournaled syncs the segments of logs. It aims to be done when the next generation is half full, and pauses while it is
-// ahead of that. If it falls so far behind that the journal would overflow, it syncs the whole file system.
-func (d *Disk) syncJournaled(logs []*Log, hurry <-chan struct{}) error {
-	j := &d.journal
-	for rest := logs; len(rest) > 0; {
-		j.mu.Lock()
-		filled := float64(j.bytes) / float64(j.bytesMax)
-		j.mu.Unlock()
-		done, atOnce := 1-float64(len(rest))/float64(len(logs)), journalSyncsAtOnce
+// syncJournaled syncs the segments of logs, spread over the time until the next generation is full. If it falls so far behind that the
+// journal would overflow, it syncs the whole file system.
+func (d *Disk) syncJournaled(logs []*Log, stop <-chan struct{}) error {
+	job := d.scheduler.spread(stop, 0)
+	if stop != nil {
+		job.plan.Within, job.lock, job.filled = d.checkpointInterval/journalCheckpointShare, &d.journal.checkpointing, d.journal.filledShare
+	}
+	for done := 0; done < len(logs); {
+		job.await(done, len(logs), syncCost)
+		rest, atOnce, now := logs[done:], 1, time.Now()
 		switch {
-		case hurry == nil:
-		case done < filled && filled > 0.25:
+		case stop != nil && pacing.Behind(float64(done)/float64(len(logs)), d.journal.filledShare()):
 			if d.syncsVolume.Load() && len(rest) >= volumeSyncLogsMin {
 				return d.syncVolume(len(rest))
 			}
 			atOnce = sealedSyncsAtOnce
-		case done > 2*filled && d.Full() == nil && !j.emptying.Load():
-			select {
-			case <-time.After(journalSyncPause):
-			case <-hurry:
-			}
+		case !now.Before(job.window(now, done, len(logs)).Latest):
+			atOnce = journalSyncsAtOnce
 		}
 		atOnce = min(atOnce, len(rest))
 		group := d.syncGroup(atOnce)
@@ -143,9 +143,16 @@ func (d *Disk) syncJournaled(logs []*Log, hurry <-chan struct{}) error {
 		if err := group.Wait(); err != nil {
 			return err
 		}
-		rest = rest[atOnce:]
+		done += atOnce
 	}
 	return nil
+}
+
+// filledShare returns how much of the current generation's file is used.
+func (j *diskJournal) filledShare() float64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return float64(j.bytes) / float64(j.bytesMax)
 }
 
 // syncGroup returns a group for at most limit syncs at a time.
@@ -176,8 +183,6 @@ func (d *Disk) emptyJournal() error {
 	if !d.journal.enabled.Load() {
 		return nil
 	}
-	d.journal.emptying.Store(true)
-	defer d.journal.emptying.Store(false)
 	for range 2 {
 		if err := d.checkpointJournal(false, nil); err != nil {
 			return err

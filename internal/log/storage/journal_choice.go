@@ -9,19 +9,15 @@ import (
 
 // The journal spares an append the sync of its segment, and writes its bytes twice. A sync costs a disk about as much as a
 // hundred kilobytes do. So large appends bypass the journal, and so do those of a log that gathers nearly as much between two
-// syncs: because it is busy, or because the disk is behind, which then has no bandwidth to spare (ADR 33).
+// syncs: because it is busy, or because the disk is behind, which then has no bandwidth to spare (ADR 33). But a disk that has met a
+// limit of operations has bytes to spare, and no syncs: there busy logs use the journal too (commit_spacing.go).
 const (
 	journalAppendBytesMax = 128 << 10
-	// A log that has bypassed the journal goes on doing so while its syncs have worthwhileSyncBytes.
+	// A log bypasses the journal while its syncs have worthwhileSyncBytes, or would have.
 	worthwhileSyncBytes = 64 << 10
-	// A log is busy while it takes more than busyBytes in a recentWindow: 8 MB/s. If no more than fewLogs are written, their own
-	// syncs run side by side, and are faster than the journal from an eighth of that on.
+	// A log is busy while it takes more than busyBytes in a recentWindow: 8 MB/s.
 	busyBytes                    = 1 << 20
-	fewLogs                      = 4
 	recentWindow model.Timestamp = 128
-	// writeBehindBytes is how much a log may have in the journal alone before its segment is synced in the background. Commits
-	// of the journal would wait for the disk while a checkpoint writes many megabytes at once.
-	writeBehindBytes = 1 << 20
 )
 
 // recentCount counts something in the current window of time and in the one before.
@@ -30,17 +26,17 @@ type recentCount struct {
 	current, earlier int
 }
 
-// add adds to the count, and returns the greater one of the two windows. first is set if a window has begun.
-func (r *recentCount) add(n int, now model.Timestamp) (count int, first bool) {
+// add adds to the count, and returns the greater one of the two windows.
+func (r *recentCount) add(n int, now model.Timestamp) int {
 	switch window := now / recentWindow; window {
 	case r.window, r.window - 1: // concurrent appends have read the clock in any order
 	case r.window + 1:
-		*r, first = recentCount{window: window, earlier: r.current}, true
+		*r = recentCount{window: window, earlier: r.current}
 	default:
-		*r, first = recentCount{window: window}, true
+		*r = recentCount{window: window}
 	}
 	r.current += n
-	return max(r.current, r.earlier), first
+	return max(r.current, r.earlier)
 }
 
 // writePath says how an append reaches the disk.
@@ -58,18 +54,11 @@ const (
 // used.
 func (ae *activeEnd) choosePath(bytes int, now model.Timestamp) writePath {
 	l := ae.log
-	j := &l.disk.journal
-	if !j.enabled.Load() || l.config().Relaxed() || l.name == MetadataLogDir {
+	if !l.disk.journal.enabled.Load() || l.config().Relaxed() || l.name == MetadataLogDir {
 		return bypassing
 	}
-	recent, first := ae.recentBytes.add(bytes, now)
-	if first {
-		j.mu.Lock()
-		logs, _ := j.recentLogs.add(1, now)
-		j.manyLogs.Store(logs > fewLogs)
-		j.mu.Unlock()
-	}
-	busy := recent > busyBytes || recent > busyBytes/8 && !j.manyLogs.Load()
+	recent := ae.recentBytes.add(bytes, now)
+	busy := recent > busyBytes && !l.disk.spacing.atLimit()
 	switch {
 	case busy || bytes >= journalAppendBytesMax || l.disk.space.full.Load() != nil:
 		return bypassing
@@ -94,4 +83,11 @@ func (l *Log) tryJournalLocked(s *logSegment, batches []byte, end model.Offset) 
 	}
 	l.journaledBytes += int64(len(batches))
 	return true
+}
+
+// noteJournalCommitLocked follows how much a sync of its own would have had for the log. That grows when the disk falls behind. It is
+// an average, so that one slow commit does not take the log out of the journal: its first sync has to write all its dirty pages.
+func (l *Log) noteJournalCommitLocked() {
+	l.syncBytes += (l.journaledBytes - l.syncBytes) / 8
+	l.journaledBytes = 0
 }

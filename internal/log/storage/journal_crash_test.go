@@ -280,9 +280,11 @@ func (w *journalWorld) run(steps int) {
 	}{
 		{"append", 40, w.append}, {"bypass", 5, w.appendBypassing}, {"journal", 20, w.commitJournal}, {"commit", 12, w.commitLogs},
 		{"recycle", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(true, nil)) }},
-		{"sweep", 2, func(l *journaledLog) { w.must(l.log.disk.writeBuffers.sweep()) }},
+		{"sweep", 2, func(l *journaledLog) { w.must(l.log.disk.writeBuffers.sweep(context.Background(), 0)) }},
 		{"remove", 1, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(false, nil)) }},
-		{"checkpoint", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointLogs(context.Background(), []*Log{l.log})) }},
+		{"checkpoint", 2, func(l *journaledLog) {
+			w.must(l.log.disk.checkpointLogs(context.Background(), []*Log{l.log}, l.log.disk.scheduler.spread(nil, 0)))
+		}},
 		{"truncate", 3, w.truncate}, {"start over", 1, w.startOver}, {"delete", 1, w.delete}, {"soft delete", 2, w.softDelete},
 		{"move", 4, w.move}, {"retain", 1, w.retain}, {"stop", 1, w.stop},
 		{"kill", 1, func(*journaledLog) { w.start(w.mem.Clone()) }}, {"power loss", 1, func(*journaledLog) { w.start(w.powerLoss()) }},

@@ -69,12 +69,19 @@ func TestManyLogsBecomeDurableWithOneWriteAndOneSync(t *testing.T) {
 
 func TestWhatBypassesTheJournal(t *testing.T) {
 	small := func(b *fixture) { b.append(1) }
-	// written has the log take so many bytes some time ago, as one of so many logs.
-	written := func(bytes int, ago model.Timestamp, logs int) func(*fixture) {
+	// written has the log take so many bytes some time ago, on a disk whose commits keep a distance.
+	written := func(bytes int, ago model.Timestamp, spacing time.Duration) func(*fixture) {
 		return func(b *fixture) {
-			b.log.activeEnd.recentBytes, b.disk.journal.recentLogs = recentCount{}, recentCount{}
-			b.disk.journal.recentLogs.add(logs-1, testNow-ago)
+			b.log.activeEnd.recentBytes = recentCount{}
 			b.log.activeEnd.choosePath(bytes, testNow-ago)
+			b.disk.spacing.distance.Store(int64(spacing))
+		}
+	}
+	// behind has so many commits of the journal find 128 KiB of the log.
+	behind := func(b *fixture, commits int) {
+		for range commits {
+			b.log.journaledBytes = 2 * worthwhileSyncBytes
+			b.log.noteJournalCommitLocked()
 		}
 	}
 	for name, c := range map[string]struct {
@@ -82,19 +89,21 @@ func TestWhatBypassesTheJournal(t *testing.T) {
 		journaled      bool
 		overflows      int64
 	}{
-		"nothing":        {func(*fixture) {}, small, true, 0},
-		"a large append": {func(*fixture) {}, func(b *fixture) { b.append(journalAppendBytesMax / 10) }, false, 0},
-		"a busy log":     {written(busyBytes, 0, 100), small, false, 0},
-		"one of few":     {written(busyBytes/8, 0, fewLogs), small, false, 0},
-		"one of many":    {written(busyBytes/8, 0, fewLogs+1), small, true, 0},
-		"a calmed log":   {written(busyBytes, 2*recentWindow, 1), small, true, 0},
-		"a large sync":   {func(b *fixture) { b.append(journalAppendBytesMax / 10); b.sync(); written(0, 0, 1)(b) }, small, false, 0},
-		"a small sync":   {func(b *fixture) { b.log.syncBytes = worthwhileSyncBytes; small(b); b.sync() }, small, true, 0},
-		"a full disk":    {func(b *fixture) { b.disk.MarkFull(testDir) }, small, false, 0},
-		"a new segment":  {func(b *fixture) { b.must(b.log.activeEnd.roll(b.log.end)) }, small, false, 0},
-		"no room":        {func(b *fixture) { b.disk.journal.bytes = 2 * journalFileBytesMax }, small, false, 1},
-		"the metadata":   {func(b *fixture) { b.log.name = MetadataLogDir }, small, false, 0},
-		"flush.ms":       {func(b *fixture) { c := bigSegments(); c.FlushInterval = time.Hour; b.log.SetConfig(c) }, small, false, 0},
+		"nothing":               {func(*fixture) {}, small, true, 0},
+		"a large append":        {func(*fixture) {}, func(b *fixture) { b.append(journalAppendBytesMax / 10) }, false, 0},
+		"a busy log":            {written(busyBytes, 0, 0), small, false, 0},
+		"a less busy one":       {written(busyBytes/2, 0, 0), small, true, 0},
+		"a limited disk":        {written(busyBytes, 0, time.Millisecond), small, true, 0},
+		"a calmed log":          {written(busyBytes, 2*recentWindow, 0), small, true, 0},
+		"a large sync":          {func(b *fixture) { b.append(journalAppendBytesMax / 10); b.sync(); written(0, 0, 0)(b) }, small, false, 0},
+		"a small sync":          {func(b *fixture) { b.log.syncBytes = worthwhileSyncBytes; small(b); b.sync() }, small, true, 0},
+		"a disk that is behind": {func(b *fixture) { behind(b, 20) }, small, false, 0},
+		"one slow commit":       {func(b *fixture) { behind(b, 1) }, small, true, 0},
+		"a full disk":           {func(b *fixture) { b.disk.MarkFull(testDir) }, small, false, 0},
+		"a new segment":         {func(b *fixture) { b.must(b.log.activeEnd.roll(b.log.end)) }, small, false, 0},
+		"no room":               {func(b *fixture) { b.disk.journal.bytes = 2 * journalFileBytesMax }, small, false, 1},
+		"the metadata":          {func(b *fixture) { b.log.name = MetadataLogDir }, small, false, 0},
+		"flush.ms":              {func(b *fixture) { c := bigSegments(); c.FlushInterval = time.Hour; b.log.SetConfig(c) }, small, false, 0},
 	} {
 		b := newJournaled(t, vfs.NewMem())
 		c.before(b)
@@ -262,11 +271,15 @@ func TestStoppingDoesNotWaitForThePausesOfACheckpoint(t *testing.T) {
 		m.run()
 		defer m.stop()
 		m.appendAll(t)
-		<-time.After(testInterval + journalSyncPause/2)
+		defer keepCommitting(m.disk)()
+		<-time.After(testInterval + time.Second + pauseMax/2)
+		if !m.disk.journal.hasWrites(m.logs[0]) {
+			t.Fatal("the checkpoint is over already")
+		}
 		began := time.Now()
 		require.NoError(t, m.disk.Checkpoint())
-		if took := time.Since(began); took == 0 || took > journalSyncPause { // simulated time
-			t.Errorf("it has waited for %s, and not for the rest of one pause", took)
+		if took := time.Since(began); took > 0 { // simulated time
+			t.Errorf("it has waited for %s", took)
 		}
 	})
 }

@@ -144,7 +144,7 @@ func TestAFollowersStartIsSavedLater(t *testing.T) {
 	}
 	b.sync()
 	for step, save := range []func() error{
-		func() error { return b.disk.checkpointWaiting(t.Context()) },
+		func() error { return b.disk.checkpointWaiting(t.Context(), 0) },
 		func() error {
 			b.must(b.log.StartEpoch(1))
 			return b.log.AdvanceStart(b.log.StartOffset())

@@ -11,6 +11,7 @@ import (
 	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/pacing"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -95,15 +96,22 @@ func (f Future) Remove() {
 }
 
 // StartMove begins a copy. pace is called with the number of bytes copied, and waits if that was
-// too fast.
+// too fast. The copy also yields to the commits of both disks.
 func (l *Log) StartMove(future Future, pace func(ctx context.Context, bytes int) error) (*Move, error) {
 	to := future.to
 	if err := to.CheckNameFree(l.tp); err != nil {
 		return nil, err
 	}
 	m := &Move{
-		log: l, to: to, dir: future.dir, pace: pace,
+		log: l, to: to, dir: future.dir,
 		segments: make(map[*logSegment]*copiedSegment), snapshots: make(map[model.Offset]bool), buf: make([]byte, moveBytes),
+	}
+	var reading, writing pacing.Floor
+	m.pace = func(ctx context.Context, bytes int) error {
+		growth := l.Growth()
+		l.disk.Yield(ctx, &reading, bytes, growth)
+		to.Yield(ctx, &writing, bytes, growth)
+		return pace(ctx, bytes)
 	}
 	m.end.Store(int64(l.StartOffset()))
 	return m, nil
@@ -283,7 +291,7 @@ func (m *Move) copyBatches(ctx context.Context, f vfs.File, v *view, i int, step
 	for c.position < step.size {
 		n := min(int64(len(m.buf)), step.size-c.position)
 		cached := source.h.ReadCached(m.buf[:n], c.position) == int(n)
-		batches, err := source.pacedLog().ReadVerified(m.buf, c.position)
+		batches, err := source.log().ReadVerified(m.buf, c.position)
 		if err != nil {
 			return asDamage(step.s, err)
 		}
@@ -292,6 +300,7 @@ func (m *Move) copyBatches(ctx context.Context, f vfs.File, v *view, i int, step
 			return m.failed("write "+m.dir, err)
 		}
 		size := int64(len(batches))
+		f.WriteBack(c.position, size)
 		if !cached {
 			source.h.Evict(c.position, size)
 		}

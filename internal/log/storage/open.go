@@ -27,6 +27,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		durable: o.Durable, reported: o.Reported,
 	}
 	l.activeEnd.log, l.saved.log, l.compactor.log = l, l, l
+	l.compactor.running.scheduler = &l.disk.scheduler
 	l.compactor.changed.saved = model.NoOffset
 	if l.reported == nil {
 		l.reported = func() {}
@@ -52,7 +53,7 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 		l.abandon()
 		return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
 	}
-	l.active().file.NoReadAhead()                 // recovery has used read-ahead; see coldReads
+	l.active().file.NoReadAhead()                 // recovery has used read-ahead; see cold_reads.go
 	if l.config().Preallocate && !r.found.Clean { // releases what the last process has reserved
 		if err := l.activeEnd.trim(l.active()); err != nil {
 			l.abandon()

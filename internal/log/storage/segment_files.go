@@ -21,16 +21,16 @@ func (f *trackedFile) ReadAt(p []byte, off int64) (int, error) {
 	return f.h.ReadAt(p, off)
 }
 
-// pacedFile is a trackedFile for bulk reads, which are paced if they are cold (see coldReads).
+// pacedFile is a trackedFile for bulk reads, which are paced if they are cold (cold_reads.go).
 type pacedFile struct {
 	trackedFile
-	reads *coldReads
+	reads *scheduler
 	how   Read
 	cold  bool // some bytes have come from the disk
 }
 
 func (f *pacedFile) ReadAt(p []byte, off int64) (int, error) {
-	n, cold, err := f.reads.readAt(f.s, f.h, p, off, &f.how)
+	n, cold, err := f.reads.readPaced(f.s, f.h, p, off, &f.how)
 	f.cold = f.cold || cold
 	return n, err
 }
@@ -49,7 +49,7 @@ var segmentFilesPool = sync.Pool{New: func() any { return new(segmentFiles) }}
 // files takes over a handle of a segment's .log. The caller releases the result.
 func (d *Disk) files(s *logSegment, h *handle, size int64) *segmentFiles {
 	f := segmentFilesPool.Get().(*segmentFiles)
-	f.s, f.h, f.size, f.reads, f.largeSearch = s, h, size, &d.cold, &d.largeSearch
+	f.s, f.h, f.size, f.reads, f.largeSearch = s, h, size, &d.scheduler, &d.largeSearch
 	f.offsets.cache, f.times.cache = &d.handles, &d.handles
 	return f
 }

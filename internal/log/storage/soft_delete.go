@@ -229,5 +229,5 @@ func (d *Disk) LowOnSpace() bool {
 // gone.
 func (d *Disk) RemoveDeleted() {
 	d.remover.expedite()
-	d.remover.removeDue(d)
+	d.remover.removeDue(d, d.scheduler.spread(nil, 0))
 }

@@ -135,6 +135,9 @@ type CleanOptions struct {
 	// tombstone or marker is removed while that would force this follower to start over (tombstones.go).
 	Copying bool
 	Copied  model.Offset
+	// The pass yields to commits until Due. Growth is by how many bytes per second the logs grow that the caller has to compact.
+	Due    time.Time
+	Growth float64
 }
 
 // Cleaned says what one pass of the cleaner has done.

@@ -245,6 +245,13 @@ func (w *writeBuffer) Truncate(size int64) error {
 	return w.File.Truncate(size)
 }
 
+// WriteBack implements vfs.File.
+func (w *writeBuffer) WriteBack(off, length int64) {
+	if w.flush() == nil { // an error has fenced the disk
+		w.File.WriteBack(off, length)
+	}
+}
+
 // SyncData implements vfs.File.
 func (w *writeBuffer) SyncData() error {
 	if err := w.flush(); err != nil {

@@ -15,7 +15,7 @@ import (
 const (
 	// writeBuffersBytesDefault is how much memory the write buffers of a disk may have if DiskOptions does not say.
 	writeBuffersBytesDefault = 16 << 20
-	// bufferSweepInterval is for how long bytes stay deferred at most, and how long an idle write buffer keeps its memory at least.
+	// bufferSweepInterval is how often deferred bytes are written, and idle write buffers give up their memory.
 	bufferSweepInterval = time.Second
 )
 
@@ -123,8 +123,12 @@ func (s *writeBuffers) serve(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		}
-		for s.bytes.Load() > 0 {
-			if retry.Sleep(ctx, bufferSweepInterval) != nil || s.sweep() != nil { // after an error the disk is fenced
+		for began := time.Now(); s.bytes.Load() > 0; {
+			if retry.Sleep(ctx, time.Until(began.Add(bufferSweepInterval))) != nil {
+				return
+			}
+			began = time.Now()
+			if s.sweep(ctx, bufferSweepInterval) != nil { // the disk is fenced
 				return
 			}
 		}
@@ -132,9 +136,11 @@ func (s *writeBuffers) serve(ctx context.Context) {
 }
 
 // sweep flushes the write buffers, so that other programs find the records in the files. It frees the memory of those that were idle since the
-// last sweep, or have more than their share.
-func (s *writeBuffers) sweep() error {
-	for _, w := range s.list() {
+// last sweep, or have more than their share. It is spread over some time, since hundreds of writes in a row would keep a core from the requests.
+func (s *writeBuffers) sweep(ctx context.Context, within time.Duration) error {
+	all, job := s.list(), s.disk.scheduler.spread(ctx.Done(), within)
+	for i, w := range all {
+		job.await(i, len(all), 0) // it only fills the page cache
 		w.writing.Lock()
 		err := w.flushLocked()
 		if err == nil && (!w.appended.Swap(false) || int64(w.ring.size()) > s.share.Load()) {

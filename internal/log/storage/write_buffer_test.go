@@ -116,7 +116,7 @@ func TestWhatIsDeferredIsWrittenBeforeTheFileIsUsed(t *testing.T) {
 	f("closing the file", func(b *deferring) error { b.log.activeEnd.closeFile(); return nil })
 	f("a large append", func(b *deferring) error { b.append(journalAppendBytesMax / 10); return nil })
 	f("the background check", func(b *deferring) error { return new(Scrubber).Check(b.log, 0, func(ScrubStep) error { return nil }) })
-	f("a sweep", func(b *deferring) error { return b.disk.writeBuffers.sweep() })
+	f("a sweep", func(b *deferring) error { return b.disk.writeBuffers.sweep(t.Context(), 0) })
 	f("relaxed settings", func(b *deferring) error {
 		c := *b.log.config()
 		c.FlushMessages = 1000
@@ -234,7 +234,7 @@ func TestReadsFromTheTailHaveTheBytesOfTheLog(t *testing.T) {
 				batches = batches[:len(batches)-1-rng.IntN(min(len(batches), 5))]
 				b.must(b.log.TruncateTo(model.Offset(len(batches))))
 			case n == 1:
-				b.must(b.disk.writeBuffers.sweep())
+				b.must(b.disk.writeBuffers.sweep(t.Context(), 0))
 			case n < 8:
 				b.sync()
 			default:

@@ -22,6 +22,9 @@ func (b *Broker) hostPage() host.Page {
 		Syncs: host.SyncsOf(commits.Took), Commits: hostCommits(&commits), Files: system.Files(), Memory: system.Memory(),
 		Warnings: b.config.Warnings, InImage: system.InImage(), Certificates: b.certificates.inUse(), OldestVersions: make(map[string]int16),
 	}
+	for _, dir := range b.dirs.Logs {
+		p.Commits.Spacing = max(p.Commits.Spacing, b.diskOf(dir).BackgroundStats().CommitSpacing)
+	}
 	p.Files.OpenMax, p.Files.Logs, p.Files.LogsMax = int64(b.files), int64(b.openLogs()), int64(b.replicasMax())
 	p.Files.LogFilesMax, p.Files.Reopened = int64(b.logFilesMax()), b.disk.WriteFiles().Reopened()
 	p.Unapplied, p.WiderTrust = b.dynamic.unapplied(), b.certificates.widerTrust()

@@ -163,7 +163,7 @@ func (b *Broker) logDirUsages() []metrics.LogDir {
 			Usage:            func() (vfs.Usage, error) { return b.fs.Usage(dir.Path) },
 			SoftDeletedBytes: func() int64 { return b.partitions.Dirs.SoftDeletedBytes(dir.Absolute()) },
 			KafkaFiles:       dir.KeepsKafkaFiles,
-			ColdReads:        b.diskOf(dir).ColdReadStats,
+			Background:       b.diskOf(dir).BackgroundStats,
 			Scrubbed:         func() storage.ScrubStats { return b.partitions.Dirs.ScrubStats(dir.Absolute()) },
 		})
 	}

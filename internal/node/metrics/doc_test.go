@@ -45,7 +45,7 @@ func renderDoc(head []byte) []byte {
 		{"Logins, ACLs and quotas", securityFamilies()},
 		{"Replicas", replicaFamilies()},
 		{"Partitions", partitionFamilies()},
-		{"Logs", slices.Concat(logFamilies(), journalFamilies(), cleanerFamilies(), scrubFamilies())},
+		{"Logs", slices.Concat(logFamilies(), logDirFamilies(), journalFamilies(), cleanerFamilies(), scrubFamilies())},
 		{"Tiered storage", remoteFamilies()},
 		{"Mirrors", mirrorFamilies()},
 		{"The schema registry", registryFamilies()},

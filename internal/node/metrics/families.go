@@ -6,7 +6,8 @@ import "slices"
 func families() []family {
 	return slices.Concat(
 		topicFamilies(), requestFamilies(), connectionFamilies(), securityFamilies(), httpFamilies(), clientFamilies(),
-		replicaFamilies(), partitionFamilies(), logFamilies(), journalFamilies(), cleanerFamilies(), scrubFamilies(), remoteFamilies(),
+		replicaFamilies(), partitionFamilies(), logFamilies(), logDirFamilies(), journalFamilies(), cleanerFamilies(), scrubFamilies(),
+		remoteFamilies(),
 		mirrorFamilies(), registryFamilies(), transactionFamilies(), groupFamilies(), lagFamilies(), shareFamilies(), controllerFamilies(),
 		raftFamilies(), raftTrafficFamilies(), exporterFamilies(), processFamilies(),
 	)

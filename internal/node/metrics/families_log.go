@@ -85,6 +85,12 @@ func logFamilies() []family {
 			help:    "Free space of that file system.",
 			collect: oneKnown(func(s *scrape) (float64, bool) { return s.disk.free, s.disk.known }),
 		},
+	}
+}
+
+// logDirFamilies are the metrics of each log directory.
+func logDirFamilies() []family {
+	return []family{
 		{
 			name: "chronik_log_dir_size_bytes", kind: gauge, labels: []string{"dir"},
 			help:    "Size of the file system that a log directory is on.",
@@ -113,12 +119,22 @@ func logFamilies() []family {
 		{
 			name: "chronik_log_dir_cold_read_bytes_total", kind: counter, labels: []string{"dir"},
 			help:    "Bytes of records that were read from the disk, because they were not in the page cache.",
-			collect: eachLogDir(func(d *logDirUsage) float64 { return float64(d.cold.Bytes) }),
+			collect: eachLogDir(func(d *logDirUsage) float64 { return float64(d.background.ColdBytes) }),
 		},
 		{
 			name: "chronik_log_dir_cold_read_paused_seconds_total", kind: counter, labels: []string{"dir"},
 			help:    "Time for which the readers of such records were paused (log.cold.read.bytes.per.second), summed over all of them.",
-			collect: eachLogDir(func(d *logDirUsage) float64 { return d.cold.Paused.Seconds() }),
+			collect: eachLogDir(func(d *logDirUsage) float64 { return d.background.ColdPaused.Seconds() }),
+		},
+		{
+			name: "chronik_log_dir_background_yielded_seconds_total", kind: counter, labels: []string{"dir"},
+			help:    "Time for which checkpoints, compaction and other background jobs have waited so that commits stay fast, summed over all jobs.",
+			collect: eachLogDir(func(d *logDirUsage) float64 { return d.background.Yielded.Seconds() }),
+		},
+		{
+			name: "chronik_log_dir_commit_spacing_seconds", kind: gauge, labels: []string{"dir"},
+			help:    "The distance that the node keeps between fsyncs, because the disk has reached a limit of operations a second; otherwise 0.",
+			collect: eachLogDir(func(d *logDirUsage) float64 { return d.background.CommitSpacing.Seconds() }),
 		},
 	}
 }

@@ -87,7 +87,7 @@ type LogDir struct {
 	Full func() error
 	// SoftDeletedBytes returns the bytes of soft-deleted topics.
 	SoftDeletedBytes func() int64
-	ColdReads        func() storage.ColdReadStats
+	Background       func() storage.BackgroundStats
 	// Scrubbed returns the counts of the background check. It may be nil.
 	Scrubbed func() storage.ScrubStats
 	// KafkaFiles reports whether an adoption still keeps Kafka's files.

@@ -94,7 +94,7 @@ type logDirUsage struct {
 	total, free float64
 	full        float64 // 1: producers are refused
 	softDeleted float64 // of soft-deleted topics
-	cold        storage.ColdReadStats
+	background  storage.BackgroundStats
 	kafkaFiles  float64 // 1: an adoption keeps them
 	scrubbed    storage.ScrubStats
 }
@@ -127,7 +127,7 @@ func (m *Metrics) gather(now time.Time) *scrape {
 	for _, dir := range from.LogDirs {
 		if u, err := dir.Usage(); err == nil {
 			s.logDirs = append(s.logDirs, logDirUsage{dir.Path, float64(u.TotalBytes), float64(u.FreeBytes), number(dir.Full() != nil),
-				float64(dir.SoftDeletedBytes()), dir.ColdReads(), number(dir.KafkaFiles()), dir.scrubStats()})
+				float64(dir.SoftDeletedBytes()), dir.Background(), number(dir.KafkaFiles()), dir.scrubStats()})
 		}
 	}
 	if from.Certificates != nil {

@@ -73,7 +73,9 @@ type Commits struct {
 	Waited      time.Duration `json:"waited_ns"`
 	DelayedFor  time.Duration `json:"delayed_for_ns"`
 	LastDelayed time.Time     `json:"last_delayed,omitzero"`
-	Journal     *Journal      `json:"journal,omitempty"` // nil if it is not in use
+	// Spacing is the greatest distance that a directory keeps between its commits now, because its disk limits their number.
+	Spacing time.Duration `json:"spacing_ns,omitempty"`
+	Journal *Journal      `json:"journal,omitempty"` // nil if it is not in use
 }
 
 // Journal counts what was written to the journals of all directories.

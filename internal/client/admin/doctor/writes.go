@@ -32,7 +32,8 @@ const (
 
 // NeedsWatching reports whether appends were delayed so lately that a second reading of the node has to say how much.
 func (n *Node) NeedsWatching() bool {
-	return n.HostErr == nil && n.Host.Commits != nil && n.Host.Time.Sub(n.Host.Commits.LastDelayed) < WatchTime
+	c := n.Host.Commits
+	return n.HostErr == nil && c != nil && (c.Spacing > 0 || n.Host.Time.Sub(c.LastDelayed) < WatchTime)
 }
 
 // canStartJournal reports whether raising metadata.version would give the node a journal.
@@ -98,6 +99,21 @@ func replicasByNode(f *Facts) map[int32]int {
 	return replicas
 }
 
+// checkSpacing reports a disk that is at its limit of operations in both readings, although the node keeps appends from waiting long.
+func checkSpacing(n *Node, out *findings) {
+	spacing := n.Later.Commits.Spacing
+	if n.Host.Commits.Spacing == 0 || spacing == 0 {
+		return
+	}
+	out.add(Finding{
+		Status: Warning,
+		What: fmt.Sprintf("the disk's write rate is the limit: the node keeps its fsyncs %s apart; %s",
+			spacing.Round(10*time.Microsecond), describeLoads(diskLoads(&n.Host, &n.Later), &n.Host, &n.Later)),
+		Meaning: "Producers wait up to that much longer.",
+		Remedy:  "Give the volume or the node's cgroup more IOPS, or add disks or nodes.", Commands: run(showDiskLoad),
+	})
+}
+
 // checkDelays compares the two readings of a node. Group commit keeps any disk busy, so that counts only if appends wait long.
 func checkDelays(n *Node, out *findings) {
 	const again = "Run doctor again."
@@ -112,6 +128,7 @@ func checkDelays(n *Node, out *findings) {
 	}
 	delayed, percent := after.Delayed-before.Delayed, min(100, 100*(after.DelayedFor-before.DelayedFor)/span)
 	if delayed == 0 || percent <= delayedPercentMax {
+		checkSpacing(n, out)
 		return
 	}
 	loads, wait := diskLoads(&n.Host, &n.Later), (after.Waited-before.Waited)/time.Duration(delayed)

@@ -41,6 +41,14 @@ func TestADiskAtItsLimitIsFound(t *testing.T) {
 	f(Unchecked, "restarted", limited(func(c testFacts) { c.n.Later.Commits = &host.Commits{} }))
 	f(OK, "", limited(func(c testFacts) { c.h.Commits.LastDelayed = c.Now.Add(-time.Minute) }))
 	f(OK, "", func(c testFacts) { watched(c, time.Second) })
+	spaced := func(before, after time.Duration) func(testFacts) {
+		return func(c testFacts) {
+			watched(c, 0)
+			c.h.Commits.LastDelayed, c.h.Commits.Spacing, c.n.Later.Commits.Spacing = time.Time{}, before, after
+		}
+	}
+	f(Warning, "keeps its fsyncs 2ms apart; sda was 100% busy with 3000 writes/s", spaced(time.Millisecond, 2*time.Millisecond))
+	f(OK, "", spaced(time.Millisecond, 0))
 	idleDisk := func(delayedFor time.Duration) func(testFacts) {
 		return func(c testFacts) {
 			watched(c, delayedFor)

@@ -151,7 +151,9 @@ func Sources(t testing.TB) metrics.Sources {
 		},
 		LogDirs: []metrics.LogDir{{Path: "/disk1", SoftDeletedBytes: func() int64 { return 300 }, Full: func() error { return nil },
 			KafkaFiles: func() bool { return true },
-			ColdReads:  func() storage.ColdReadStats { return storage.ColdReadStats{Bytes: 4096, Paused: time.Second} },
+			Background: func() storage.BackgroundStats {
+				return storage.BackgroundStats{Yielded: time.Second, ColdBytes: 4096, ColdPaused: time.Second}
+			},
 			Usage: func() (vfs.Usage, error) {
 				return vfs.Usage{TotalBytes: 2000, FreeBytes: 700}, nil
 			}}},
