@@ -54,12 +54,16 @@ The scenarios and their loads, for --only. All but single and secured have three
   throughput
     small, large, read    produce 100 B or 1 KiB at full speed, and consume the latter
   long            20 minutes at a fixed rate, with retention and compaction
-  failover        kill leaders
+  failover        the pause of a client with default settings, when a leader is lost
+    killed, dead          its process is killed, or its machine dies
   single          one node with a core of its own
     single-round-robin, single-callers, single-one, single-full
                           as in cluster
     tail-1, tail-3, tail-30
                           so many consumers at the tail of 96 partitions
+    minutes, minutes-cleaned
+                          pauses within two minutes at a fixed rate, over 288 partitions or
+                          with retention and compaction; beside a probe of the disk
     lz4, zstd             compressed JSON, and a consumer
     ladder                end-to-end latency at five rates
   secured         a node with only TLS against one with SASL_SSL, 1,000 ACLs and quotas

@@ -53,11 +53,14 @@ func (s testSystem) Bootstrap() []string { return s.addrs }
 func (s testSystem) Usage() (comparison.Usage, error) {
 	return comparison.Usage{ResidentBytes: 30e6}, nil
 }
-func (s testSystem) DeleteTopic(context.Context, string) error         { return nil }
-func (s testSystem) LimitDisk(int) error                               { return errors.ErrUnsupported }
-func (s testSystem) DropCaches(context.Context) error                  { return nil }
-func (s testSystem) KillLeader(context.Context) (time.Duration, error) { return time.Second / 4, nil }
-func (s testSystem) Close() error                                      { return nil }
+func (s testSystem) DeleteTopic(context.Context, string) error { return nil }
+func (s testSystem) LimitDisk(int) error                       { return errors.ErrUnsupported }
+func (s testSystem) DropCaches(context.Context) error          { return nil }
+func (s testSystem) LoseLeader(context.Context, comparison.Loss) (time.Duration, error) {
+	return time.Second / 4, nil
+}
+func (s testSystem) ProbeDisk(context.Context) ([]comparison.DiskSync, error) { return nil, nil }
+func (s testSystem) Close() error                                             { return nil }
 
 // runCompare runs the compare command on the given systems. Its loads end after a few records.
 func runCompare(ctx context.Context, t *testing.T, all []comparison.System, line ...string) (code int, stdout, stderr string) {
@@ -107,7 +110,7 @@ func TestCompare(t *testing.T) {
 	}
 	wantContains(t, out, "1 KiB, at full speed, 12 partitions, records/s\n  Kafka ", "read 1 KiB, hot",
 		"longest of 2 a turn, s\n", " × Kafka", "all whole.")
-	wantContains(t, errs, "turn 1 of 1, chronik: kill -9 of a leader, 2 of 2 (0s or more to go)",
+	wantContains(t, errs, "turn 1 of 1, chronik: loss of a leader, 2 of 2 (0s or more to go)",
 		"turn 1 of 1, Kafka: start (2m0s or more to go)", "topic large-g0 was created", "reading back")
 	var found report.Comparison
 	text, err := os.ReadFile(data)
@@ -181,7 +184,7 @@ func TestShapesAreCommandLines(t *testing.T) {
 		if !strings.Contains(compareDescription, " "+s.Short) {
 			t.Errorf("the help lacks %s", s.Short)
 		}
-		if s.Short == comparison.Start || s.Short == comparison.Failover {
+		if s.Short == comparison.Start || s.Short == comparison.Killed || s.Short == comparison.Dead {
 			continue
 		}
 		if s.Groups != "" {
@@ -225,6 +228,7 @@ func TestWrongComparisons(t *testing.T) {
 		"compare --systems other":     `--systems: "other" is none of `,
 		"compare --systems before":    "--systems before: give ",
 		"compare --jit-limit -1":      "--jit-limit -1s: ",
+		"compare --steady-duration 0": "--steady-duration 0s: ",
 		"compare --long-duration 0":   "--long-duration 0s: ",
 		"--consumers 2":               "--consumers 2 needs --mode ",
 		"--records 5 --mode consume":  "--records 5: ",

@@ -18,14 +18,14 @@ import (
 
 // compareFlags are the flags of the compare command.
 type compareFlags struct {
-	server, before, cache       string
-	turns, losses               int
-	duration, warmUp, long      bench.Seconds
-	settle, jitWarmUp, jitLimit bench.Seconds
-	only, systems               []string
-	report, json, table         string
-	results, render             string
-	flush, withLimits, strict   bool
+	server, before, cache          string
+	turns, losses                  int
+	duration, warmUp, long, steady bench.Seconds
+	settle, jitWarmUp, jitLimit    bench.Seconds
+	only, systems                  []string
+	report, json, table            string
+	results, render                string
+	flush, withLimits, strict      bool
 }
 
 // systemNames returns the names for --systems.
@@ -41,6 +41,7 @@ func (f *compareFlags) add(c *cobra.Command) {
 	sizes := comparison.DefaultSizes()
 	f.duration, f.warmUp, f.long = bench.Seconds(sizes.Length), bench.Seconds(sizes.WarmUp), bench.Seconds(sizes.Long)
 	f.settle, f.jitWarmUp, f.jitLimit = bench.Seconds(2*time.Second), bench.Seconds(warmup.DefaultMin), bench.Seconds(2*time.Minute)
+	f.steady = bench.Seconds(sizes.Steady)
 	names := comparison.Names(comparison.Scenarios(sizes))
 	set := c.Flags()
 	set.SortFlags = false
@@ -50,11 +51,12 @@ func (f *compareFlags) add(c *cobra.Command) {
 	set.Var(&f.jitWarmUp, "jit-warm-up", "minimum `time` to warm Kafka up in each scenario (0: no warm-up at all)")
 	set.Var(&f.jitLimit, "jit-limit", "`time` after which a load's warm-up ends as not settled; a scenario's first has twice --jit-warm-up more")
 	set.Var(&f.long, "long-duration", "`time` to measure the long run for")
+	set.Var(&f.steady, "steady-duration", "`time` to measure the steady loads of one node for")
 	set.Var(&f.settle, "settle", "`time` to wait after the start before idle memory is measured")
 	set.StringSliceVar(&f.only, "only", nil, "comma-separated `names` of scenarios and loads to measure (default: all)")
 	set.StringSliceVar(&f.systems, "systems", nil, "comma-separated `systems` to measure, out of kafka, chronik and before (default: all)")
 	set.BoolVar(&f.flush, "flush", true, "repeat the main loads on Kafka with flush.messages=1, and on chronik with flush.ms")
-	set.IntVar(&f.losses, "losses", sizes.Losses, "`number` of leaders that are killed in each turn, one after the other")
+	set.IntVar(&f.losses, "losses", sizes.Losses, "`number` of leaders that are lost in each way and turn, one after the other")
 	set.BoolVar(&f.withLimits, "limits", true, "first measure the machine's memory, network and disk, for half a minute")
 	set.StringVar(&f.server, "server", "", "chronik-server's `file` (default: the one beside chronik-bench)")
 	set.StringVar(&f.before, "before", "", "`file` of another chronik-server, which gets a column of its own")
@@ -91,6 +93,8 @@ func (f *compareFlags) parse() (comparison.Options, error) {
 		return o, fmt.Errorf("--jit-limit %s: must not be negative", &f.jitLimit)
 	case f.long <= 0:
 		return o, fmt.Errorf("--long-duration %s: must be greater than 0", &f.long)
+	case f.steady <= 0:
+		return o, fmt.Errorf("--steady-duration %s: must be greater than 0", &f.steady)
 	case slices.Contains(f.systems, "before") && f.before == "":
 		return o, errors.New("--systems before: give its chronik-server by --before")
 	case f.settle < 0:
@@ -101,7 +105,9 @@ func (f *compareFlags) parse() (comparison.Options, error) {
 			return o, fmt.Errorf("--systems: %q is none of kafka, chronik and before", name)
 		}
 	}
-	sizes := comparison.Sizes{WarmUp: f.warmUp.Duration(), Length: f.duration.Duration(), Long: f.long.Duration(), Losses: f.losses}
+	sizes := comparison.Sizes{
+		WarmUp: f.warmUp.Duration(), Length: f.duration.Duration(), Long: f.long.Duration(), Steady: f.steady.Duration(), Losses: f.losses,
+	}
 	var err error
 	if o.Scenarios, err = comparison.Choose(comparison.Scenarios(sizes), f.only); err != nil {
 		return o, fmt.Errorf("--only: %w", err)

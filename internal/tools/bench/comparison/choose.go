@@ -10,7 +10,9 @@ import (
 const (
 	Partitions = "partitions" // all shapes with ten producers of keyed records
 	Start      = "start"      // start time and idle memory
-	Failover   = "failover"   // the killing of leaders
+	Failover   = "failover"   // the loss of leaders
+	Killed     = "killed"     // its load with a killed process
+	Dead       = "dead"       // its load with a dead machine
 	Ladder     = "ladder"     // one load at rising rates
 )
 

@@ -15,7 +15,7 @@ func TestChoose(t *testing.T) {
 		"read":         "start large read",
 		"hundreds":     "start plain hundreds",
 		"transactions": "start transactions",
-		"failover":     "start failover",
+		"failover":     "start killed dead",
 		"start":        "start",
 		"lz4 shares":   "start queue redelivery lz4",
 	} {

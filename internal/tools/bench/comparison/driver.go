@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"time"
 
+	"golang.org/x/sync/errgroup"
+
 	"github.com/chronik/chronik/internal/tools/bench/result"
 	"github.com/chronik/chronik/internal/tools/bench/warmup"
 )
@@ -92,9 +94,27 @@ func (d *Driver) Measure(ctx context.Context, s Shape) (l Loaded, err error) {
 		defer func() { err = errors.Join(err, d.Nodes.LimitDisk(0)) }()
 	}
 	var failure error
+	endProbe := d.startProbe(ctx, s)
 	samples, err := sampleUsage(d.Nodes, func() { l.Result, failure = d.load(ctx, s) })
-	l.Used = usageBetween(samples, l.Started, l.Started.Add(time.Duration(l.Seconds*float64(time.Second))))
-	return l, errors.Join(failure, err)
+	syncs, probeErr := endProbe()
+	ended := l.Started.Add(time.Duration(l.Seconds * float64(time.Second)))
+	l.Used, l.syncs = usageBetween(samples, l.Started, ended), syncsBetween(syncs, l.Started, ended)
+	return l, errors.Join(failure, err, probeErr)
+}
+
+// startProbe starts the probe of the disk, if the shape has one.
+func (d *Driver) startProbe(ctx context.Context, s Shape) (end func() ([]DiskSync, error)) {
+	ctx, cancel := context.WithCancel(ctx)
+	var probe errgroup.Group
+	var syncs []DiskSync
+	if s.Probed {
+		probe.Go(func() (err error) { syncs, err = d.Nodes.ProbeDisk(ctx); return err })
+	}
+	return func() ([]DiskSync, error) {
+		cancel()
+		err := probe.Wait()
+		return syncs, err
+	}
 }
 
 // prepare brings topic, disk and page cache into the state in which a shape is measured.

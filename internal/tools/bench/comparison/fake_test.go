@@ -99,9 +99,16 @@ func (c *fakeCluster) DeleteTopic(_ context.Context, topic string) error {
 
 func (c *fakeCluster) LimitDisk(writes int) error { return c.did(fmt.Sprint("limit ", writes)) }
 
-func (c *fakeCluster) KillLeader(context.Context) (time.Duration, error) {
+func (c *fakeCluster) LoseLeader(context.Context, Loss) (time.Duration, error) {
 	c.losses++
 	return time.Duration(c.losses) * time.Second, c.did("lose")
+}
+
+// ProbeDisk has one slow sync during the fake load's measured time, and a slower one before it.
+func (c *fakeCluster) ProbeDisk(ctx context.Context) ([]DiskSync, error) {
+	<-ctx.Done()
+	now := time.Now()
+	return []DiskSync{{now.Add(-time.Hour), time.Second}, {now, time.Millisecond}, {now, 30 * time.Millisecond}}, nil
 }
 
 func (c *fakeCluster) Close() error {
@@ -118,7 +125,8 @@ func (f *fakes) load(systems ...*fakeSystem) Load {
 			}
 			side := result.Side{Name: "produce", Records: int64(1000 * system.speed * float64(system.turns)), Bytes: 1e6}
 			side.Records = max(side.Records, int64(10*s.Rate))
-			side.Latency = result.Latency{P50: 1 / system.speed, P99: 10 / system.speed, Max: 100}
+			side.Latency = result.Latency{P50: 1 / system.speed, P99: 10 / system.speed, P999: 20, Max: 100}
+			side.Over = []result.Point{{P99: 5}, {P99: 70}, {P99: 6}}
 			return result.Result{Name: "produce", Started: time.Now(), Seconds: 10, Sides: []result.Side{side, side}},
 				system.did(fmt.Sprint("load ", s.Topic))
 		}

@@ -25,26 +25,32 @@ func (t *turn) probeStart(ctx context.Context) (Loaded, error) {
 	return Loaded{waits: []float64{t.startTime.Seconds()}, Used: u}, err
 }
 
-// failoverShape kills leaders one after the other. The longest gap has the goal for the p99, because a turn has too few failovers
+// failoverShapes lose leaders one after the other. The longest gap has the goal for the p99, because a turn has too few failovers
 // to tell them apart.
-func failoverShape(losses int) Shape {
-	return Shape{
-		Name: "kill -9 of a leader, longest time without an acknowledgement", Short: Failover,
-		probe: func(t *turn, ctx context.Context) (Loaded, error) { return t.killLeaders(ctx, losses) },
-	}.with(
-		line{what: fmt.Sprintf("p50 of %d a turn", losses), unit: "s", better: report.Less, of: medianWait, goals: valueGoal(0.5)},
-		line{what: fmt.Sprintf("longest of %d a turn", losses), unit: "s", better: report.Less, of: longestWait,
-			goals: []report.Goal{{Name: "p99", Of: report.Value, Limit: 1}}},
-	)
+func failoverShapes(losses int) []Shape {
+	shape := func(short, name string, how Loss, goals, longestGoals []report.Goal) Shape {
+		s := Shape{
+			Name: name + ", longest time without an acknowledgement", Short: short,
+			probe: func(t *turn, ctx context.Context) (Loaded, error) { return t.loseLeaders(ctx, how, losses) },
+		}.with(line{what: fmt.Sprintf("p50 of %d a turn", losses), unit: "s", better: report.Less, of: medianWait, goals: goals})
+		if losses == 1 {
+			return s
+		}
+		return s.with(line{what: fmt.Sprintf("longest of %d a turn", losses), unit: "s", better: report.Less, of: longestWait, goals: longestGoals})
+	}
+	return []Shape{
+		shape(Killed, "kill -9 of a leader", KilledProcess, valueGoal(0.5), []report.Goal{{Name: "p99", Of: report.Value, Limit: 1}}),
+		shape(Dead, "a leader's machine dies", DeadMachine, nil, nil),
+	}
 }
 
-func (t *turn) killLeaders(ctx context.Context, losses int) (l Loaded, err error) {
+func (t *turn) loseLeaders(ctx context.Context, how Loss, losses int) (l Loaded, err error) {
 	if err := t.cluster.DropCaches(ctx); err != nil {
 		return l, err
 	}
 	for number := 1; number <= losses; number++ {
-		t.progress(fmt.Sprintf("kill -9 of a leader, %d of %d", number, losses))
-		gap, err := t.cluster.KillLeader(ctx)
+		t.progress(fmt.Sprintf("loss of a leader, %d of %d", number, losses))
+		gap, err := t.cluster.LoseLeader(ctx, how)
 		if err != nil {
 			return l, err
 		}
@@ -56,5 +62,6 @@ func (t *turn) killLeaders(ctx context.Context, losses int) (l Loaded, err error
 func medianWait(l Loaded) (float64, bool)  { return stats.Median(l.waits), len(l.waits) > 0 }
 func longestWait(l Loaded) (float64, bool) { return stats.Percentile(l.waits, 100), len(l.waits) > 0 }
 
-const failoverNote = "A time without an acknowledgement is the longest gap between two acknowledgements after a leader is killed " +
-	"that is not the controller. The client retries on all nodes every millisecond, so client libraries add their backoff to it."
+const failoverNote = "A time without an acknowledgement is the longest gap between two acknowledgements after a leader is lost " +
+	"that is not the controller. The client is franz-go with its defaults, and sends one record after the other. " +
+	"For a dead machine the process is frozen, so that its connections stay open and silent."

@@ -50,6 +50,7 @@ type Loaded struct {
 	Used Usage
 
 	base  *Loaded   // of the shape's base in the same turn; nil if it has none
+	syncs []float64 // milliseconds, of the disk's probe
 	waits []float64 // seconds until an acknowledgement, after the start or after each failover
 }
 

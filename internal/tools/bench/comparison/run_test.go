@@ -20,7 +20,7 @@ import (
 const length = 10 * time.Second
 
 func chosen(names ...string) []Scenario {
-	scenarios, _ := Choose(Scenarios(Sizes{Length: length, Long: time.Minute, Losses: 4}), names)
+	scenarios, _ := Choose(Scenarios(Sizes{Length: length, Long: time.Minute, Steady: time.Minute, Losses: 4}), names)
 	return scenarios
 }
 
@@ -29,7 +29,7 @@ func compare(ctx context.Context, fail string, change func(*Options)) (report.Co
 	f := &fakes{fail: fail}
 	a, b := &fakeSystem{fakes: f, name: "A", speed: 1, role: report.Baseline}, &fakeSystem{fakes: f, name: "B", speed: 4}
 	o := Options{
-		Title: "A and B", Systems: []System{a, b}, Scenarios: chosen("one", "small", Failover), Turns: 2, Load: f.load(a, b),
+		Title: "A and B", Systems: []System{a, b}, Scenarios: chosen("one", "small", Killed), Turns: 2, Load: f.load(a, b),
 		Save: func([]saved.Measurement) error { return nil }, Progress: func(string, time.Duration) {},
 		Machine: func() result.Machine {
 			return result.Machine{Cores: 2, LoadStart: strings.Join(f.events[max(0, len(f.events)-1):], "")}
@@ -60,7 +60,7 @@ func TestSystemsTakeTurns(t *testing.T) {
 	if !slices.Equal(f.events, want) {
 		t.Errorf("did %q\nnot %q", f.events, want)
 	}
-	if len(told) != 4*10 || told[10] != "turn 1 of 2, B: start" || told[38] != "turn 2 of 2, B: kill -9 of a leader, 4 of 4" {
+	if len(told) != 4*10 || told[10] != "turn 1 of 2, B: start" || told[38] != "turn 2 of 2, B: loss of a leader, 4 of 4" {
 		t.Errorf("progress messages %q", told)
 	}
 	// The estimate counts the two shapes of each turn.
@@ -202,5 +202,26 @@ func TestCeilings(t *testing.T) {
 			!bounded && r.Ceilings != nil {
 			t.Errorf("%s: ceilings %v", r.What, r.Ceilings)
 		}
+	}
+}
+
+func TestASteadyLoadShowsItsPausesAndTheDisks(t *testing.T) {
+	c, _, err := compare(t.Context(), "", func(o *Options) {
+		load := o.Load
+		o.Scenarios, o.Turns = chosen(Steady), 1
+		o.Load = func(ctx context.Context, bootstrap []string, s Shape) (result.Result, error) {
+			r, err := load(ctx, bootstrap, s)
+			r.Sides = r.Sides[:1]
+			return r, err
+		}
+	})
+	require.NoError(t, err)
+	got := make(map[string]float64)
+	for _, r := range c.Rows {
+		_, figure, _ := strings.Cut(r.What, ": ")
+		got[figure] = r.Values[0][0]
+	}
+	if got["p99.9"] != 20 || got["p99 of the worst second"] != 70 || got["the disk's probe, longest"] != 30 {
+		t.Error(got)
 	}
 }

@@ -27,12 +27,13 @@ type Scenario struct {
 type Sizes struct {
 	WarmUp, Length time.Duration // of each load
 	Long           time.Duration // the measured time of the long run
-	Losses         int           // the number of leaders that are killed
+	Steady         time.Duration // that of the steady loads of one node
+	Losses         int           // the number of leaders that are lost in each way
 }
 
 // DefaultSizes returns the sizes of the published figures.
 func DefaultSizes() Sizes {
-	return Sizes{WarmUp: 3 * time.Second, Length: 10 * time.Second, Long: 20 * time.Minute, Losses: 5}
+	return Sizes{WarmUp: 3 * time.Second, Length: 10 * time.Second, Long: 20 * time.Minute, Steady: 2 * time.Minute, Losses: 3}
 }
 
 // Scenarios is the table of what is measured, with goals for chronik. Failover is the last on its nodes, because it leaves new
@@ -45,8 +46,8 @@ func Scenarios(z Sizes) []Scenario {
 		{Name: "shares", Shapes: shareShapes(z), note: groupsNote},
 		{Name: "throughput", Shapes: throughputShapes()},
 		{Name: "long", Shapes: []Shape{longShape(z.Long)}, note: longNote},
-		{Name: Failover, Shapes: []Shape{failoverShape(z.Losses)}, note: failoverNote},
-		{Name: "single", Layout: OneNode, Shapes: singleShapes(), note: singleNote},
+		{Name: Failover, Shapes: failoverShapes(z.Losses), note: failoverNote},
+		{Name: "single", Layout: OneNode, Shapes: singleShapes(z), note: singleNote},
 		{Name: "secured", Layout: pairOfNodes, Shapes: securedShapes(), note: securedNote()},
 		{Name: "keys", Shapes: keyedShapes(z), ownNodes: true, note: keyedNote},
 		{Name: "groups", Shapes: groupShapes(z), ownNodes: true, note: groupsNote},

@@ -47,6 +47,8 @@ type Shape struct {
 	Backlog int64
 	// Cleaned shapes fail unless both retention and compaction have removed records.
 	Cleaned bool
+	// Probed shapes have Nodes.ProbeDisk run beside them.
+	Probed bool
 	// Primed shapes first run for the length of their warm-up, and wait for all those records. The first write to a partition
 	// is slow, and thousands of them take longer than a warm-up.
 	Primed bool

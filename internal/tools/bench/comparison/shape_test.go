@@ -13,7 +13,7 @@ import (
 func TestShapes(t *testing.T) {
 	var lines []line
 	names := map[string]bool{}
-	for _, scenario := range Scenarios(Sizes{WarmUp: 3 * time.Second, Length: 8 * time.Second, Long: 8 * time.Second, Losses: 5}) {
+	for _, scenario := range Scenarios(Sizes{WarmUp: 3 * time.Second, Length: 8 * time.Second, Long: 8 * time.Second, Steady: 8 * time.Second, Losses: 5}) {
 		var before Shape
 		for _, s := range scenario.Shapes {
 			switch {

@@ -7,7 +7,7 @@ import (
 )
 
 // singleShapes returns the loads of one node with a core of its own.
-func singleShapes() []Shape {
+func singleShapes(z Sizes) []Shape {
 	busy := coresLine()
 	busy.explains = true // at full speed it shows whether the node or the client is the limit
 	roundRobin := sendersShape("single-round-robin", "one node, 128 synchronous senders, round-robin, 256 B, 6 partitions", 6,
@@ -24,6 +24,7 @@ func singleShapes() []Shape {
 		tailShape("tail-3", "3 consumers", 96, 2000, 3),
 		tailShape("tail-30", "30 consumers", 96, 200, 30),
 	}
+	all = append(all, steadyShapes(z.Steady)...)
 	for _, codec := range []string{"lz4", "zstd"} {
 		s := tailShape(codec, "1 consumer, "+codec, 6, 10_000, 1)
 		s.Compression = codec
@@ -55,5 +56,5 @@ func tailShape(short, name string, partitions int, rate float64, consumers int) 
 	return s.with(coresLine())
 }
 
-const singleNote = "The single node had a core to itself, and the clients had the others. At fixed rates, four producers sent " +
-	"records of 1 KiB with random keys and a linger of 5 ms, and each consumer read the whole topic at its tail."
+const singleNote = "The single node had a core to itself, and the clients had the others. At fixed rates, four producers, or one in the steady loads, sent " +
+	"records of 1 KiB with random keys and a linger of 5 ms, and each consumer read the whole topic at its tail. " + probeNote

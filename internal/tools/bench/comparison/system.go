@@ -28,7 +28,7 @@ const (
 
 func (s Security) String() string { return [...]string{"TLS alone", "secured"}[s] }
 
-// Nodes are the processes that a load runs against. Their methods are called one at a time.
+// Nodes are the processes that a load runs against. Their methods are called one at a time, but for ProbeDisk.
 type Nodes interface {
 	// Bootstrap returns the addresses of all nodes.
 	Bootstrap() []string
@@ -41,6 +41,8 @@ type Nodes interface {
 	// LimitDisk allows each node so many disk writes a second. 0 lifts the limit. The first call moves the nodes into cgroups,
 	// which Close removes, and fails if the machine has none to give.
 	LimitDisk(writes int) error
+	// ProbeDisk writes and fsyncs a little on the nodes' disk, again and again until ctx ends.
+	ProbeDisk(ctx context.Context) ([]DiskSync, error)
 	// DeleteTopic deletes a topic, if it exists, and returns when its files are gone.
 	DeleteTopic(ctx context.Context, topic string) error
 	// Close ends the nodes and removes what they have written. It may be called in any
@@ -63,10 +65,19 @@ type Cluster interface {
 	// Start starts all nodes, and returns the time until the first record was acknowledged, in a topic with a replica on
 	// each node.
 	Start(ctx context.Context) (time.Duration, error)
-	// KillLeader kills the leader of a partition, and returns the longest time between two acknowledgements. When it
-	// returns, the node is running and in the ISR again.
-	KillLeader(ctx context.Context) (time.Duration, error)
+	// LoseLeader takes a partition's leader away from a client with default settings, and returns the longest time between two of its
+	// acknowledgements. When it returns, the node is running and in the ISR again.
+	LoseLeader(ctx context.Context, how Loss) (time.Duration, error)
 }
+
+// Loss is a way to lose a node.
+type Loss int
+
+// The losses.
+const (
+	KilledProcess Loss = iota // its kernel closes its connections
+	DeadMachine               // nothing answers, and nothing closes its connections
+)
 
 // Load runs a shape against a cluster. The result includes the start and length of the measured time.
 type Load func(ctx context.Context, bootstrap []string, s Shape) (result.Result, error)

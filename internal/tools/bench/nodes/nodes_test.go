@@ -1,6 +1,7 @@
 package nodes
 
 import (
+	"context"
 	"errors"
 	"io/fs"
 	"os/exec"
@@ -123,8 +124,14 @@ func exerciseCluster(t *testing.T, c comparison.Cluster) {
 	} else if err := c.LimitDisk(3000); err != nil {
 		t.Error(err)
 	}
-	for range 2 {
-		gap, err := c.KillLeader(t.Context())
+	probing, stop := context.WithTimeout(t.Context(), 10*probeRest)
+	defer stop()
+	if syncs, err := c.ProbeDisk(probing); err != nil || len(syncs) == 0 {
+		t.Errorf("the probe: %v, %v", syncs, err)
+	}
+	byDefault := func(ctx context.Context) (time.Duration, error) { return c.LoseLeader(ctx, comparison.KilledProcess) }
+	for _, lose := range []func(context.Context) (time.Duration, error){c.(*Measured).KillLeader, byDefault} {
+		gap, err := lose(t.Context())
 		if err != nil || gap <= 0 {
 			t.Fatalf("loss of a leader: %s, %v", gap, err)
 		}

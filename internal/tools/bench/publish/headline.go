@@ -20,16 +20,24 @@ type headlineRow struct {
 
 func headlineRows() []headlineRow {
 	return []headlineRow{
-		{comparison.Failover, ": p50", "Pause in writes after `kill -9` of a leader"},
+		{comparison.Killed, ": p50", "Three nodes, a client with default settings: its pause after `kill -9` of the leader"},
+		{comparison.Dead, ": p50", "The same, when the leader's machine dies"},
 		{comparison.Start, "memory", "Memory of an idle node"},
-		{"round-robin", ": acknowledged", "Three nodes, 128 senders that wait for each acknowledgement"},
-		{"full", ": acknowledged", "Three nodes, 1 KiB records at full speed"},
-		{"tail-3", ": end-to-end p99", "One node, from producer to consumer, p99"},
-		{"single-round-robin", ": acknowledged", "One node, 128 senders that wait for each acknowledgement"},
+		{"callers", ": acknowledged", "Three nodes, 3 partitions, 128 senders of 256 B that wait for each acknowledgement"},
+		{"full", ": acknowledged", "Three nodes, 3 partitions, records of 1 KiB at full speed"},
+		{comparison.Steady, ": p99.9", "One node, 288 partitions, 10,000 records of 1 KiB a second for minutes: p99.9 of acknowledgements"},
+		{"single-callers", ": acknowledged", "One node, 6 partitions, 128 senders of 256 B that wait for each acknowledgement"},
 	}
 }
 
-// headline returns a table of a few rows, and of the one in which the baseline is furthest ahead, if it is ahead in any.
+// headlineTurns is how many turns of each system a row of the README needs, so that no single pause decides it.
+const headlineTurns = 3
+
+func repeated(r report.Row) bool {
+	return len(r.Values[0]) >= headlineTurns && len(r.Values[1]) >= headlineTurns
+}
+
+// headline returns a table of a few rows, and of the one in which the baseline is furthest ahead in every turn, if there is one.
 func headline(all []saved.Measurement, whole report.Comparison) string {
 	if !hasRatios(whole.Systems) {
 		return ""
@@ -44,7 +52,7 @@ func headline(all []saved.Measurement, whole report.Comparison) string {
 		}
 	}
 	for _, h := range headlineRows() {
-		i := slices.IndexFunc(whole.Rows, func(r report.Row) bool { return h.shows(all, r) })
+		i := slices.IndexFunc(whole.Rows, func(r report.Row) bool { return h.shows(all, r) && repeated(r) })
 		if i < 0 {
 			continue
 		}
@@ -55,6 +63,9 @@ func headline(all []saved.Measurement, whole report.Comparison) string {
 	}
 	if best != nil {
 		add(baseline+"'s largest lead: "+strings.Replace(best.What, ": ", ", ", 1), *best)
+	}
+	if len(table) == 1 {
+		return ""
 	}
 	return markdown(1, table)
 }
@@ -89,14 +100,16 @@ func explains(all []saved.Measurement, r report.Row) bool {
 	})
 }
 
-// baselineLead returns how many times better the baseline is than the subject, or NaN if that is unknown.
+// baselineLead returns how many times better the baseline's worst turn is than the subject's best, or NaN if there were too few turns.
 func baselineLead(r report.Row) float64 {
 	switch {
-	case r.Note(1) == report.NotSustained && len(r.Values[0]) > 0:
+	case r.Note(1) == report.NotSustained && len(r.Values[0]) >= headlineTurns && len(r.Values[1]) == 0:
 		return math.Inf(1)
+	case !repeated(r):
+		return math.NaN()
 	case r.Better == report.More:
-		return 1 / ratio(r, 1)
+		return slices.Min(r.Values[0]) / slices.Max(r.Values[1])
 	default:
-		return ratio(r, 1)
+		return slices.Min(r.Values[1]) / slices.Max(r.Values[0])
 	}
 }
