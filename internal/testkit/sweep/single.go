@@ -4,15 +4,19 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"path"
 	"slices"
 	"strings"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/testkit/inprocess"
 	"github.com/chronik/chronik/internal/tools/cli/logfile/repair"
 )
 
@@ -49,7 +53,24 @@ func (t *trial) checkLostJournal() error {
 	for _, e := range h.committed[len(t.past.history.committed):] {
 		h.named[e.topic] = append(h.named[e.topic], repair.Range{First: model.Offset(e.offset), Last: model.Offset(e.offset)})
 	}
-	return inOrder(t.awaitInSync, t.markEnds, t.verify)
+	return inOrder(t.awaitInSync, t.abortHanging, t.markEnds, t.verify)
+}
+
+// abortHanging does what the manual asks for after a possible loss. A log may have kept a transaction's records, and lost its marker.
+func (t *trial) abortHanging() error {
+	c, err := client.New(client.Options{
+		Servers: []string{inprocess.ClientAddress(1)}, Timeout: patience,
+		Dial: func(ctx context.Context, _, address string) (net.Conn, error) { return t.clients.Dial(ctx, address) },
+	})
+	if err != nil {
+		return err
+	}
+	defer c.Close()
+	hanging, err := transactions.FindHanging(context.Background(), c, nil, 0)
+	for _, open := range hanging {
+		err = errors.Join(err, transactions.AbortHanging(context.Background(), c, open.Place, open.StartOffset))
+	}
+	return err
 }
 
 // markEnds adds a record to each topic. A log may end with lost or skipped offsets, and the client does not say when it has passed them.
