@@ -68,7 +68,7 @@ import (
 //
 // No timer gathers appends, since it would delay a lone producer every time. A commit begins at once, and what arrives during
 // it shares the next one. So commits grow with the load by themselves. Only on a disk that has met a limit of operations do the
-// journal's commits keep a distance (commit_spacing.go).
+// journal's commits keep a distance (disk_limit.go).
 //
 // There are two exceptions. If flush.messages or flush.ms relax a log (Config.Relaxed), its appends bypass the journal, and
 // count as durable as soon as they are written. And if a write or an fsync fails, the disk is fenced (see Disk): no commit
@@ -274,7 +274,7 @@ func (l *Log) commit() {
 			some = false
 		} else {
 			l.disk.commits.observe(u.commitSize, took)
-			l.disk.spacing.committed(took)
+			l.disk.limit.committed(took, u.bytes)
 		}
 	}
 	l.endCommit(u, some)

@@ -111,7 +111,7 @@ type Disk struct {
 	placeChecks  placeChecks
 	commits      commitHistograms
 	progress     commitProgress
-	spacing      commitSpacing
+	limit        diskLimit
 	scheduler    scheduler
 	fileRecords  atomic.Int64 // number of FileRecords that are not released
 

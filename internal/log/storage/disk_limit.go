@@ -8,34 +8,39 @@ import (
 	"github.com/chronik/chronik/internal/log/pacing"
 )
 
-// commitSpacing keeps the commits of a disk within its allowance of operations, if it has met one (pacing.Allowance). Then busy logs
-// use the journal too, and the journal's commits keep a distance.
-type commitSpacing struct {
-	distance atomic.Int64 // allowance.Spacing
+// diskLimit applies the remedy for a disk that has met a limit of bytes or of operations (pacing.Allowance).
+type diskLimit struct {
+	current atomic.Int32 // allowance.Remedy
 
 	mu        sync.Mutex // a leaf
 	allowance pacing.Allowance
 }
 
-// atLimit reports whether the disk is at its limit.
-func (s *commitSpacing) atLimit() bool { return s.distance.Load() > 0 }
+func (l *diskLimit) remedy() pacing.Remedy { return pacing.Remedy(l.current.Load()) }
 
-// committed records a commit, of the journal or of a log, for which the disk took so long.
-func (s *commitSpacing) committed(took time.Duration) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.allowance.Committed(time.Now(), took)
-	s.distance.Store(int64(s.allowance.Spacing()))
+// committed records a commit of the journal or of a log, for which the disk took so long.
+func (l *diskLimit) committed(took time.Duration, bytes int64) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.allowance.Committed(time.Now(), took, bytes)
+	l.current.Store(int32(l.allowance.Remedy()))
 }
 
-// await waits until the journal's next commit may begin.
-func (s *commitSpacing) await() {
-	if !s.atLimit() {
+// spacing returns how far apart the journal's commits begin.
+func (l *diskLimit) spacing() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.allowance.Distance(time.Now())
+}
+
+// awaitCommit waits until the journal's next commit may begin.
+func (l *diskLimit) awaitCommit() {
+	if l.remedy() != pacing.Spacing {
 		return
 	}
-	s.mu.Lock()
+	l.mu.Lock()
 	now := time.Now()
-	pause := s.allowance.Begin(now).Sub(now)
-	s.mu.Unlock()
+	pause := l.allowance.Begin(now).Sub(now)
+	l.mu.Unlock()
 	time.Sleep(pause)
 }

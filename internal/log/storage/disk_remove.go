@@ -16,7 +16,7 @@ import (
 const removalsMax = 20_000
 
 // DeletionsWithin is the time over which the deletions are spread that fall due together: those of retention, and the removal of files.
-const DeletionsWithin = 10 * time.Second
+const DeletionsWithin = 4 * time.Second
 
 // removalCostShare is the part of its size that the removal of a file costs: the file system frees its blocks, and may discard them.
 const removalCostShare = 64

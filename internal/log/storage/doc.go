@@ -65,7 +65,7 @@
 //	          checkpointFiles.mu    for the points in memory
 //	            Log.mu          for what readers see, and what is durable
 //	              leaves: writeBuffer.writing and then writeBuffer.mu, writeBuffers.mu, diskJournal.mu, queue, remover, handleCache, WriteFiles.mu,
-//	                      indexFile, cursors, removal.file, scheduler.mu, commitSpacing.mu, appendRate
+//	                      indexFile, cursors, removal.file, scheduler.mu, diskLimit.mu, appendRate
 //
 // An append holds write while it writes to the file, but never during a sync. Its
 // acknowledgement needs syncing. So a slow sync of sealed segments holds up neither:

@@ -166,7 +166,7 @@ func (j *diskJournal) takeLocked() journalCommit {
 	j.next, j.spare = journalCommit{entries: j.spare.entries[:0], ends: j.spare.ends[:0]}, c
 	j.commits++
 	select {
-	case <-j.wake: // it was for these entries; an empty commit must not take the turn of another (commitSpacing)
+	case <-j.wake: // it was for these entries; an empty commit must not take the turn of another (diskLimit)
 	default:
 	}
 	return c
@@ -178,7 +178,7 @@ func (d *Disk) serveJournal(done <-chan struct{}) {
 	for stopping := false; !stopping; {
 		select {
 		case <-d.journal.wake:
-			d.spacing.await()
+			d.limit.awaitCommit()
 		case <-done:
 			stopping = true
 		}
@@ -224,7 +224,7 @@ func (d *Disk) writeJournal(c *journalCommit, grown []logEnd) []logEnd {
 		return grown
 	}
 	d.commits.observe(c.commitSize, took)
-	d.spacing.committed(took)
+	d.limit.committed(took, c.bytes)
 	d.commits.journalBytes.Add(int64(journal.FrameHeaderBytes + len(c.entries)))
 	for _, e := range c.ends {
 		l := e.log

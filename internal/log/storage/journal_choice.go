@@ -5,19 +5,21 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/log/pacing"
 )
 
 // The journal spares an append the sync of its segment, and writes its bytes twice. A sync costs a disk about as much as a
 // hundred kilobytes do. So large appends bypass the journal, and so do those of a log that gathers nearly as much between two
-// syncs: because it is busy, or because the disk is behind, which then has no bandwidth to spare (ADR 33). But a disk that has met a
-// limit of operations has bytes to spare, and no syncs: there busy logs use the journal too (commit_spacing.go).
+// syncs: because it is busy, or because the disk is behind, which then has no bandwidth to spare (ADR 33). What counts as busy
+// depends on the limit that the disk has met (disk_limit.go).
 const (
 	journalAppendBytesMax = 128 << 10
 	// A log bypasses the journal while its syncs have worthwhileSyncBytes, or would have.
 	worthwhileSyncBytes = 64 << 10
-	// A log is busy while it takes more than busyBytes in a recentWindow: 8 MB/s.
-	busyBytes                    = 1 << 20
-	recentWindow model.Timestamp = 128
+	// A log is busy while it takes more than busyBytes in a recentWindow: 8 MB/s. On a disk that lacks bandwidth, 1 MB/s is enough.
+	busyBytes                                 = 1 << 20
+	busyBytesWithoutBandwidth                 = busyBytes / 8
+	recentWindow              model.Timestamp = 128
 )
 
 // recentCount counts something in the current window of time and in the one before.
@@ -58,7 +60,8 @@ func (ae *activeEnd) choosePath(bytes int, now model.Timestamp) writePath {
 		return bypassing
 	}
 	recent := ae.recentBytes.add(bytes, now)
-	busy := recent > busyBytes && !l.disk.spacing.atLimit()
+	remedy := l.disk.limit.remedy()
+	busy := remedy == pacing.NoRemedy && recent > busyBytes || remedy == pacing.Bypassing && recent > busyBytesWithoutBandwidth
 	switch {
 	case busy || bytes >= journalAppendBytesMax || l.disk.space.full.Load() != nil:
 		return bypassing

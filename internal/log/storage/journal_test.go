@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/log/pacing"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -69,12 +70,12 @@ func TestManyLogsBecomeDurableWithOneWriteAndOneSync(t *testing.T) {
 
 func TestWhatBypassesTheJournal(t *testing.T) {
 	small := func(b *fixture) { b.append(1) }
-	// written has the log take so many bytes some time ago, on a disk whose commits keep a distance.
-	written := func(bytes int, ago model.Timestamp, spacing time.Duration) func(*fixture) {
+	// written has the log take so many bytes some time ago, on a disk that gets a remedy.
+	written := func(bytes int, ago model.Timestamp, remedy pacing.Remedy) func(*fixture) {
 		return func(b *fixture) {
 			b.log.activeEnd.recentBytes = recentCount{}
 			b.log.activeEnd.choosePath(bytes, testNow-ago)
-			b.disk.spacing.distance.Store(int64(spacing))
+			b.disk.limit.current.Store(int32(remedy))
 		}
 	}
 	// behind has so many commits of the journal find 128 KiB of the log.
@@ -93,7 +94,9 @@ func TestWhatBypassesTheJournal(t *testing.T) {
 		"a large append":        {func(*fixture) {}, func(b *fixture) { b.append(journalAppendBytesMax / 10) }, false, 0},
 		"a busy log":            {written(busyBytes, 0, 0), small, false, 0},
 		"a less busy one":       {written(busyBytes/2, 0, 0), small, true, 0},
-		"a limited disk":        {written(busyBytes, 0, time.Millisecond), small, true, 0},
+		"too few operations":    {written(busyBytes, 0, pacing.Spacing), small, true, 0},
+		"too little bandwidth":  {written(busyBytes/2, 0, pacing.Bypassing), small, false, 0},
+		"and a quiet log":       {written(busyBytes/16, 0, pacing.Bypassing), small, true, 0},
 		"a calmed log":          {written(busyBytes, 2*recentWindow, 0), small, true, 0},
 		"a large sync":          {func(b *fixture) { b.append(journalAppendBytesMax / 10); b.sync(); written(0, 0, 0)(b) }, small, false, 0},
 		"a small sync":          {func(b *fixture) { b.log.syncBytes = worthwhileSyncBytes; small(b); b.sync() }, small, true, 0},

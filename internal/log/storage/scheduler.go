@@ -76,7 +76,7 @@ type BackgroundStats struct {
 func (d *Disk) BackgroundStats() BackgroundStats {
 	s := &d.scheduler
 	return BackgroundStats{
-		Yielded: time.Duration(s.yielded.Load()), CommitSpacing: time.Duration(d.spacing.distance.Load()),
+		Yielded: time.Duration(s.yielded.Load()), CommitSpacing: d.limit.spacing(),
 		ColdBytes: s.coldBytes.Load(), ColdPaused: time.Duration(s.coldPaused.Load()),
 	}
 }

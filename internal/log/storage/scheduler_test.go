@@ -259,14 +259,18 @@ func TestDirtyPagesAreWrittenBehindInPieces(t *testing.T) {
 func TestCommitsOnALimitedDiskKeepADistance(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const slice = 100 * time.Millisecond
-		used := make(map[time.Time]int) // only the journal's goroutine syncs its file
+		var mu sync.Mutex
+		used := make(map[time.Time]int)
 		b := newJournaled(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) error {
-			if op.Kind == vfs.OpSyncData && inJournal(op) {
-				if now := time.Now().Truncate(slice); used[now] == 100 {
-					time.Sleep(time.Until(now.Add(slice)))
+			if op.Kind == vfs.OpSyncData {
+				begins := time.Now()
+				mu.Lock()
+				if used[begins.Truncate(slice)] == 100 {
+					begins = begins.Truncate(slice).Add(slice)
 				}
-				used[time.Now().Truncate(slice)]++
-				time.Sleep(300 * time.Microsecond)
+				used[begins.Truncate(slice)]++
+				mu.Unlock()
+				time.Sleep(time.Until(begins) + 300*time.Microsecond)
 			}
 			return nil
 		}))
@@ -283,7 +287,7 @@ func TestCommitsOnALimitedDiskKeepADistance(t *testing.T) {
 			}
 			return wait
 		}
-		before, after := longest(time.Second), longest(3*time.Second)
+		before, after := longest(4*time.Second), longest(3*time.Second)
 		if spacing := b.disk.BackgroundStats().CommitSpacing; before < 50*time.Millisecond || after > 15*time.Millisecond || spacing == 0 {
 			t.Errorf("the longest wait was %s at first, and then %s, with a spacing of %s", before, after, spacing)
 		}
