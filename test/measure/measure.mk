@@ -87,8 +87,11 @@ PART_distant := distant
 performance: $(MEASURED)/test ## measure the manual's figures, and write them into it: PARTS="compare tiering" COMMIT=hash ARGS=flags
 	@$(if $(PARTS),$(MAKE) --no-print-directory -k -j1 COMMIT=$(notdir $(MEASURED)) $(addprefix performance-,$(PARTS)))
 
+# The loads of README's table, and the latency of one sender. With ARGS, other scenarios are measured.
+HEADLINE := --only callers,one,full,failover,single-callers,single-one,minutes --turns 3 --losses 1 --flush=false --limits=false
+
 performance-compare: $(MEASURED)/test
-	$(MEASURED)/chronik-bench compare --results $(MEASURED)/compare $(ARGS)
+	$(MEASURED)/chronik-bench compare --results $(MEASURED)/compare $(or $(ARGS),$(HEADLINE))
 	$(MEASURED)/chronik-bench compare --results $(MEASURED)/compare --render .
 
 performance-%: $(MEASURED)/test
