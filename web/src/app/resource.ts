@@ -46,7 +46,7 @@ function poll<T>(address: string, body: string | undefined, refreshMs: number | 
 export function useResource<T>(path: string | null, query?: Query, refreshMs?: number, body?: string): Resource<T> {
   const address = path === null ? null : path + queryString(query);
   const [last, setLast] = useState<{ address: string | null; outcome: Outcome<T> }>({ address, outcome: {} });
-  const load = useRef<() => void>();
+  const load = useRef<(() => void) | undefined>(undefined);
 
   // A layout effect sends the request before the first paint, not after it.
   useLayoutEffect(() => {

@@ -11,7 +11,7 @@ type Status = { running: boolean; stopped?: boolean; error?: string };
  */
 export function useStream<T>(path: string, body: string | undefined, begin: () => [Query, (line: T) => void]) {
   const [status, setStatus] = useState<Status>({ running: true });
-  const current = useRef<AbortController>();
+  const current = useRef<AbortController>(undefined);
 
   async function start() {
     current.current?.abort();

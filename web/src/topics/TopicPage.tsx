@@ -20,7 +20,7 @@ type Props = { topic: string; tab: keyof typeof tabs; actions?: (topic?: Topic) 
 export function TopicPage({ topic, tab, actions, children }: Props) {
   const { data, error } = useResource<Topic>("topic", { topic }, refreshMs);
   // If the topic is recreated under the same name, the children are remounted, because they hold the old topic's records.
-  const firstId = useRef<string>();
+  const firstId = useRef<string | undefined>(undefined);
   firstId.current ??= data?.id;
   const successor = data && data.id !== firstId.current ? data.id : "";
   if (error?.status === 404) {
