@@ -1,6 +1,6 @@
 // Prints orders until Ctrl+C.
 import { Consumer, stringDeserializers } from "@platformatic/kafka";
-import { report, settings } from "./connection.js";
+import { report, settings } from "./connection.ts";
 
 const consumer = new Consumer({
   ...settings(),

@@ -1,6 +1,6 @@
 // Writes three orders.
 import { compatibilityPartitioner, Producer, stringSerializers } from "@platformatic/kafka";
-import { report, settings } from "./connection.js";
+import { report, settings } from "./connection.ts";
 
 const orders = [
   { key: "bob", value: "new" },
