@@ -1,7 +1,7 @@
 // Replaces test/go.mod when the programs are built with their libraries' older releases. See ../README.md.
 module github.com/chronik/chronik/test
 
-go 1.26.0
+go 1.27.0
 
 require (
 	github.com/IBM/sarama v1.45.2
