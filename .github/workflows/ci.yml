@@ -19,7 +19,7 @@ jobs:
     timeout-minutes: 90
     # The tests install Debian's packages, and need root for network namespaces, FUSE and cgroups.
     container: &debian
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init
     env:
       COMMAND: .ci/run
@@ -30,13 +30,16 @@ jobs:
           fetch-depth: 0 # the upgrade tests build earlier releases
       - &trust
         run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - run: apt-get update -q && apt-get install -qy --no-install-recommends openjdk-17-jdk-headless maven python3-venv
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
+      # Debian's are too old.
+      - run: |
+          micromamba create -qy -p /opt/toolchains -c conda-forge openjdk=25 maven python=3.15
+          echo /opt/toolchains/bin >>"$GITHUB_PATH"
       - run: sh -c "$COMMAND"
 
   nightly:
@@ -69,7 +72,7 @@ jobs:
       - &newest-go
         uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
           check-latest: true
           cache: false
       - run: make vulncheck
@@ -79,7 +82,7 @@ jobs:
     needs: [check, vulncheck]
     runs-on: ubuntu-24.04
     timeout-minutes: 60
-    container: golang:1.26-bookworm
+    container: golang:1.27-bookworm
     steps:
       - *checkout
       - *trust
