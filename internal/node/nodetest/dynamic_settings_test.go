@@ -87,12 +87,12 @@ func TestKeystoreChangesAtRunTime(t *testing.T) {
 	c := restart()
 
 	for change, want := range map[string]string{
-		"ssl.keystore.location=" + next:                                                                     "only for one listener",
-		"listener.name.SSL.ssl.keystore.location=" + next:                                                   "write " + own + "location",
-		"listener.name.other.ssl.keystore.location=" + next:                                                 "no such listener",
-		own + "location=" + filepath.Join(s.dir, "none.pem"):                                                "cannot be read",
-		own + "key=" + saslSecret:                                                                           "leave one of them out",
-		"ssl.client.auth=required":                                                                          "no truststore",
+		"ssl.keystore.location=" + next:                      "only for one listener",
+		"listener.name.SSL.ssl.keystore.location=" + next:    "write " + own + "location",
+		"listener.name.other.ssl.keystore.location=" + next:  "no such listener",
+		own + "location=" + filepath.Join(s.dir, "none.pem"): "cannot be read",
+		own + "key=" + saslSecret:                            "leave one of them out",
+		"ssl.client.auth=required":                           "no truststore",
 		own + "location=" + write("other.pem", s.authority.Issue(t, pkix.Name{CommonName: "other"})):        "ssl.allow.dn.changes",
 		own + "location=" + write("old.pem", s.authority.IssueUntil(t, name, time.Now().Add(-time.Minute))): "valid only",
 	} {

@@ -198,8 +198,8 @@ func TestWhatCannotBeCompiled(t *testing.T) {
 	for pattern, want := range map[string]string{
 		`(a`: "parentheses", `a)(b`: "parentheses", `a\`: "not valid", `[b-a]`: "not valid", `*a`: "not valid", `\p{Nothing}`: "not valid",
 		`\h`: `no \h`, `\Ga`: `no \G`, `(?>a)`: "construct", `(?x) a`: "construct", `(?n:^)a`: "construct", `(a)(?(1)b|c)`: "construct", `(a|b)++`: "not valid",
-		`(?=a)\p{Greek}`:          "not valid",
-		strings.Repeat("a", 4097): "4096 bytes",
+		`(?=a)\p{Greek}`:                                    "not valid",
+		strings.Repeat("a", 4097):                           "4096 bytes",
 		strings.Repeat("(?=", 51) + strings.Repeat(")", 51): "50 groups",
 	} {
 		if _, err := Compile(pattern); !strings.Contains(fmt.Sprint(err), want) {

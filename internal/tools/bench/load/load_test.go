@@ -132,8 +132,8 @@ func TestTransactionsThatCannotBeBegunEnd(t *testing.T) {
 
 func TestKindsOfErrors(t *testing.T) {
 	for want, err := range map[string]error{
-		"connection":                                 &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded},
-		"NOT_LEADER_FOR_PARTITION":                   kerr.NotLeaderForPartition,
+		"connection":               &net.OpError{Op: "dial", Err: os.ErrDeadlineExceeded},
+		"NOT_LEADER_FOR_PARTITION": kerr.NotLeaderForPartition,
 		"not acknowledged within --delivery-timeout": kgo.ErrRecordTimeout,
 		"stopped before it was acknowledged":         kgo.ErrClientClosed,
 		"a surprise":                                 errors.New("a surprise"),
