@@ -80,18 +80,18 @@ func TestListsAndHeadersHaveLimits(t *testing.T) {
 	c.expect("GET /schemas", "", 422, "8 MiB", "offset and limit")
 	c.expect("GET /schemas?limit=8", "", 200, `"s7"`)
 
-	for i := range 3000 {
+	for i := range 490 {
 		c.header.Set(fmt.Sprint("H", i), "")
 	}
-	c.expect(subjects, "", 400)
+	c.expect(subjects, "", 200)
 
-	// The rest of such a header must not make the node reset the connection, which could lose the response.
+	// The rest of a header with too many lines must not make the node reset the connection, which could lose the response.
 	conn, err := net.Dial("tcp", strings.TrimPrefix(c.url, "http://"))
 	require.NoError(t, err)
 	defer conn.Close()
 	_, err = io.WriteString(conn, "GET /subjects HTTP/1.1\r\n"+strings.Repeat("H: v\r\n", 5000))
 	require.NoError(t, err)
-	if response, err := io.ReadAll(conn); err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 400") {
+	if response, err := io.ReadAll(conn); err != nil || !strings.HasPrefix(string(response), "HTTP/1.1 431") {
 		t.Errorf("%q, %v", response, err)
 	}
 }

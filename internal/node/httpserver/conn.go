@@ -1,7 +1,6 @@
 package httpserver
 
 import (
-	"bytes"
 	"crypto/tls"
 	"errors"
 	"io"
@@ -14,14 +13,6 @@ import (
 	"github.com/chronik/chronik/internal/platform/headroom"
 	"github.com/chronik/chronik/internal/security/proxy"
 )
-
-// headerLinesMax bounds the lines of a request's header, give or take one read. Parsed, a short line takes twenty times its bytes.
-const headerLinesMax = 200
-
-// lingerMax is how long a connection stays open after its header was refused, as in package http.
-const lingerMax = 500 * time.Millisecond
-
-var errHeaderLines = errors.New("the header has too many lines")
 
 // listener accepts connections of the type conn, or tlsConn if it has a config.
 type listener struct {
@@ -59,16 +50,12 @@ func (s *brakedSocket) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// conn is a connection that counts the lines of headers, which package http does not limit.
+// conn is a connection that waits for the brake, and reads or refuses a PROXY header.
 type conn struct {
 	net.Conn
 	socket net.Conn        // below TLS
 	ticket headroom.Ticket // with TLS, brakedSocket has it
-	busy   atomic.Bool
-	lines  atomic.Int64 // that have been read while it was not busy
-	// refused is set once a header has had too many lines.
-	refused atomic.Bool
-	begun   atomic.Bool // Read has been called
+	begun  atomic.Bool     // Read has been called
 
 	proxies    *ProxyProtocol
 	headerRead sync.Once
@@ -80,37 +67,15 @@ type accepted interface{ base() *conn }
 
 func (c *conn) base() *conn { return c }
 
-// setBusy says whether the header of a request has been read, and its response is not complete.
-func (c *conn) setBusy(busy bool) {
-	c.busy.Store(busy)
-	c.lines.Store(0)
-}
-
 // Read implements net.Conn.
 func (c *conn) Read(p []byte) (int, error) {
-	if c.lines.Load() > headerLinesMax {
-		c.refused.Store(true)
-		return 0, errHeaderLines
-	}
 	n, err := c.Conn.Read(p)
 	c.ticket.AfterRead(n)
 	if !c.begun.Swap(true) && proxy.BeginsHeader(p[:n]) {
 		c.refuseProxyHeader(proxy.ErrUntrusted)
 		return 0, proxy.ErrUntrusted
 	}
-	if !c.busy.Load() {
-		c.lines.Add(int64(bytes.Count(p[:n], []byte("\n"))))
-	}
 	return n, err
-}
-
-// Close implements net.Conn. After a header with too many lines, it first discards what the client is still sending. Otherwise
-// the kernel would reset the connection, and the client could lose the refusal.
-func (c *conn) Close() error {
-	if c.refused.Swap(false) && c.CloseWrite() == nil && c.socket.SetReadDeadline(time.Now().Add(lingerMax)) == nil {
-		_, _ = io.Copy(io.Discard, c.socket)
-	}
-	return c.Conn.Close()
 }
 
 // CloseWrite lets package http deliver a refusal to a client that is still sending.

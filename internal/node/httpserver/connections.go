@@ -59,9 +59,6 @@ func (c *connections) changed(conn net.Conn, state http.ConnState) {
 		}
 		return
 	}
-	if own, ok := conn.(accepted); ok {
-		own.base().setBusy(state == http.StateActive)
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if state == http.StateClosed || state == http.StateHijacked {

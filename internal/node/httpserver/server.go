@@ -25,6 +25,9 @@ const (
 	idleTimeout = 3 * time.Minute
 )
 
+// headerLinesMax bounds the lines of a request's header. Parsed, a short line takes twenty times its bytes.
+const headerLinesMax = 500
+
 // Options configures a Server. All are required unless their comment says otherwise.
 type Options struct {
 	// Name is the listener's name in the log, such as "admin.addr".
@@ -98,7 +101,7 @@ func (s *Server) Run(ctx context.Context) error {
 		Handler: s, ConnState: s.connections.changed, BaseContext: func(net.Listener) context.Context { return requests },
 		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: o.ReadTimeout, WriteTimeout: o.WriteTimeout, IdleTimeout: idleTimeout,
-		MaxHeaderBytes: o.HeaderBytesMax,
+		MaxHeaderBytes: o.HeaderBytesMax, MaxHeaderValueCount: headerLinesMax,
 		// Anybody can send bad requests, so they are logged at debug level.
 		ErrorLog: slog.NewLogLogger(o.Logger.Handler(), slog.LevelDebug),
 	}
