@@ -185,7 +185,7 @@ func explainJSON(err error, inArray bool) error {
 		return fmt.Errorf("%s cannot be a JSON %s; %s", field, wrong.Value, jsonHint)
 	}
 	switch text, own := strings.CutPrefix(err.Error(), "json: "); {
-	case errors.Is(err, io.ErrUnexpectedEOF) || inArray && errors.Is(err, io.EOF):
+	case errors.Is(err, io.ErrUnexpectedEOF) || inArray && (errors.Is(err, io.EOF) || text == "unexpected end of JSON input"):
 		return errors.New("the input ends within the JSON")
 	case errors.As(err, new(*json.SyntaxError)):
 		return fmt.Errorf("it is %w: %w", errNotJSON, err)
