@@ -67,7 +67,7 @@ func TestEachTableOfTheManualNamesItsCommit(t *testing.T) {
 	}
 	for _, b := range blocks {
 		name, content := b[1], b[2]
-		if name == "compare-warm-up" || name == "compare-plot" { // they belong to the tables of the same run
+		if name == "compare-warm-up" { // it belongs to the tables of the same run
 			continue
 		}
 		if !isExact(commitPattern.FindString(content)) {

@@ -13,7 +13,6 @@ const (
 	Failover   = "failover"   // the loss of leaders
 	Killed     = "killed"     // its load with a killed process
 	Dead       = "dead"       // its load with a dead machine
-	Ladder     = "ladder"     // one load at rising rates
 )
 
 // Names returns all names that Choose accepts.

@@ -31,7 +31,7 @@ func singleShapes(z Sizes) []Shape {
 		all = append(all, s)
 	}
 	for _, rate := range []float64{5000, 25_000, 50_000, 100_000, 150_000} {
-		s := eventShape(Ladder, fmt.Sprintf("one node, 6 partitions, %s a second", report.Number(rate)), 6, rate)
+		s := eventShape("ladder", fmt.Sprintf("one node, 6 partitions, %s a second", report.Number(rate)), 6, rate)
 		s.JSON = false // the clients need their core for the rate
 		all = append(all, s)
 	}

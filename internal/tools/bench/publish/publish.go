@@ -1,11 +1,10 @@
-// Package publish writes the saved results of a comparison into the manual: a table for each scenario, Kafka's warm-up, a plot of
-// latency against throughput, and a few rows for the README. WriteBlock writes other figures.
+// Package publish writes the saved results of a comparison into the manual: a table for each scenario, Kafka's warm-up,
+// and a few rows for the README. WriteBlock writes other figures.
 package publish
 
 import (
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -18,7 +17,6 @@ import (
 const (
 	performancePage = "docs/reference/performance.md"
 	readmePage      = "README.md"
-	plotFile        = "latency-throughput.svg" // beside performancePage
 	// blockPrefix begins the names of all blocks.
 	blockPrefix = "compare-"
 )
@@ -51,16 +49,8 @@ func Write(root string, results saved.Dir, note func(string)) error {
 	if err := errors.Join(err, checkMachine(all)); err != nil {
 		return err
 	}
-	image := ""
-	if lines := ladderLines(all, whole); len(lines) > 0 {
-		if err := os.WriteFile(filepath.Join(root, filepath.Dir(performancePage), plotFile), []byte(plot(lines)), 0o644); err != nil {
-			return err
-		}
-		image = fmt.Sprintf("![%s](%s)", plotTitle, plotFile)
-	}
 	return writeBlocks(root, note, append(blocks,
 		block{performancePage, "warm-up", warmUpTable(all)},
-		block{performancePage, "plot", image},
 		block{readmePage, "headline", headline(all, whole)},
 	))
 }

@@ -1,7 +1,6 @@
 package publish
 
 import (
-	"encoding/xml"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -19,7 +18,7 @@ import (
 func checkout(t *testing.T) string {
 	root := t.TempDir()
 	require.NoError(t, os.MkdirAll(filepath.Join(root, filepath.Dir(performancePage)), 0o755))
-	for page, names := range map[string]string{performancePage: "single long warm-up plot", readmePage: "headline"} {
+	for page, names := range map[string]string{performancePage: "single long warm-up", readmePage: "headline"} {
 		var text []byte
 		for name := range strings.FieldsSeq(names) {
 			text = fmt.Appendf(text, "<!-- figures compare-%s -->\nold\n<!-- end figures -->\n", name)
@@ -64,7 +63,7 @@ func TestResultsOfSeveralRunsAreWritten(t *testing.T) {
 	const kafkaWins = "| at 20 | p99, ms | 3.00 | 6.00 | 2.00 |\n"
 	page := read(t, root, performancePage) + notes
 	for _, want := range []string{
-		kafkaWins + "| at 30 | p99, ms | not sustained | 7.00 | – |", "| 90 | 20 |", "not settled after 20 s", plotFile,
+		kafkaWins + "| at 30 | p99, ms | not sustained | 7.00 | – |", "| 90 | 20 |", "not settled after 20 s",
 		"compare-long -->\nold\n", "Kafka 4.4 and chronik 1, on ", "add the lines <!-- figures compare-keys -->",
 	} {
 		if !strings.Contains(page, want) {
@@ -73,10 +72,6 @@ func TestResultsOfSeveralRunsAreWritten(t *testing.T) {
 	}
 	if readme := read(t, root, readmePage); !strings.Contains(readme, "old") { // no load has had three turns
 		t.Error(readme)
-	}
-	svg := read(t, root, "docs/reference/"+plotFile)
-	if err := xml.Unmarshal([]byte(svg), new(struct{})); err != nil || strings.Count(svg, "<circle") != 5 {
-		t.Errorf("%v in\n%s", err, svg)
 	}
 }
 
