@@ -17,6 +17,7 @@ func CertificateFiles(dir, ca, who string) (key, certificate string) {
 func MakeCA(c *harness.Check, dir, name string) {
 	base := filepath.Join(dir, name)
 	OpenSSL(c, "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes", "-days", "2", "-subj", "/CN="+name,
+		"-addext", "keyUsage=critical,keyCertSign,cRLSign", // Python refuses an authority without it
 		"-keyout", base+".key", "-out", base+".crt")
 }
 
