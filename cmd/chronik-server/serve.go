@@ -74,6 +74,7 @@ func serve(cmd *cobra.Command, flags *config.Flags, p process) error {
 	if cfg.Memory.GoLimitBytes > 0 {
 		debug.SetMemoryLimit(cfg.Memory.GoLimitBytes)
 	}
+	tuning.UseTwoProcessorsAtLeast()
 	defer tuning.PaceHeap(gcInterval, gcGarbageMax)()
 	if tuneErr != nil {
 		log.Debug("could not set the timer slack; the node will use more CPU than necessary", "error", tuneErr)

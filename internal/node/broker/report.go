@@ -64,7 +64,7 @@ func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
 func (b *Broker) reportProcess() *nodeinfo.Load {
 	system, syncs := host.This(), b.disk.CommitStats().Took
 	return &nodeinfo.Load{
-		Cores: system.Cores(runtime.GOMAXPROCS(0)), CPUMillis: system.CPUTime().Milliseconds(),
+		Cores: system.Cores(min(runtime.GOMAXPROCS(0), runtime.NumCPU())), CPUMillis: system.CPUTime().Milliseconds(),
 		MemoryBytes: system.Memory().UsedBytes, MemoryLimitBytes: b.config.Memory.AvailableBytes,
 		Fsync: nodeinfo.Latency{Bounds: syncs.Bounds, Counts: syncs.Counts},
 	}

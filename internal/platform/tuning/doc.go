@@ -1,3 +1,3 @@
-// Package tuning adjusts Go's runtime and the kernel for a broker's process: garbage collection, stacks, timer slack and
-// core dumps.
+// Package tuning adjusts Go's runtime and the kernel for a broker's process: garbage collection, processors, stacks, timer slack
+// and core dumps.
 package tuning
