@@ -54,7 +54,8 @@ func TestMonth(t *testing.T) {
 func TestHours(t *testing.T) {
 	require.NotShort(t)
 	virtual.Test(t, func(t *testing.T) {
-		m := begin(t, map[string]any{"transactional.id.expiration.ms": 1})
+		// By default a node looks for expired ids an hour after its start, which is when the test looks too.
+		m := begin(t, map[string]any{"transactional.id.expiration.ms": 1, "transaction.remove.expired.transaction.cleanup.interval.ms": 1_500_000})
 		m.trouble = map[time.Duration]func(){time.Hour: func() { m.restart(killed, m.controller()) }}
 		m.run(2 * time.Hour)
 		if found := m.found(); len(found) != 1 || !strings.Contains(found[0], "transactional id: expired early") {
