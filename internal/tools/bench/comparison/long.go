@@ -26,6 +26,7 @@ func (s Shape) cleaned() Shape {
 	retention := s.Length / 4
 	retained := int(s.Rate * retention.Seconds())
 	s.Keys, s.Cleaned = max(1, retained/2), true
+	s.Primed = false // only the run that has created a topic knows what retention and compaction may remove from it
 	s.TopicConfig = []string{
 		"cleanup.policy=compact,delete",
 		fmt.Sprint("retention.ms=", retention.Milliseconds()),

@@ -20,15 +20,12 @@ func steadyShapes(length time.Duration) []Shape {
 	shape := func(short, name string, partitions int) Shape {
 		s := Shape{
 			Name: "one node, 10,000 keyed records of 1 KiB a second, " + name, Short: short, Topic: short, Partitions: partitions,
-			RecordBytes: 1024, Keys: usualKeys, Producers: 1, Rate: usualRate, Length: length,
+			RecordBytes: 1024, Keys: usualKeys, Producers: 1, Rate: usualRate, Length: length, Primed: true,
 		}
 		return s.with(p50Line(), p99Line().with(ratioGoal(1.2))).withPauses(ratioGoal(2)).with(coresLine())
 	}
-	// The other one is not primed: only the run that has created a topic knows what retention and compaction may remove from it.
-	many := shape(Steady, fmt.Sprint(partitions, " partitions"), partitions)
-	many.Primed = true
 	return []Shape{
-		many,
+		shape(Steady, fmt.Sprint(partitions, " partitions"), partitions),
 		shape("minutes-cleaned", fmt.Sprint(fewer, " partitions with retention and compaction"), fewer).cleaned(),
 	}
 }
