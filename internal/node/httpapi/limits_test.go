@@ -84,6 +84,10 @@ func TestListsAndHeadersHaveLimits(t *testing.T) {
 		c.header.Set(fmt.Sprint("H", i), "")
 	}
 	c.expect(subjects, "", 200)
+	for i := range 3000 {
+		c.header.Set(fmt.Sprint("H", i), "")
+	}
+	c.expect(subjects, "", 431)
 
 	// The rest of a header with too many lines must not make the node reset the connection, which could lose the response.
 	conn, err := net.Dial("tcp", strings.TrimPrefix(c.url, "http://"))
