@@ -36,7 +36,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      # Debian's are too old.
+      # Debian's Java, Maven and Python are too old.
       - run: |
           micromamba create -qy -p /opt/toolchains -c conda-forge openjdk=25 maven python=3.15
           echo /opt/toolchains/bin >>"$GITHUB_PATH"
