@@ -116,7 +116,20 @@ func TestLibrdkafkaFindsACoordinatorThroughoutAShortOutage(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
 		client := cluster.Client(kgo.SoftwareNameAndVersion("librdkafka", "1"))
-		require.Eventually(t, func() error { return client.Admin.FindGroupCoordinators(t.Context(), "g").Error() })
+		askEachNode := func() error {
+			for _, node := range client.SeedBrokers() {
+				response, err := (&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}}).RequestWith(t.Context(), node)
+				if err == nil {
+					err = kerr.ErrorForCode(response.Coordinators[0].ErrorCode)
+				}
+				if err != nil {
+					return err
+				}
+			}
+			return nil
+		}
+		// The first request creates __consumer_offsets. A node that is cut off before it knows that topic has no coordinator, as in Kafka.
+		require.Eventually(t, askEachNode)
 		ticker := time.NewTicker(50 * time.Millisecond)
 		defer ticker.Stop()
 		for _, cut := range []bool{true, false} {
@@ -124,11 +137,7 @@ func TestLibrdkafkaFindsACoordinatorThroughoutAShortOutage(t *testing.T) {
 			cutOff(cluster, 2, cut)
 			for range 100 {
 				<-ticker.C
-				for _, node := range client.SeedBrokers() {
-					response, err := (&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}}).RequestWith(t.Context(), node)
-					require.NoError(t, err)
-					require.NoError(t, kerr.ErrorForCode(response.Coordinators[0].ErrorCode))
-				}
+				require.NoError(t, askEachNode())
 			}
 		}
 	})
