@@ -11,23 +11,30 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/test/faults/admin"
+	"github.com/chronik/chronik/test/faults/disk"
 	"github.com/chronik/chronik/test/faults/plan"
 )
 
 // slowSync is how long an fsync takes on a slow disk: five a second, as on a cloud volume that has used up its credits.
 const slowSync = 200 * time.Millisecond
 
-// stallDisk makes the victim's disk slow, or hang. It reports when the node has given up its leaders, but does not judge
+// A throttled disk does throttledSpared fsyncs at full speed, and then none for throttledStall. That makes a node try its remedies
+// for a disk at its limit, which change the path of appends while they go on.
+const throttledSpared, throttledStall = 30, 40 * time.Millisecond
+
+// stallDisk makes the victim's disk slow, throttled or hung. It reports when the node has given up its leaders, but does not judge
 // that, because another fault may leave nobody to take them.
 func (s *injector) stallDisk(ctx context.Context, b activeFault, imp *impact) error {
 	defer s.lockSyncs(b.node.ID)()
 	began := time.Now()
-	each, longest := slowSync, time.Until(b.end)+serviceMax
+	slow, how, longest := disk.Slowness{Each: slowSync}, "", time.Until(b.end)+serviceMax
 	if b.Kind == plan.HungDisk {
-		each = longest
+		slow.Each = longest
+	} else if b.rng.IntN(2) == 0 {
+		slow, how = disk.Slowness{Each: throttledStall, Spared: throttledSpared}, "throttled; "
 	}
 	before, err := b.node.ErrorCounts()
-	if err = errors.Join(err, b.node.Stall(each, longest)); err != nil {
+	if err = errors.Join(err, b.node.Stall(slow, longest)); err != nil {
 		return err
 	}
 	within, cancel := context.WithDeadline(ctx, b.end)
@@ -40,7 +47,7 @@ func (s *injector) stallDisk(ctx context.Context, b activeFault, imp *impact) er
 		}
 	})
 	b.awaitService()
-	err = b.node.Stall(each, time.Until(b.end))
+	err = b.node.Stall(slow, time.Until(b.end))
 	watching.Wait()
 	if err != nil {
 		return err
@@ -48,7 +55,7 @@ func (s *injector) stallDisk(ctx context.Context, b activeFault, imp *impact) er
 	sleepUntil(ctx, b.end)
 	after, err := b.node.ErrorCounts()
 	delayed := after.Delayed - before.Delayed
-	imp.effective, imp.what = delayed > 0, fmt.Sprintf("%d syncs delayed; %s", delayed, leading)
+	imp.effective, imp.what = delayed > 0, fmt.Sprintf("%s%d syncs delayed; %s", how, delayed, leading)
 	return err
 }
 

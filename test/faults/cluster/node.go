@@ -230,11 +230,11 @@ func (n *Node) FailReads(files ...uint64) error {
 	return n.disk.FailReads(files)
 }
 
-// Stall makes every fsync on the disk take the time each, one after the other, for a length of time.
-func (n *Node) Stall(each, length time.Duration) error {
+// Stall delays the fsyncs on the disk for a length of time.
+func (n *Node) Stall(slow disk.Slowness, length time.Duration) error {
 	n.diskMu.Lock()
 	defer n.diskMu.Unlock()
-	return n.disk.Stall(each, length)
+	return n.disk.Stall(slow, length)
 }
 
 // ErrorCounts returns how often the disk was full, and how often an fsync failed or was delayed.

@@ -7,22 +7,31 @@ import (
 	"time"
 )
 
+// Slowness says how a disk delays its fsyncs.
+type Slowness struct {
+	// Each is how long a slow fsync takes.
+	Each time.Duration
+	// Spared is how many fsyncs come before each slow one. They take no time of their own, as on a throttled volume.
+	Spared int64
+}
+
 // stall delays a disk's fsyncs for a while. It ends by itself, because whoever would end it may be waiting for the disk.
 type stall struct {
-	mu      sync.Mutex
-	each    time.Duration
+	mu sync.Mutex
+	Slowness
+	syncs   int64
 	end     time.Time
 	busy    time.Time // when the last fsync in the queue is done
 	delayed int64
 }
 
-// Stall makes the disk serve one fsync at a time for the given length of time, each in the time each. If that is the whole
+// Stall makes the disk serve one fsync at a time for the given length of time. If one fsync takes the whole
 // length, the disk hangs. At the end all waiting fsyncs complete. A later call may bring that end forward.
-func (d *Disk) Stall(each, length time.Duration) {
+func (d *Disk) Stall(slow Slowness, length time.Duration) {
 	s := &d.faults.stall
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.each, s.end = each, time.Now().Add(length)
+	s.Slowness, s.end = slow, time.Now().Add(length)
 	if s.busy.After(s.end) {
 		s.busy = s.end
 	}
@@ -50,9 +59,13 @@ func (s *stall) enqueue(now time.Time) time.Duration {
 	if !now.Before(s.end) {
 		return 0
 	}
-	takes := min(max(s.busy.Sub(now), 0)+s.each, s.end.Sub(now))
+	takes := max(s.busy.Sub(now), 0)
+	if s.syncs++; s.syncs%(s.Spared+1) == 0 {
+		takes += s.Each
+		s.delayed++
+	}
+	takes = min(takes, s.end.Sub(now))
 	s.busy = now.Add(takes)
-	s.delayed++
 	return takes
 }
 

@@ -106,8 +106,8 @@ func (p *Process) FailReads(files []uint64) error {
 }
 
 // Stall delays fsyncs for a length of time, as disk.Disk.Stall does.
-func (p *Process) Stall(each, length time.Duration) error {
-	_, err := p.ask(request{Do: stall, Each: each, Length: length})
+func (p *Process) Stall(slow disk.Slowness, length time.Duration) error {
+	_, err := p.ask(request{Do: stall, Slow: slow, Length: length})
 	return err
 }
 

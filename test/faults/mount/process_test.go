@@ -43,7 +43,7 @@ func TestADiskRunsInAProcessOfItsOwn(t *testing.T) {
 			t.Errorf("with the unreadable files %v: %v", unreadable, err)
 		}
 	}
-	require.NoError(t, errors.Join(p.RefuseSyncs(true), p.Stall(time.Microsecond, time.Hour)))
+	require.NoError(t, errors.Join(p.RefuseSyncs(true), p.Stall(disk.Slowness{Each: time.Microsecond}, time.Hour)))
 	f, err := os.Open(dir)
 	require.NoError(t, err)
 	if f.Sync() == nil {

@@ -19,7 +19,7 @@ type request struct {
 	Seed   uint64        `json:"seed,omitempty"`
 	Left   int64         `json:"left,omitempty"`
 	Files  []uint64      `json:"files,omitempty"`
-	Each   time.Duration `json:"each,omitempty"`
+	Slow   disk.Slowness `json:"slow,omitzero"`
 	Length time.Duration `json:"length,omitempty"`
 }
 
@@ -98,7 +98,7 @@ func perform(r request, d *disk.Disk, m *Mount, dir string, a *answer) (*Mount, 
 	case failReads:
 		m.evict(d.FailReads(r.Files))
 	case stall:
-		d.Stall(r.Each, r.Length)
+		d.Stall(r.Slow, r.Length)
 	case askErrorCounts:
 		a.ErrorCounts = d.ErrorCounts()
 	case askJournalCounts:

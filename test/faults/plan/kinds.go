@@ -33,7 +33,7 @@ const (
 	// PowerOne and PowerAll kill processes and discard what was not fsynced.
 	PowerOne Kind = "power-loss"
 	PowerAll Kind = "power-loss-of-all"
-	// SlowDisk serves five fsyncs a second, and HungDisk none.
+	// SlowDisk serves five fsyncs a second, or stalls now and then like a throttled volume. HungDisk serves none.
 	SlowDisk Kind = "slow-disk"
 	HungDisk Kind = "hung-disk"
 	// BitFlips, Truncations, MissingFiles and MissingDirs damage partitions of a node that is in every ISR.
