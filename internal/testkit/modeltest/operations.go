@@ -145,6 +145,7 @@ func diskOperations() []*operation {
 		row("replace-disk", 35, 2, (*world).replaceDisk, append([]parameter{oneOf("old", 0, 1, 2)}, outage...)...),
 		row("fill-disk", 35, 2, (*world).fillDisk, node, oneOf("to", exhausted, onlyReserve)),
 		row("slow-disk", 45, 2, (*world).slowDisk, node, oneOf("ms", 200, 5, 30, 1500, hung)),
+		row("crash-throttled", 15, 1, (*world).crashThrottled, node, oneOf("power", 0, 1, 1), oneOf("partition", 0, 1), oneOf("ms", 5000, 2000)),
 		row("start-copies", 20, 1, (*world).startCopies, node, oneOf("cold", 1, 0)),
 		outlastRow("outlast-disk", 40, hungDisk, slowSyncs, fullDisk, badSegment, badSegment, badDisk),
 	}

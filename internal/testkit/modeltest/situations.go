@@ -46,6 +46,7 @@ const (
 	leaderAloneAcknowledged Situation = "acks=1 in planned work"
 
 	syncDelayed       Situation = "sync delayed"
+	crashWhileSpacing Situation = "crash between spaced commits"
 	readFails         Situation = "read failed"
 	writeFindsNoSpace Situation = "write found no space"
 	diskReplaced      Situation = "disk replaced"
@@ -95,7 +96,7 @@ func Situations() []Situation {
 		auditFindsLoss, commandRefused, partitionOffline,
 		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, readFails, writeFindsNoSpace,
 		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied, faultyLeaderReplaced, servedDuringFault, leaderAloneAcknowledged,
-		cutOffNodeNeeded,
+		cutOffNodeNeeded, crashWhileSpacing,
 	}
 	for how := range damageNames() {
 		all = append(all, fileDamaged(how))

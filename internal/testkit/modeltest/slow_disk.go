@@ -5,10 +5,12 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/node/metrics"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
@@ -18,7 +20,9 @@ const hung = 3_600_000
 // slowness delays the syncs of a process.
 type slowness struct {
 	delay        time.Duration
-	onlySegments bool          // of partitions
+	onlySegments bool  // of partitions
+	spared       int64 // so many syncs take no time before each one that is delayed
+	syncs        atomic.Int64
 	ended        chan struct{} // closed when the disk is repaired
 }
 
@@ -41,6 +45,9 @@ func (p *process) awaitDisk(op vfs.Op) {
 	s, w := p.slowness.Load(), p.watch.world
 	if s == nil || !slices.Contains([]vfs.OpKind{vfs.OpSync, vfs.OpSyncData, vfs.OpSyncDir, vfs.OpSyncVolume}, op.Kind) ||
 		s.onlySegments && (!strings.HasSuffix(op.Name, ".log") || strings.Contains(op.Name, storage.MetadataLogDir)) {
+		return
+	}
+	if s.syncs.Add(1)%(s.spared+1) != 0 {
 		return
 	}
 	select {
@@ -67,6 +74,37 @@ func (w *world) crashBetweenGenerations(a arguments) bool {
 		time.Sleep(100 * time.Millisecond)
 	}
 	return false
+}
+
+// crashThrottled crashes a node while it tries the remedies for a disk at its limit (pacing.Allowance). The disk stalls after every few
+// syncs, and a producer writes without a pause: until the time is up, or the node spaces its commits, which takes about three seconds.
+func (w *world) crashThrottled(a arguments) bool {
+	const spared = 15
+	p := w.markFaulty(a).process
+	p.setSlowness(&slowness{delay: 80 * time.Millisecond, spared: spared, ended: make(chan struct{})})
+	for end := time.Now().Add(a.duration("ms")); time.Now().Before(end); {
+		for range spared {
+			if !w.write(arguments{"partition": a["partition"], "acks": -1}) || !p.Serving() {
+				return false
+			}
+			time.Sleep(time.Millisecond) // the network may have no latency
+		}
+		if p.spacesCommits() {
+			w.count(crashWhileSpacing)
+			break
+		}
+	}
+	return w.crash(a)
+}
+
+// spacesCommits reports whether the node's metrics show a distance between the commits of a journal.
+func (p *process) spacesCommits() bool {
+	var page strings.Builder
+	m, err := p.Broker.NewMetrics()
+	return err == nil && m.Write(&page, metrics.Dialect{}) == nil &&
+		slices.ContainsFunc(strings.Split(page.String(), "\n"), func(line string) bool {
+			return strings.HasPrefix(line, "chronik_log_dir_commit_spacing_seconds{") && !strings.HasSuffix(line, " 0")
+		})
 }
 
 func hasTwoGenerations(fs vfs.FS, logDir string) bool {

@@ -173,7 +173,7 @@ func Run(t *testing.T, s Scenario, trace io.Writer) Result {
 	runtime.GC()
 	runtime.GC()
 	var stalled *stalls
-	if s.has("slow-disk", "outlast-disk", "crash-between-generations") {
+	if s.has("slow-disk", "outlast-disk", "crash-between-generations", "crash-throttled") {
 		stalled = new(stalls)
 		defer stalled.watch(t)()
 	}
