@@ -132,3 +132,106 @@ func TestOtherDelaysAreNotTakenForALimit(t *testing.T) {
 		return neighbour(begins, under)
 	}, 0.85*full)
 }
+
+// produce simulates a load of a commit every so often, and returns in how many of its seconds a commit has stalled.
+func (v *volume) produce(length, every time.Duration) (stalledSeconds int) {
+	var lastStall int64
+	for due, end := v.now, v.now.Add(length); due.Before(end); {
+		v.now = later(v.now, due)
+		begins, records := v.Begin(v.now), int64(0)
+		for ; !due.After(begins); due = due.Add(every) {
+			records++
+		}
+		v.now = v.ends(begins, v.Remedy())
+		v.Committed(v.now, v.now.Sub(begins), records*commitBytes)
+		if v.now.Sub(begins) >= stallMin && v.now.Unix() != lastStall {
+			stalledSeconds, lastStall = stalledSeconds+1, v.now.Unix()
+		}
+	}
+	return stalledSeconds
+}
+
+// The load takes 60 % of the bandwidth, or 120 % with the journal. Each return to the journal is a pause for its producers.
+func TestALoadThatFitsOnlyWithoutTheJournalSoonPausesNoMore(t *testing.T) {
+	const every = 100 * time.Millisecond / 60
+	for _, rest := range []time.Duration{0, 5 * time.Second} {
+		v := newVolume(limited(100, 2, 1))
+		halfAnHour := func() (stalledSeconds float64) {
+			for range 60 {
+				stalledSeconds += float64(v.produce(30*time.Second, every))
+				v.now = v.now.Add(rest)
+			}
+			return stalledSeconds
+		}
+		between(t, "the seconds with stalls at first", halfAnHour(), 1, 6)
+		between(t, "the seconds with stalls later", halfAnHour(), 0, 0)
+
+		v.ends = allowing(130)
+		v.run(6 * time.Second)
+		between(t, "the distance under a limit of operations", v.distanceMillis(), 0.7, 0.9)
+	}
+}
+
+// This is the harmless case most like that limit: stalls that happen to end during the trial.
+func TestTheJournalReturnsAfterPassingStalls(t *testing.T) {
+	v := newVolume(unlimited)
+	for range 5 {
+		v.ends = allowing(130)
+		v.run(1500 * time.Millisecond)
+		if v.Remedy() != Bypassing {
+			t.Fatalf("the remedy during the stalls is %d", v.Remedy())
+		}
+		v.ends = unlimited
+		v.run(holdMax + time.Minute)
+		if v.Remedy() != NoRemedy {
+			t.Fatalf("the remedy long after the stalls is %d", v.Remedy())
+		}
+	}
+}
+
+// Logs that sync their own segments keep no distance, so the commits need not get fewer when spacing does not help.
+// Operators would be told of a limit of operations for as long as the load lasts.
+func TestSpacingEndsIfTheStallsGoOn(t *testing.T) {
+	const every, length = 2500 * time.Microsecond, 10 * time.Minute
+	v := newVolume(nil)
+	var spaced time.Duration
+	for i := range length / every {
+		v.now = v.now.Add(every)
+		took := fastSync
+		if i%40 == 0 {
+			took = 20 * time.Millisecond
+		}
+		if v.Committed(v.now, took, commitBytes); v.Remedy() == Spacing {
+			spaced += every
+		}
+	}
+	between(t, "the seconds with spacing", spaced.Seconds(), 1, 30)
+}
+
+// These windows are from a load of 12 MB/s under a limit of 20. After a stall the producers catch up, so that one window with the journal
+// has more bytes than any without it.
+func TestAWindowThatCatchesUpDoesNotSpeakForTheJournal(t *testing.T) {
+	type window struct {
+		commits, stalls, megabytesPerSecond int
+		stall                               time.Duration
+	}
+	const ms = time.Millisecond
+	for name, trial := range map[string]window{"no stalls": {180, 0, 12, 0}, "a few short stalls": {180, 2, 12, 10 * ms}} {
+		v := newVolume(nil)
+		v.Committed(v.now, 0, 0)
+		for _, w := range []window{{10, 4, 8, 120 * ms}, {40, 16, 24, 30 * ms}, {100, 17, 19, 25 * ms}, {175, 0, 12, 0}, trial, trial} {
+			began := v.now
+			for i := range w.commits {
+				took := fastSync
+				if i < w.stalls {
+					took = w.stall
+				}
+				v.now = began.Add(allowanceWindow * time.Duration(i+1) / time.Duration(w.commits))
+				v.Committed(v.now, took, int64(w.megabytesPerSecond*500_000/w.commits))
+			}
+		}
+		if v.Remedy() != Bypassing {
+			t.Errorf("after a trial with %s the remedy is %d", name, v.Remedy())
+		}
+	}
+}
