@@ -3,14 +3,11 @@ package storage
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/producers"
@@ -167,32 +164,29 @@ func NewDisk(o DiskOptions) *Disk {
 func (d *Disk) Run(ctx context.Context) error {
 	d.openVolumes()
 	d.initSpace()
-	var g errgroup.Group
+	var g sync.WaitGroup
+	serveCommits := func() { d.commit.serve(ctx, func(l *Log) { d.commitNext(l); d.maybeCheckSpace() }) }
 	for range syncsAtOnce {
-		g.Go(func() error { d.commit.serve(ctx, func(l *Log) { d.commitNext(l); d.maybeCheckSpace() }); return nil })
+		g.Go(serveCommits)
 	}
-	g.Go(func() error {
-		d.report.serve(ctx, func(l *Log) { d.reportQueued(l); d.maybeCheckSpace() })
-		return nil
-	})
-	g.Go(func() error { d.serveJournal(ctx.Done()); return nil })
-	g.Go(func() error { d.serveJournalCheckpoints(ctx); return nil })
-	g.Go(func() error { d.writeBuffers.serve(ctx); return nil })
-	g.Go(func() error { d.pollWhileFull(ctx); return nil })
-	g.Go(func() error { d.serveCheckpoints(ctx); return nil })
-	g.Go(func() error {
+	g.Go(func() { d.report.serve(ctx, func(l *Log) { d.reportQueued(l); d.maybeCheckSpace() }) })
+	g.Go(func() { d.serveJournal(ctx.Done()) })
+	g.Go(func() { d.serveJournalCheckpoints(ctx) })
+	g.Go(func() { d.writeBuffers.serve(ctx) })
+	g.Go(func() { d.pollWhileFull(ctx) })
+	g.Go(func() { d.serveCheckpoints(ctx) })
+	g.Go(func() {
 		d.dirty.rounds(ctx, writeBehindInterval, func() error { return d.writeBehind(ctx, writeBehindInterval) })
-		return nil
 	})
-	g.Go(func() error { d.remover.serve(ctx, d); return nil })
-	err := g.Wait()
+	g.Go(func() { d.remover.serve(ctx, d) })
+	g.Wait()
 	d.handles.closeAll()
 	if d.Err() != nil { // otherwise Checkpoint closes it
 		d.journal.writing.Lock()
 		d.journal.writer.Close()
 		d.journal.writing.Unlock()
 	}
-	return errors.Join(err, d.closeVolumes())
+	return d.closeVolumes()
 }
 
 // CloseReadFiles closes the cached read-only files that are not in use, to free file descriptors.

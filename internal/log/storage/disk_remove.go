@@ -73,19 +73,16 @@ func (r *remover) take(now time.Time) (due []string, next time.Time) {
 // can take a second, which no sync should wait for.
 func (r *remover) serve(ctx context.Context, d *Disk) {
 	r.findDeleted(d)
-	timer := time.NewTimer(time.Hour)
-	defer timer.Stop()
 	for {
-		next := r.removeDue(d, d.scheduler.spread(ctx.Done(), DeletionsWithin))
-		timer.Stop()
-		if !next.IsZero() {
-			timer.Reset(time.Until(next))
+		var due <-chan time.Time
+		if next := r.removeDue(d, d.scheduler.spread(ctx.Done(), DeletionsWithin)); !next.IsZero() {
+			due = time.After(time.Until(next))
 		}
 		select {
 		case <-ctx.Done():
 			return
 		case <-r.wake:
-		case <-timer.C:
+		case <-due:
 		}
 	}
 }
