@@ -52,6 +52,7 @@ func RunAvro(s *harness.Suite) {
 	if !s.Check("both answer", func(c *harness.Check) { askAvro(c, pairs) }) {
 		return
 	}
+	s.Check("a reference written as an object is stored in the form that Java takes", checkReferenceAsObject)
 	var invalid, compatible, incompatible int
 	for _, p := range pairs {
 		switch {
@@ -74,6 +75,20 @@ func RunAvro(s *harness.Suite) {
 	})
 }
 
+// checkReferenceAsObject checks the one known difference. Java took {"type":"F"} for "F" up to 1.12.1. chronik goes on taking it, since
+// users have registered such schemas.
+func checkReferenceAsObject(c *harness.Check) {
+	referringBy := func(reference string) schema.Source {
+		return schema.Source{Text: `{"type":"record","name":"n.R","fields":[{"name":"a","type":{"type":"fixed","name":"F","size":1}},` +
+			`{"name":"b","type":` + reference + `}]}`}
+	}
+	pairs := []avroPair{{Sources: [2]schema.Source{referringBy(`{"type":"F","p":1}`), referringBy(`"F"`)}}}
+	askAvro(c, pairs)
+	java, chronik := pairs[0].java, pairs[0].chronik
+	c.Equal("Java's text of the object", java[0].Text, "")
+	c.Equal("chronik's answer to the object", chronik[0], avroAnswer{Text: java[1].Text, Reads: true, ValidDefaults: true})
+}
+
 // unusualAvro returns schemas, valid and invalid, of kinds that are not generated.
 func unusualAvro() []string {
 	const fixed = `{"type":"fixed","name":"F","size":1}`
@@ -83,7 +98,7 @@ func unusualAvro() []string {
 		`{"type":"enum","name":"E","namespace":null,"doc":1,"symbols":[],"default":1}`, `{"type":"enum","name":"𝒜","symbols":["A"]}`,
 		`[{"type":"fixed","name":"map","size":1},{"type":"map","values":"int"}]`}
 	for _, fields := range [][2]string{
-		{`"F"`, fixed}, {`["null","F"]`, `{"type":"array","items":` + fixed + `}`}, {fixed, `{"type":"F","p":1}`},
+		{`"F"`, fixed}, {`["null","F"]`, `{"type":"array","items":` + fixed + `}`},
 		{fixed, `{"type":"fixed","name":"F","size":1,"doc":"x"}`}, {fixed, `{"type":"fixed","name":"F","size":1,"p":1}`},
 		{`{"type":"fixed","name":"F","namespace":"","size":1}`, `"F"`}, {`{"type":"fixed","name":"F","namespace":"","size":1}`, `".F"`},
 		{`{"type":"fixed","name":"long","size":1}`, `["long","n.long"]`}, {`{"type":"fixed","name":"enum","size":1}`, `"enum"`},
