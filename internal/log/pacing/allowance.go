@@ -150,13 +150,8 @@ func (a *Allowance) judgePlain(now time.Time, w commitWindow) {
 	switch {
 	case now.Before(a.heldUntil):
 		a.stalled = 0
-	case a.stalled <= 1:
-		a.plain = w
-	default:
-		a.plain = a.plain.plus(w)
-	}
-	if a.stalled == stalledWindows {
-		a.trial = commitWindow{}
+	case a.stalled == stalledWindows:
+		a.plain, a.trial = w, commitWindow{} // the load may have begun within the window before
 		a.change(Bypassing, 0)
 	}
 }
