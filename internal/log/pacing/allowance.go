@@ -27,7 +27,7 @@ const (
 	spacingMargin, spacingDecay, quietWindowsMax = 1.08, 0.98, 12
 	// Spacing has failed if stalls drive it to spacingGrowthMax times its first distance, or go on for stalledWindowsMax in a row, since
 	// then they have another cause; or if poorWindowsMax in a row make less than poorShare of the bytes durable that were possible without it.
-	spacingGrowthMax, stalledWindowsMax, poorWindowsMax, poorShare = 1.3, 8, 2, 0.7
+	spacingGrowthMax, stalledWindowsMax, poorWindowsMax, poorShare = 2, 8, 2, 0.7
 
 	// A verdict holds for holdMin. One that soon follows another holds twice as long as that, since each trial costs something.
 	// If Bypassing has ended the stalls in such a repeated trial, that was no chance. It then stays until the disk stalls again.

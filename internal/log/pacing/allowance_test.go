@@ -235,3 +235,20 @@ func TestAWindowThatCatchesUpDoesNotSpeakForTheJournal(t *testing.T) {
 		}
 	}
 }
+
+// A commit that has gathered more records can take more operations, for example to extend the journal's file.
+func TestSpacingGrowsIfLargerCommitsCostMore(t *testing.T) {
+	disk := limited(2600, 100, 135)
+	v := newVolume(func(begins time.Time, under Remedy) time.Time {
+		if under == Spacing {
+			return disk(begins, Bypassing)
+		}
+		return disk(begins, NoRemedy)
+	})
+	v.produce(5*time.Second, time.Millisecond/2)
+	for range 60 {
+		if v.produce(time.Second, time.Millisecond/2); v.Remedy() != Spacing {
+			t.Fatalf("the remedy is %d", v.Remedy())
+		}
+	}
+}

@@ -133,7 +133,8 @@ func logDirFamilies() []family {
 		},
 		{
 			name: "chronik_log_dir_commit_spacing_seconds", kind: gauge, labels: []string{"dir"},
-			help:    "The distance that the node keeps between fsyncs, because the disk has reached a limit of operations a second; otherwise 0.",
+			help: "The distance that the node keeps between fsyncs, because the disk has reached a limit of operations a second; otherwise 0. " +
+				"After other stalls it can be above 0 for some seconds, while the node tries whether a distance helps.",
 			collect: eachLogDir(func(d *logDirUsage) float64 { return d.background.CommitSpacing.Seconds() }),
 		},
 	}
