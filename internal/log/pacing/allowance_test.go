@@ -201,7 +201,8 @@ func TestSpacingEndsIfTheStallsGoOn(t *testing.T) {
 		if i%40 == 0 {
 			took = 20 * time.Millisecond
 		}
-		if v.Committed(v.now, took, commitBytes); v.Remedy() == Spacing {
+		v.Committed(v.now, took, commitBytes)
+		if v.Remedy() == Spacing {
 			spaced += every
 		}
 	}
@@ -247,7 +248,8 @@ func TestSpacingGrowsIfLargerCommitsCostMore(t *testing.T) {
 	})
 	v.produce(5*time.Second, time.Millisecond/2)
 	for range 60 {
-		if v.produce(time.Second, time.Millisecond/2); v.Remedy() != Spacing {
+		v.produce(time.Second, time.Millisecond/2)
+		if v.Remedy() != Spacing {
 			t.Fatalf("the remedy is %d", v.Remedy())
 		}
 	}

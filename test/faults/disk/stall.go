@@ -60,7 +60,8 @@ func (s *stall) enqueue(now time.Time) time.Duration {
 		return 0
 	}
 	takes := max(s.busy.Sub(now), 0)
-	if s.syncs++; s.syncs%(s.Spared+1) == 0 {
+	s.syncs++
+	if s.syncs%(s.Spared+1) == 0 {
 		takes += s.Each
 		s.delayed++
 	}
