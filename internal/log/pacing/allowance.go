@@ -16,8 +16,8 @@ const (
 	// Bypassing is kept if it makes gainMin times as many bytes durable, and for holdMax from gainClear on. If spacing is of no use,
 	// gainTolerated is enough: at first the journal seems better than it is, since it puts off the writes to the segments.
 	gainTolerated, gainMin, gainClear = 0.9, 1.15, 1.4
-	// It is also kept, whatever its gain, if it ends the stalls or leaves less than stalledShareLeft of their time. Producers with a fixed
-	// rate send no more to a faster disk, and after a stall they catch up at a rate that no trial reaches.
+	// Bypassing is also kept, whatever its gain, if it ends the stalls or leaves less than stalledShareLeft of their time. Producers with a
+	// fixed rate send no more to a faster disk, and after a stall they catch up at a rate that no trial reaches.
 	stalledShareLeft = 0.25
 
 	// Spacing is tried only if at most one commit in stallShare has stalled. Otherwise the disk is merely slow.
@@ -30,7 +30,7 @@ const (
 	spacingGrowthMax, stalledWindowsMax, poorWindowsMax, poorShare = 2, 8, 2, 0.7
 
 	// A verdict holds for holdMin. One that soon follows another holds twice as long as that, since each trial costs something.
-	// If Bypassing has ended the stalls in such a repeated trial, that was no chance. It then stays until the disk stalls again.
+	// If Bypassing has ended the stalls in such a repeated trial, the verdict is confirmed: it lasts until the disk stalls again.
 	holdMin, holdMax = 10 * time.Second, 320 * time.Second
 )
 

@@ -209,7 +209,7 @@ func TestSpacingEndsIfTheStallsGoOn(t *testing.T) {
 	between(t, "the seconds with spacing", spaced.Seconds(), 1, 30)
 }
 
-// These windows are from a load of 12 MB/s under a limit of 20. After a stall the producers catch up, so that one window with the journal
+// These windows resemble a load of 12 MB/s under a limit of 20. After a stall the producers catch up, so that one window with the journal
 // has more bytes than any without it.
 func TestAWindowThatCatchesUpDoesNotSpeakForTheJournal(t *testing.T) {
 	type window struct {

@@ -75,8 +75,8 @@ func RunAvro(s *harness.Suite) {
 	})
 }
 
-// checkReferenceAsObject checks the one known difference. Java took {"type":"F"} for "F" up to 1.12.1. chronik goes on taking it, since
-// users have registered such schemas.
+// checkReferenceAsObject checks the one known difference. Java refuses {"type":"F"} for "F" from 1.12.2 on. chronik takes it,
+// because released builds do.
 func checkReferenceAsObject(c *harness.Check) {
 	referringBy := func(reference string) schema.Source {
 		return schema.Source{Text: `{"type":"record","name":"n.R","fields":[{"name":"a","type":{"type":"fixed","name":"F","size":1}},` +
