@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"slices"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/tools/localcluster"
@@ -21,13 +23,22 @@ node runs "chronik-server raft-cluster" and inherits the environment.
 
 The console may produce and make changes, unless console.anonymous.changes.enable is false.
 The Schema Registry is at http://localhost:8081, or at a free port if that one is taken.
-The other nodes serve it at the following ports, but leave 8083 to Kafka Connect.`
+The other nodes serve it at the following ports, but leave 8083 to Kafka Connect.
+
+With --test, the cluster is for an application's tests: up to 9 nodes in one process, on free
+ports, with data in memory and no settings from the environment. It prints its addresses as a
+line of JSON, answers each line of standard input with one line, and ends when the input closes:
+
+` + requestForms
 
 const devExamples = `  # three nodes on localhost:9092, 9093 and 9094, data in ./data/node1 to node3
   chronik-server dev
 
   # five nodes, next to another cluster
-  chronik-server dev --nodes 5 --kafka-port 9200 --data-dir ./data5 --override num.partitions=6`
+  chronik-server dev --nodes 5 --kafka-port 9200 --data-dir ./data5 --override num.partitions=6
+
+  # for a test: type {"op":"kill","nodes":[2]}, and end it with Ctrl+D
+  chronik-server dev --test`
 
 const consoleChanges = "console.anonymous.changes.enable"
 
@@ -38,6 +49,8 @@ type devFlags struct {
 	logLevel  string
 	logFormat string
 	overrides []string
+	test      bool
+	onDisk    bool
 }
 
 func newDevCommand() *cobra.Command {
@@ -49,6 +62,12 @@ func newDevCommand() *cobra.Command {
 		Example: devExamples,
 		Args:    noArguments,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := d.checkMode(cmd.Flags()); err != nil {
+				return &usageError{err}
+			}
+			if d.test {
+				return d.runForTest(cmd)
+			}
 			d.http.Required = cmd.Flags().Changed("http-port")
 			return d.run(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
@@ -62,8 +81,26 @@ func newDevCommand() *cobra.Command {
 	f.StringVar(&d.logLevel, "log-level", "warn", "`level` of all nodes: debug, info, warn or error")
 	f.StringVar(&d.logFormat, "log-format", string(config.LogText), "`format` of all nodes: text or json")
 	f.StringArrayVarP(&d.overrides, "override", "o", nil, "any setting of all nodes, as `name=value`; may be repeated")
+	f.BoolVar(&d.test, "test", false, "run a temporary cluster that a test controls; it logs only with --log-level")
+	f.BoolVar(&d.onDisk, "on-disk", false, "with --test: keep the data in a temporary directory, not in memory")
 	registerCompletions(c)
 	return c
+}
+
+// checkMode refuses the flags that would do nothing with --test, or without it.
+func (d *devFlags) checkMode(f *pflag.FlagSet) error {
+	for _, name := range []string{"kafka-port", "http-port", "data-dir"} {
+		if d.test && f.Changed(name) {
+			return fmt.Errorf("--test chooses free ports and temporary storage itself; leave out --%s", name)
+		}
+	}
+	switch {
+	case d.onDisk && !d.test:
+		return errors.New("--on-disk needs --test; without that, the data is always in --data-dir")
+	case d.test && f.Changed("log-format") && !f.Changed("log-level"):
+		return errors.New("--test logs nothing unless --log-level is given; add that, or leave out --log-format")
+	}
+	return nil
 }
 
 // run runs the nodes until a signal or ctx stops them.

@@ -1,9 +1,10 @@
-// Package testkit is the folder for test infrastructure. No released program imports it.
+// Package testkit is the folder for test infrastructure. Released programs import only embedded and inprocess.
 //
 //   - sim drives the pure state machines of whole clusters in one event loop, with virtual time and faults. A seed
 //     determines the whole run (docs/internals/simulator.md). sim/mistakes plants bugs to show that tests find them.
 //   - explore visits every state that three replicas can reach within bounds.
-//   - inprocess connects nodes in memory, and kills them. The model test and the public package chroniktest build on it.
+//   - inprocess connects nodes in memory, and kills them. The model test builds on it.
+//   - embedded is the cluster for the tests of applications, behind the package chroniktest and "chronik-server dev --test".
 //   - kafkadir writes the directories of a stopped Kafka, for the tests of their adoption.
 //   - observer checks that clients get only answers that Kafka can give, in the model test and in the fault tests.
 //   - modeltest runs whole nodes in virtual time, and compares each replica with a model (docs/internals/model-test.md).

@@ -71,7 +71,7 @@ func TestChroniktestLinksNoConsoleAndNoTools(t *testing.T) {
 		"github.com/spf13/cobra", "github.com/rogpeppe/go-internal", "go.uber.org/goleak", "pgregory.net/rapid",
 	}
 	needed := []string{
-		ours + "gateway/console/consoleconfig", ours + "testkit/inprocess",
+		ours + "gateway/console/consoleconfig", ours + "testkit/embedded", ours + "testkit/inprocess",
 		// A mirror reads its source's inventory with these.
 		ours + "client/admin/holdings", ours + "client/admin/access", ours + "client/admin/configs", ours + "client/admin/mirrors",
 	}

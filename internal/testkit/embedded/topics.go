@@ -1,4 +1,4 @@
-package chroniktest
+package embedded
 
 import (
 	"context"
@@ -13,40 +13,40 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// CreateTopic creates a topic with the default number of replicas, which is three or the number of nodes if that is
-// less. It returns when all running nodes know the topic, except those that Partition has cut off from the majority.
-// For anything else, use a client's admin API.
-func (c *Cluster) CreateTopic(name string, partitions int32) {
-	c.t.Helper()
+// CreateTopic creates a topic with the default number of replicas, and waits until the nodes of the majority know it.
+func (c *Cluster) CreateTopic(name string, partitions int32) error {
 	// Until the others have noticed a cut, the request could go to a controller behind it, and a leader could be placed there.
 	var seeds []string
-	c.await(fmt.Sprintf("the topic %q cannot be created, since no majority of the nodes runs and reaches each other", name), func() bool {
+	err := c.await(fmt.Sprintf("the topic %q cannot be created, since no majority of the nodes runs and reaches each other", name), func() bool {
 		seeds = nil
 		for id := range c.connectedImages() {
 			seeds = append(seeds, c.nodes[id-1].port.address)
 		}
 		return len(seeds) > 0 && c.allKnow(c.hasFencedCutOff)
 	})
+	if err != nil {
+		return err
+	}
 	client, err := kgo.NewClient(kgo.SeedBrokers(seeds...))
-	c.must(err)
+	if err != nil {
+		return err
+	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(context.Background(), waitMax)
+	ctx, cancel := context.WithTimeout(c.running, waitMax)
 	defer cancel()
 	created, err := kadm.NewClient(client).CreateTopic(ctx, partitions, -1, nil, name)
 	if err != nil {
-		c.t.Fatalf("chroniktest: create the topic %q: %v %s", name, err, created.ErrMessage)
+		return fmt.Errorf("create the topic %q: %w %s", name, err, created.ErrMessage)
 	}
-	c.await(fmt.Sprintf("not all nodes know the topic %q", name), func() bool {
+	return c.await(fmt.Sprintf("not all nodes know the topic %q", name), func() bool {
 		return c.allKnow(func(image *meta.Image) bool { return image.Topics.ByName(name) != nil })
 	})
 }
 
-// Leader returns the id of the node that leads a partition, and waits while no running node does. A leader that
-// Partition has cut off counts until the others have replaced it, which takes about two seconds.
-func (c *Cluster) Leader(topic string, partition int32) int {
-	c.t.Helper()
+// Leader returns the id of the node that leads a partition, and waits while no running node does.
+func (c *Cluster) Leader(topic string, partition int32) (int, error) {
 	leader := model.NoNode
-	c.await(fmt.Sprintf("partition %d of the topic %q does not exist, or has no leader", partition, topic), func() bool {
+	err := c.await(fmt.Sprintf("partition %d of the topic %q does not exist, or has no leader", partition, topic), func() bool {
 		images := c.images()
 		var newest *meta.Image
 		for _, image := range images {
@@ -64,7 +64,7 @@ func (c *Cluster) Leader(topic string, partition int32) int {
 		leader = t.Partitions[partition].Leader
 		return images[leader] != nil
 	})
-	return int(leader)
+	return int(leader), err
 }
 
 // images returns the metadata of each node that serves clients.
@@ -73,7 +73,7 @@ func (c *Cluster) images() map[model.NodeID]*meta.Image {
 	defer c.mu.Unlock()
 	images := map[model.NodeID]*meta.Image{}
 	for _, n := range c.nodes {
-		if n.process.Serving() {
+		if n.process != nil && n.process.Serving() {
 			images[n.config.NodeID] = n.process.Broker.Image()
 		}
 	}
@@ -111,12 +111,15 @@ func (c *Cluster) hasFencedCutOff(image *meta.Image) bool {
 	})
 }
 
-// await fails the test with the problem unless holds becomes true.
-func (c *Cluster) await(problem string, holds func() bool) {
-	c.t.Helper()
+// await returns the problem as an error unless holds becomes true.
+func (c *Cluster) await(problem string, holds func() bool) error {
 	for began := time.Now(); !holds(); time.Sleep(time.Millisecond) {
+		if c.running.Err() != nil {
+			return errStopped
+		}
 		if time.Since(began) > waitMax {
-			c.t.Fatalf("chroniktest: after %v, %s", waitMax, problem)
+			return fmt.Errorf("after %v, %s", waitMax, problem)
 		}
 	}
+	return nil
 }

@@ -1,4 +1,4 @@
-package chroniktest
+package embedded
 
 import (
 	"context"
@@ -8,6 +8,8 @@ import (
 
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 )
+
+const anyLoopbackPort = "127.0.0.1:0"
 
 // port is a loopback port whose connections lead to a node on the network in memory. While the node is down it refuses
 // connections: clients take one that is accepted and closed for a mistake in their TLS settings, and give up.
@@ -26,7 +28,7 @@ type port struct {
 
 // reservePort takes a free port, without listening on it.
 func reservePort(host *inprocess.Host, target string) (*port, error) {
-	listener, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
+	listener, err := new(net.ListenConfig).Listen(context.Background(), "tcp", anyLoopbackPort)
 	if err != nil {
 		return nil, err
 	}

@@ -1,0 +1,141 @@
+package main
+
+import (
+	"context"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronik/chronik/internal/node/config"
+	"github.com/chronik/chronik/internal/platform/printable"
+	"github.com/chronik/chronik/internal/testkit/embedded"
+)
+
+const (
+	// requestsQueuedMax is how far the input is read ahead, to see its end while a request waits.
+	requestsQueuedMax = 1024
+	// lastAnswerWait is how long each remaining request may take after the input has closed.
+	lastAnswerWait = 500 * time.Millisecond
+)
+
+// runForTest runs "dev --test" until the input closes, or a signal or the command's context stops it.
+func (d *devFlags) runForTest(cmd *cobra.Command) error {
+	s := &session{
+		output: filter{cmd.OutOrStdout(), printable.JSON}, requests: make(chan []byte, requestsQueuedMax),
+		closed: make(chan struct{}), answered: make(chan struct{}, 1),
+	}
+	o := embedded.Options{Nodes: d.plan.Nodes, OnDisk: d.onDisk, Settings: map[string]any{}, Failed: func(error) {}}
+	for _, override := range d.overrides {
+		name, value, ok := strings.Cut(override, "=")
+		if !ok {
+			return &usageError{errors.New("--override takes name=value")}
+		}
+		o.Settings[strings.TrimSpace(name)] = value
+	}
+	o.Logger = slog.New(slog.NewTextHandler(&s.warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	if cmd.Flags().Changed("log-level") {
+		l := config.Logging{Format: config.LogFormat(d.logFormat), NoColor: true}
+		if l.Level.UnmarshalText([]byte(d.logLevel)) != nil || l.Format != config.LogText && l.Format != config.LogJSON {
+			return &usageError{errors.New("--log-level is debug, info, warn or error, and --log-format is text or json")}
+		}
+		stderr := newLogQueue(cmd.ErrOrStderr(), l)
+		defer stderr.Flush()
+		o.Logger = slog.New(slog.NewMultiHandler(o.Logger.Handler(), newLogger(stderr, l).Handler()))
+	}
+	ctx, release := stopOnSignal(cmd.Context(), o.Logger)
+	defer release()
+	var err error
+	if s.cluster, err = embedded.New(o); err != nil {
+		return err
+	}
+	return errors.Join(s.run(ctx, cmd.InOrStdin()), s.cluster.Stop())
+}
+
+// session is the dialogue between a test and its cluster.
+type session struct {
+	cluster  *embedded.Cluster
+	warnings embedded.Tail
+	output   io.Writer
+	requests chan []byte
+	closed   chan struct{} // closed when the input has ended
+	answered chan struct{} // capacity 1: a request has been answered
+}
+
+// run returns when the cluster is to stop. Its goroutines may be blocked on a pipe then, and end with the process.
+//
+// Input that has requests and ends before the cluster is ready is a script, and is answered in full. Otherwise the end of
+// the input means that the test is over or dead, and nothing that waits is finished.
+func (s *session) run(ctx context.Context, input io.Reader) error {
+	go func() {
+		readLines(input, func(line []byte) { s.requests <- line })
+		close(s.closed)
+		close(s.requests)
+	}()
+	started, served := make(chan error, 1), make(chan struct{})
+	go func() { started <- s.cluster.Start() }()
+	var overdue <-chan time.Time
+	for closed, ending := s.closed, false; ; {
+		select {
+		case err := <-started:
+			if err != nil {
+				return err
+			}
+			started = nil
+			go func() {
+				defer close(served)
+				s.serve()
+			}()
+		case <-closed:
+			if started != nil && len(s.requests) == 0 {
+				return nil
+			}
+			closed, ending = nil, started == nil
+		case <-s.answered:
+		case <-overdue:
+			return nil
+		case <-served:
+			return nil
+		case <-ctx.Done():
+			return nil
+		}
+		if ending {
+			overdue = time.After(lastAnswerWait)
+		}
+	}
+}
+
+// serve prints the addresses, and answers requests until there are no more or nobody reads the answers.
+func (s *session) serve() {
+	brokers := s.cluster.Addrs()
+	if s.write(response{"bootstrap": strings.Join(brokers, ","), "brokers": brokers, "registry": s.cluster.RegistryURL()}) != nil {
+		return
+	}
+	for line := range s.requests {
+		answer, err := carryOut(line, s.cluster, &s.warnings)
+		if err != nil {
+			answer = response{"error": err.Error()}
+		}
+		if s.write(answer) != nil {
+			return
+		}
+		select {
+		case s.answered <- struct{}{}:
+		default:
+		}
+	}
+}
+
+func (s *session) write(r response) error {
+	line, err := json.Marshal(r, json.Deterministic(true), jsontext.AllowInvalidUTF8(true))
+	if err == nil {
+		_, err = fmt.Fprintf(s.output, "%s\n", line)
+	}
+	return err
+}
