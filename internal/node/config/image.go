@@ -42,8 +42,10 @@ func imageDefaults(s Surroundings, others []layer) layer {
 			set("advertised.listeners", "PLAINTEXT://localhost:9092")
 		}
 	}
-	if strings.Contains(","+lookupEnvironment(s.Environ, bitnamiPrefix+"LISTENERS"), ",CONTROLLER://") {
-		set("controller.listener.names", "CONTROLLER") // the default of Bitnami's image until Kafka 3.4
+	g := merge(others...)
+	unmapped := !strings.Contains(","+strings.ToUpper(g.values[protocolMapSetting].Text), ",CONTROLLER:")
+	if v := g.values["listeners"]; strings.Contains(","+v.Text, ",CONTROLLER://") && (v.Origin == bitnamiPrefix+"LISTENERS" || unmapped) {
+		set("controller.listener.names", "CONTROLLER") // the default of Debezium's image, and of Bitnami's until Kafka 3.4
 	}
 	if !said("log.dir", "log.dirs") {
 		set("log.dirs", s.defaultData())

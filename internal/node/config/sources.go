@@ -28,7 +28,9 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 	if path == "" {
 		path = lookupEnvironment(s.Environ, configVariable)
 	}
-	if path == "" && s.inImage() {
+	forKafka := []layer{environment.kafka} // what was written for another image
+	mounted := path == "" && s.inImage()
+	if mounted {
 		path = s.mountedFile()
 	}
 	if path != "" {
@@ -36,10 +38,15 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 			return sources{}, err
 		}
 	}
-	given := sources{clusterID: environment.clusterID}
+	if mounted {
+		forKafka = append(forKafka, file)
+	}
+	given := sources{clusterID: environment.clusterID, warnings: environment.kafka.unescape()}
 	given.providers = fillPlaceholders(s.Environ, file, environment.kafka, environment.own, fromFlags)
+	file.tidyLists()
+	environment.kafka.tidyLists()
 	given.ignored = environment.kafka.dropOverridden(environment.own, fromFlags)
-	given.warnings = environment.kafka.keepExistingData(file, environment.own, fromFlags)
+	given.warnings = append(given.warnings, environment.kafka.keepExistingData(file, environment.own, fromFlags)...)
 	environment.kafka.deriveListeners(file, environment.own, fromFlags)
 	if len(environment.others) > 0 {
 		given.ignored = append(given.ignored, Ignored{Reason: variablesReason, Names: environment.others})
@@ -50,6 +57,9 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 	}
 	given.layers = []layer{file, environment.kafka, environment.own, fromFlags}
 	if s.inImage() {
+		for _, l := range forKafka {
+			given.warnings = append(given.warnings, l.dropNearMisses(merge(given.layers...))...)
+		}
 		given.warnings = append(given.warnings, environment.kafka.adaptZooKeeperEra(given.layers...)...)
 		logins, err := bitnamiLogins(s)
 		if err != nil {
