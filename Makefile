@@ -66,6 +66,7 @@ CHECKED := GOFLAGS="$$(go env GOFLAGS) -tags=invariants"
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 RUFF := .cache/ruff-$(RUFF_VERSION)/bin/ruff
 MYPY := .cache/mypy-$(MYPY_VERSION)/bin/mypy
+TESTING_PYTHON := testing/python packaging/check/languages/testdata/python
 
 .DEFAULT_GOAL := help
 .PHONY: help build release packages test race structure lint format web web-check console screenshots interop acceptance \
@@ -78,11 +79,11 @@ help: ## list the tasks
 build: ## build the programs into bin/
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
 
-release: ## build archives, .deb, .rpm, images and the chart of a tag, or else a snapshot: PLATFORMS=linux/amd64 DIST=dist
+release: ## build archives, .deb, .rpm, images, the chart and the packages for tests of a tag, or else a snapshot (needs a JDK and Maven): PLATFORMS=linux/amd64 DIST=dist
 	CGO_ENABLED=0 go -C packaging run -trimpath . -platforms '$(PLATFORMS)' -out '$(abspath $(DIST))'
 
 # As root. Installs the platforms that it uses.
-packages: ## build the packages twice, compare them, and run the chart on Kubernetes; with LONG=1 also systemd, podman and Wine
+packages: ## build the packages twice, compare them, and run those for tests, and the chart on Kubernetes; with LONG=1 also systemd, podman and Wine
 	packaging/check/run $(if $(LONG),-long)
 
 test: ## run the tests
@@ -98,14 +99,16 @@ structure: ## check formatting, layers, sizes and links
 	@unformatted=$$(gofmt -l chroniktest cmd examples internal packaging test); [ -z "$$unformatted" ] || { echo "not formatted: $$unformatted"; exit 1; }
 	go test ./internal/testkit/archtest
 
-lint: structure $(LINT) $(RUFF) $(MYPY) ## check the sources and the workflow (golangci-lint, ruff, mypy and actionlint, pinned; installed on first use)
+lint: structure $(LINT) $(RUFF) $(MYPY) ## check the sources and the workflow (golangci-lint, ruff, mypy, javac and actionlint, pinned; installed on first use)
 	$(LINT) run ./... ./test/... ./examples/go/...
 	cd packaging && CGO_ENABLED=0 GOFLAGS=-trimpath ../$(LINT) run ./...
 	$(RUFF) check --no-cache --isolated --select E4,E9,F packaging test
-	$(RUFF) check --no-cache examples/python test/clients/matrix/python
-	$(RUFF) format --no-cache --diff examples/python test/clients/matrix/python
+	$(RUFF) check --no-cache examples/python test/clients/matrix/python $(TESTING_PYTHON)
+	$(RUFF) format --no-cache --diff examples/python test/clients/matrix/python $(TESTING_PYTHON)
 	$(MYPY) --strict --cache-dir .cache/mypy examples/python
 	$(MYPY) --strict --cache-dir .cache/mypy --config-file test/clients/matrix/python/mypy.ini test/clients/matrix/python
+	$(MYPY) --strict --cache-dir .cache/mypy --python-version 3.11 $(TESTING_PYTHON)
+	mvn --batch-mode --quiet --file testing/java/lint.xml test-compile
 	GOFLAGS=-trimpath go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
 
 $(LINT):
@@ -118,9 +121,10 @@ $(RUFF):
 	.cache/ruff-$(RUFF_VERSION)/bin/pip install --quiet --disable-pip-version-check ruff==$(RUFF_VERSION)
 
 # mypy reads the types of the examples' libraries.
-$(MYPY): examples/python/requirements.txt
+$(MYPY): examples/python/requirements.txt testing/python/example/requirements.txt
 	python3 -m venv .cache/mypy-$(MYPY_VERSION)
-	.cache/mypy-$(MYPY_VERSION)/bin/pip install --quiet --disable-pip-version-check --no-compile mypy==$(MYPY_VERSION) -r $<
+	.cache/mypy-$(MYPY_VERSION)/bin/pip install --quiet --disable-pip-version-check --no-compile mypy==$(MYPY_VERSION) -r $< \
+		$$(grep ^pytest== testing/python/example/requirements.txt)
 	touch $@
 
 .PHONY: vulncheck
@@ -141,16 +145,29 @@ $(KAFKAJS): test/clients/kafkajs/package-lock.json
 	mkdir -p .cache/kafkajs && cp test/clients/kafkajs/package*.json .cache/kafkajs
 	cd .cache/kafkajs && npm ci --ignore-scripts
 
-web: $(NODE_MODULES) ## build the console's files from web/ into internal/gateway/console/dist (needs Node)
-	cd web && npm run build
+# The test runners and clients: tsc reads their types, and make packages runs them.
+RUNNERS := testing/node/example/node_modules/.package-lock.json
 
-web-check: $(NODE_MODULES) $(KAFKAJS) ## check the sources in web/, examples/node and the client matrix, and that internal/gateway/console/dist was built from them
+$(RUNNERS): testing/node/example/package-lock.json
+	cd testing/node/example && npm ci --ignore-scripts
+
+# What make web builds. It is committed, so that neither go install nor a release needs Node.
+WEB_BUILT := internal/gateway/console/dist testing/node/dist
+
+web: $(NODE_MODULES) $(RUNNERS) ## build the console's files from web/, and the npm package's from testing/node/src (needs Node)
+	cd web && npm run build
+	rm -rf testing/node/dist && web/node_modules/.bin/tsc -p testing/node
+
+web-check: $(NODE_MODULES) $(KAFKAJS) $(RUNNERS) ## check the sources in web/, testing/node, examples/node and the client matrix, and that make web has built them
 	cd web && npm run check
 	cd examples/node && ../../web/node_modules/.bin/biome check --error-on-warnings --config-path ../../web *.ts
 	web/node_modules/.bin/tsc -p test/clients/matrix/kafkajs
 	cd test/clients/matrix/kafkajs && $(CURDIR)/web/node_modules/.bin/biome check --error-on-warnings --config-path $(CURDIR)/web *.cjs
-	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && cp -R internal/gateway/console/dist "$$before" && $(MAKE) -s web && \
-	{ diff -rq "$$before/dist" internal/gateway/console/dist || { echo 'internal/gateway/console/dist was out of date, and is now rebuilt: commit it'; exit 1; }; }
+	cd testing/node && ../../web/node_modules/.bin/biome check --error-on-warnings --config-path ../../web src example/*.test.*
+	cd packaging/check/languages/testdata/node && $(CURDIR)/web/node_modules/.bin/biome check --error-on-warnings --config-path $(CURDIR)/web .
+	@before=$$(mktemp -d) && trap 'rm -rf "$$before"' EXIT && tar -c $(WEB_BUILT) | tar -xC "$$before" && $(MAKE) -s web && \
+	for dir in $(WEB_BUILT); do diff -rq "$$before/$$dir" $$dir || { echo "$$dir was out of date, and is now rebuilt: commit it"; exit 1; }; done
+	web/node_modules/.bin/tsc -p testing/node/tsconfig.tests.json
 
 # These two install what they need: Chromium, a font, kcat and npm's packages.
 console: build ## click through the console in Chromium, against real nodes: SPEC="topics groups"

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"io/fs"
 	"maps"
 	"os"
@@ -33,6 +34,26 @@ func readTree(dir string) ([]file, error) {
 		return err
 	})
 	return all, err
+}
+
+// readMatching reads the files below dir that match the patterns, each of which must match.
+func readMatching(dir string, patterns ...string) ([]file, error) {
+	var all []file
+	tree := os.DirFS(dir)
+	for _, pattern := range patterns {
+		names, _ := fs.Glob(tree, pattern)
+		if len(names) == 0 {
+			return nil, fmt.Errorf("%s has no %s", dir, pattern)
+		}
+		for _, name := range names {
+			data, err := fs.ReadFile(tree, name)
+			if err != nil {
+				return nil, err
+			}
+			all = append(all, plain(name, data))
+		}
+	}
+	return all, nil
 }
 
 // below returns the files, moved into a directory.

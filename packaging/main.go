@@ -1,8 +1,8 @@
 // Command packaging builds everything that a release consists of. `make release` runs it.
 //
-// The output depends on the commit, Go's version and the Debian packages of image/debian.sha256,
-// and on nothing else: every timestamp is the commit's, and every list is sorted. It is a separate
-// module, to keep its dependencies out of the product's go.mod.
+// The output depends on the commit, the versions of Go and the JDK, and the Debian packages of
+// image/debian.sha256, and on nothing else: every timestamp is the commit's, and every list is sorted.
+// It is a separate module, to keep its dependencies out of the product's go.mod.
 package main
 
 import (
@@ -31,6 +31,7 @@ type release struct {
 	debian     debian
 	manuals    []file // man pages and completions, with paths relative to /usr/share
 	monitoring []file // alert rules, dashboard and example configuration
+	libraries  libraries
 }
 
 func main() {
@@ -68,7 +69,10 @@ func run(platformList, out string) (err error) {
 			return err
 		}
 	}
-	if r.manuals, err = r.makeManuals(); err != nil {
+	var g errgroup.Group
+	g.Go(func() (err error) { r.manuals, err = r.makeManuals(); return err })
+	g.Go(func() (err error) { r.libraries, err = r.makeLibraries(); return err })
+	if err := g.Wait(); err != nil {
 		return err
 	}
 	if r.monitoring, err = readTree(filepath.Join(r.dir, "monitoring")); err != nil {
@@ -96,6 +100,9 @@ func (r *release) writePlatform(p platform) error {
 	var g errgroup.Group
 	g.Go(func() error { return r.writeArchive(b) })
 	g.Go(func() error { return r.writeSBOM(r.stem(p), b.components) })
+	g.Go(func() error { return r.writeWheel(b, r.libraries.python) })
+	g.Go(func() error { return r.writeNpmPackage(b, r.libraries.node) })
+	g.Go(func() error { return r.writeJar(b, r.libraries.java) })
 	if p.isLinux() {
 		g.Go(func() error { return r.writeLinuxPackages(b) })
 		g.Go(func() error { return r.writeImage(b) })

@@ -87,6 +87,12 @@ jobs:
       - *checkout
       - *trust
       - *newest-go
+      # For the jar of testing/java. Debian's Maven runs on this JDK.
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      - run: apt-get -qq update && apt-get -qqy install --no-install-recommends maven
       - run: make release
       - uses: actions/upload-artifact@v4
         with:

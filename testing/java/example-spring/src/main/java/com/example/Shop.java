@@ -1,0 +1,17 @@
+package com.example;
+
+import java.util.concurrent.BlockingQueue;
+import java.util.concurrent.LinkedBlockingQueue;
+import org.springframework.boot.autoconfigure.SpringBootApplication;
+import org.springframework.kafka.annotation.KafkaListener;
+
+/** The application under test, which collects orders. */
+@SpringBootApplication
+class Shop {
+    final BlockingQueue<String> orders = new LinkedBlockingQueue<>();
+
+    @KafkaListener(topics = "orders", groupId = "shop", properties = "auto.offset.reset=earliest")
+    void receive(String order) {
+        orders.add(order);
+    }
+}

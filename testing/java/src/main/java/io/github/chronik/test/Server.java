@@ -1,0 +1,73 @@
+package io.github.chronik.test;
+
+import java.io.IOException;
+import java.nio.charset.StandardCharsets;
+import java.util.ArrayList;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.TimeUnit;
+
+/** The process of {@code chronik-server dev --test}, which ends when its input closes. */
+final class Server {
+    final Map<String, List<String>> addresses;
+    private final Program program = new Program();
+    private final Process process;
+
+    Server(List<String> flags) {
+        try {
+            var command = new ArrayList<>(List.of(program.unpack().toString(), "dev", "--test"));
+            command.addAll(flags);
+            process = new ProcessBuilder(command).redirectErrorStream(true).start();
+            addresses = answer();
+        } catch (IOException e) {
+            throw new IllegalStateException("cannot run chronik-server: java.io.tmpdir must be writable and allow programs: " + e, e);
+        } finally {
+            program.remove();
+        }
+    }
+
+    synchronized Map<String, List<String>> ask(String request) {
+        try {
+            if (process.isAlive()) { // If it is not, its output says why.
+                process.getOutputStream().write((request + "\n").getBytes(StandardCharsets.UTF_8));
+                process.getOutputStream().flush();
+            }
+            return answer();
+        } catch (IOException e) {
+            throw new IllegalStateException("chronik-server has ended: " + e, e);
+        }
+    }
+
+    /** Stops the cluster, and waits until its data is removed. */
+    void close() {
+        try {
+            process.getOutputStream().close();
+            process.waitFor(1, TimeUnit.MINUTES);
+        } catch (IOException e) {
+            // The server has ended already.
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            return; // The server ends by itself.
+        }
+        process.destroyForcibly();
+        program.remove();
+    }
+
+    private Map<String, List<String>> answer() throws IOException {
+        var output = process.inputReader(StandardCharsets.UTF_8);
+        var message = new StringBuilder();
+        for (String line; (line = output.readLine()) != null; ) {
+            if (line.startsWith("{\"") || line.equals("{}")) {
+                var answer = Json.members(line);
+                if (answer.containsKey("error")) {
+                    throw new IllegalStateException(answer.get("error").get(0));
+                }
+                return answer;
+            }
+            if (message.length() < 65536) {
+                message.append('\n').append(line);
+            }
+        }
+        throw new IllegalStateException("chronik-server ended with status " + process.onExit().join().exitValue() + message);
+    }
+}

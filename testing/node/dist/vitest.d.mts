@@ -1,0 +1,2 @@
+export type { Cluster, Options } from "./cluster.cjs";
+export { startCluster } from "./watch.cjs";
