@@ -8,12 +8,14 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/node/config"
+	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/testkit/embedded"
 )
@@ -25,7 +27,7 @@ const (
 	lastAnswerWait = 500 * time.Millisecond
 )
 
-// runForTest runs "dev --test" until the input closes, or a signal or the command's context stops it.
+// runForTest runs "dev --test" until the input or the output closes, or a signal or the command's context stops it.
 func (d *devFlags) runForTest(cmd *cobra.Command) error {
 	s := &session{
 		output: filter{cmd.OutOrStdout(), printable.JSON}, requests: make(chan []byte, requestsQueuedMax),
@@ -51,6 +53,15 @@ func (d *devFlags) runForTest(cmd *cobra.Command) error {
 	}
 	ctx, release := stopOnSignal(cmd.Context(), o.Logger)
 	defer release()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	go func() {
+		if stdout, ok := cmd.OutOrStdout().(filter); ok {
+			if file, ok := stdout.to.(*os.File); ok && host.AwaitClosedPipe(file) {
+				cancel()
+			}
+		}
+	}()
 	var err error
 	if s.cluster, err = embedded.New(o); err != nil {
 		return err

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"maps"
 	"os"
 	"path/filepath"
@@ -98,6 +99,9 @@ func (c *Cluster) addNode(id int) (err error) {
 
 // Start starts the nodes, and returns when all serve clients.
 func (c *Cluster) Start() error {
+	for _, w := range c.nodes[0].config.Warnings {
+		c.options.Logger.Warn("look at the configuration", "detail", w)
+	}
 	if len(c.nodes) > 1 {
 		c.network.OpenTogether(len(c.nodes))
 	}
@@ -173,7 +177,9 @@ func (c *Cluster) launch(nodes, cutOff []*node, outcomes chan<- error) (awaited 
 	}
 	kill(nodes)
 	for _, n := range nodes {
-		p, err := inprocess.NewProcess(c.network, broker.Options{Config: n.config, Logger: c.options.Logger.With("on", n.id), FS: n.fs})
+		var p *inprocess.Process
+		logger := slog.New(untilKilled{c.options.Logger.Handler(), func() bool { return p != nil && p.Killed() }}).With("on", n.id)
+		p, err = inprocess.NewProcess(c.network, broker.Options{Config: n.config, Logger: logger, FS: n.fs})
 		if err != nil {
 			return 0, err
 		}

@@ -1,6 +1,8 @@
 package embedded
 
 import (
+	"context"
+	"log/slog"
 	"strings"
 	"sync"
 )
@@ -27,4 +29,22 @@ func (l *Tail) Take() (lines []string) {
 	defer l.mu.Unlock()
 	lines, l.lines = l.lines, nil
 	return lines
+}
+
+// untilKilled is a handler that drops what a killed process logs while it ends, such as advice to check its disk.
+type untilKilled struct {
+	slog.Handler
+	killed func() bool
+}
+
+func (h untilKilled) Enabled(ctx context.Context, level slog.Level) bool {
+	return !h.killed() && h.Handler.Enabled(ctx, level)
+}
+
+func (h untilKilled) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return untilKilled{h.Handler.WithAttrs(attrs), h.killed}
+}
+
+func (h untilKilled) WithGroup(name string) slog.Handler {
+	return untilKilled{h.Handler.WithGroup(name), h.killed}
 }

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -26,7 +27,7 @@ func untilPipeCloses(ctx context.Context, out io.Writer, consume func(context.Co
 	closed := cli.Exit(exitBrokenPipe)
 	if file, ok := out.(*os.File); ok {
 		go func() {
-			if awaitClosedPipe(file) {
+			if host.AwaitClosedPipe(file) {
 				cancel(closed)
 			}
 		}()

@@ -1,4 +1,4 @@
-package topic
+package host
 
 import (
 	"errors"
@@ -8,8 +8,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// awaitClosedPipe blocks until a pipe has no reader, and then returns true. For any other file it returns false at once.
-func awaitClosedPipe(f *os.File) bool {
+// AwaitClosedPipe blocks until a pipe has no reader, and then returns true. For any other file it returns false at once.
+func AwaitClosedPipe(f *os.File) bool {
 	if info, err := f.Stat(); err != nil || info.Mode()&fs.ModeNamedPipe == 0 {
 		return false
 	}
