@@ -42,6 +42,7 @@ func scenarios() []scenario {
 		{"figures", "start, idle memory and CPU, connections and commits, of one node and of three", figuresFlags, ""},
 		{"figures-schemas", "the schema registry, and the validation of records", schemasFlags, ""},
 		{"figures-many", "three nodes with 10,000 partitions, three replicas each", manyFlags, ""},
+		{"first-record", "a new test cluster's first record, beside Kafka's embedded cluster (needs root)", firstRecordFlags, ""},
 		{"metadata", "the metadata of 1,000,000 partitions, in this process", metadataFlags, ""},
 		{"failover", "how long clients wait when a node dies, is paused or restarts", failoverFlags, ""},
 		{"large", "30 nodes that lose a rack, restart in turn and are balanced, under load", largeFlags, ""},

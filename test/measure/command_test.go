@@ -28,6 +28,7 @@ func TestCommandLinesAreChecked(t *testing.T) {
 		{"figures -runs 0", "-runs and -connections"},
 		{"figures-schemas -validated 1", "-validated at least 8"},
 		{"figures-many -topics 0", "-topics and -partitions"},
+		{"first-record -runs 0", "-runs must be"},
 		{"metadata -per-topic 0", "-per-topic must be"},
 		{"large -phases rack,fire", "there is no phase"},
 		{"large -nodes 3", "-nodes must be"},

@@ -71,7 +71,7 @@ measure-idle-mirror: build ## what an idle mirror exchanges with its source
 # a clone, so the figures that one part writes into this checkout do not change what the next part measures.
 COMMIT ?= $(shell git log -1 --format=%h -- . ':!docs' ':!*.md' 2>/dev/null)
 MEASURED := .cache/performance/$(shell git rev-parse --short=12 '$(COMMIT)' 2>/dev/null)
-PARTS ?= compare tiering mirroring failover slow-disk many schemas large distant
+PARTS ?= compare tiering mirroring failover slow-disk many schemas large distant first-record
 
 # Each part but compare is a scenario of test/measure, and writes the block of its name.
 PART_tiering := stress -tiering -bench $(MEASURED)/chronik-bench -only produce,read -columns kafka,directory -gib 1.5 -turns 1 -seconds 6
@@ -82,6 +82,7 @@ PART_many := figures-many -idle 10s -settle 5s
 PART_schemas := figures-schemas -runs 1 -validated 800000
 PART_large := large -chronik $(MEASURED)/chronik
 PART_distant := distant
+PART_first-record := first-record
 
 # As root, on a machine with nothing else to do. A part that fails does not stop the others.
 performance: $(MEASURED)/test ## measure the manual's figures, and write them into it: PARTS="compare tiering" COMMIT=hash ARGS=flags

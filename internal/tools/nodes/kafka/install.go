@@ -66,6 +66,11 @@ func InstallStreams(ctx context.Context, p *install.Place) (*Tools, error) {
 	return installJars(ctx, p, "streams", "streams", "")
 }
 
+// InstallTestKit gets Kafka's embedded test cluster, and its clients.
+func InstallTestKit(ctx context.Context, p *install.Place) (*Tools, error) {
+	return installJars(ctx, p, "testkit", "testkit", "")
+}
+
 // InstallSpark gets Spark SQL and its Kafka connector.
 func InstallSpark(ctx context.Context, p *install.Place) (*Tools, error) {
 	return installJars(ctx, p, "spark", "spark", "")
@@ -107,7 +112,7 @@ func (t *Tools) Release() (string, error) {
 const clientJarPrefix = "kafka-clients-"
 
 func (t *Tools) clientJar() (string, error) {
-	jars, err := filepath.Glob(filepath.Join(t.jars, clientJarPrefix+"*.jar"))
+	jars, err := filepath.Glob(filepath.Join(t.jars, clientJarPrefix+"*[0-9].jar")) // not those of its tests
 	if err != nil || len(jars) != 1 {
 		return "", errors.Join(fmt.Errorf("%d %s jars", len(jars), strings.TrimSuffix(clientJarPrefix, "-")), err)
 	}
