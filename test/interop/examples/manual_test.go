@@ -44,18 +44,15 @@ func TestNoVariableLooksLikeANodesSetting(t *testing.T) {
 	}
 }
 
-// A block of code quotes the file that the line before it links to. Only go-tests.md has other code, which has its own suite.
+// A block of code quotes the file that the line before it links to.
 func TestTheManualQuotesTheExamples(t *testing.T) {
 	block := regexp.MustCompile("(.*)\n\n```(?:python|java|ts|go)\n((?s:.*?))```")
-	link := regexp.MustCompile(`\]\((\.\./\.\./examples/[^)]+)\)`)
+	link := regexp.MustCompile(`\]\((\.\./\.\./(?:examples|testing|test/embedding)/[^)]+)\)`)
 	indentation := regexp.MustCompile(`(?m)^[ \t]+`)
 	pages, err := filepath.Glob(filepath.Join(checkout, "docs", "applications", "*.md"))
 	require.NoError(t, err)
 	quotes := 0
 	for _, page := range append(pages, filepath.Join(checkout, "docs", firstApplication)) {
-		if filepath.Base(page) == "go-tests.md" {
-			continue
-		}
 		for _, found := range block.FindAllStringSubmatch(read(t, page), -1) {
 			quotes++
 			target, code := link.FindStringSubmatch(found[1]), found[2]

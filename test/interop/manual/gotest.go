@@ -42,10 +42,6 @@ func RunGoTest(s *harness.Suite) {
 		for _, name := range []string{"example_test.go", "standin_test.go"} {
 			c.WriteFile(filepath.Join(module, name), c.ReadFile(filepath.Join(root, "chroniktest", name)))
 		}
-		page := c.ReadFile(filepath.Join(root, "docs", "applications", "go-tests.md"))
-		test := regexp.MustCompile("(?s)```go\npackage shop\n(.*?)```").FindStringSubmatch(page)
-		c.NoError(harness.ErrorUnless(test != nil, "the page has no test"))
-		c.WriteFile(filepath.Join(module, "page_test.go"), "package chroniktest\n"+test[1])
 
 		goCommand := func(args ...string) command.Line {
 			return command.Line{Args: append([]string{"go"}, args...), Dir: module, Env: []string{"GOWORK=off"}, Limit: 10 * time.Minute}
