@@ -22,6 +22,7 @@ const (
 	// imageUser and startScript are those of Apache Kafka's image.
 	imageUser   = 1000
 	startScript = "etc/kafka/docker/run"
+	entryPoint  = "etc/kafka/docker/entrypoint"
 	// confluent has the scripts of Confluent's image, with which most modules of Testcontainers start a broker.
 	confluent = "etc/confluent/docker/"
 	// applets are the commands of BusyBox that start scripts, health checks and `kubectl cp` use.
@@ -79,8 +80,8 @@ func (r *release) writeImage(b *built) error {
 	return r.writeSBOM(stem, slices.Concat(components, b.components))
 }
 
-// skeleton returns the files that provide the user and the paths of Apache Kafka's image, and those of Confluent's and
-// Bitnami's that Testcontainers and compose files use.
+// skeleton returns the files that provide the user and the paths of Apache Kafka's image, and those of other images
+// that Testcontainers and compose files use.
 func skeleton() []file {
 	files := []file{
 		plain("etc/passwd", []byte("root:x:0:0::/:/bin/bash\nappuser:x:1000:1000::/home/appuser:/bin/bash\n")),
@@ -95,6 +96,7 @@ func skeleton() []file {
 		{name: "usr/bin/sh", link: "../../bin/bash"},
 		{name: "usr/bin/bash", link: "../../bin/bash"},
 		{name: "usr/bin/env", link: "../../bin/busybox"},
+		{name: "kafka/bin", link: "../opt/kafka/bin"},
 		{name: "bin/nc", link: "../usr/bin/nc"},
 		{name: confluent + "launch", link: "run"},
 		plain(confluent+"bash-config", nil),
@@ -107,6 +109,7 @@ func skeleton() []file {
 	for _, dir := range [...]string{
 		"etc/kafka", "etc/kafka/secrets", "home/appuser", "mnt/shared/config", "opt/kafka", "var/lib/kafka", "var/lib/kafka/data",
 		"bitnami", "bitnami/kafka", "bitnami/kafka/data", "opt/bitnami/kafka", "opt/bitnami/kafka/config", "kafka", path.Clean(confluent),
+		"kafka/data", "var/lib/redpanda", "var/lib/redpanda/data",
 	} {
 		files = append(files, file{name: dir, mode: 0o775, directory: true, owner: imageUser})
 	}
@@ -142,18 +145,18 @@ func scriptLinks(standIns []string) (links []file) {
 	}
 	const bitnami = "opt/bitnami/scripts/kafka/"
 	add(startScript, bitnami+"run.sh", "run.sh", "usr/bin/start-kafka.sh", "etc/kafka/docker/launch")
-	add(bitnami+"entrypoint.sh", bitnami+"setup.sh", "entrypoint.sh", "__cacert_entrypoint.sh")
+	add(bitnami+"entrypoint.sh", bitnami+"setup.sh", "entrypoint.sh", "__cacert_entrypoint.sh", "docker-entrypoint.sh")
+	add("usr/bin/rpk", "usr/bin/redpanda")
 	return links
 }
 
-// imageConfig returns the image's configuration. It has no entry point, because Testcontainers
-// replaces the command with a shell. The user is numeric, which Kubernetes needs for runAsNonRoot.
+// imageConfig returns the image's configuration. The user is numeric, which Kubernetes needs for runAsNonRoot.
 func (r *release) imageConfig(p platform) *v1.ConfigFile {
 	const label = "org.opencontainers.image."
 	return &v1.ConfigFile{
 		OS: p.os, Architecture: p.arch, Created: v1.Time{Time: r.time}, RootFS: v1.RootFS{Type: "layers"},
 		Config: v1.Config{
-			User: "1000:1000", Cmd: []string{"/" + startScript}, WorkingDir: "/",
+			User: "1000:1000", Entrypoint: []string{"/" + entryPoint}, Cmd: []string{"/" + startScript}, WorkingDir: "/",
 			// An arbitrary user has no home of its own.
 			Env:          []string{"PATH=/usr/bin:/bin", "HOME=/home/appuser", "KAFKA_HOME=/opt/kafka"},
 			ExposedPorts: map[string]struct{}{"9092/tcp": {}},

@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 	for _, script := range []string{
 		"cub", "kafka-acls", "kafka-broker-api-versions", "kafka-cluster.sh", "kafka-configs", "kafka-console-consumer", "kafka-console-producer",
 		"kafka-consumer-groups", "kafka-get-offsets", "kafka-log-dirs", "kafka-metadata-quorum", "kafka-topics", "kafka-topics.sh",
-		"kafka-producer-perf-test", "kafka-run-class",
+		"kafka-producer-perf-test", "kafka-run-class", "rpk",
 	} {
 		programs[script] = main
 	}

@@ -32,6 +32,8 @@ func (s *Server) routes() http.Handler {
 	mux.HandleFunc("GET /metrics", s.limitConcurrency(s.metrics))
 	mux.HandleFunc("GET /healthz", s.healthz)
 	mux.HandleFunc("GET /readyz", s.readyz)
+	mux.HandleFunc("GET /v1/status/ready", s.redpandaReady)
+	mux.HandleFunc("GET /v1/cluster/health_overview", s.limitConcurrency(s.redpandaHealth))
 	mux.HandleFunc("GET /groups", s.limitConcurrency(s.groups))
 	mux.HandleFunc("GET /debug/partitions", s.limitConcurrency(s.partitions))
 	mux.HandleFunc("GET /debug/raft", s.raft)

@@ -8,10 +8,12 @@ import (
 	"strings"
 )
 
-// The variables with which the image wurstmeister/kafka creates topics. chronik reads them in its image only.
+// The variables with which the image wurstmeister/kafka creates topics, and that of Debezium's image. chronik reads them in
+// its image only.
 const (
 	firstTopicsVariable    = kafkaPrefix + "CREATE_TOPICS"
 	topicSeparatorVariable = firstTopicsVariable + "_SEPARATOR"
+	debeziumTopicsVariable = "CREATE_TOPICS"
 )
 
 // FirstTopic is a topic that the node creates at its start, unless it exists.
@@ -31,7 +33,11 @@ func (s Surroundings) firstTopics() (topics []FirstTopic, warnings []string) {
 	// Each character separates entries, as in the shell's IFS.
 	separators := cmp.Or(unquoteDollar(lookupEnvironment(s.Environ, topicSeparatorVariable)), ",")
 	separates := func(r rune) bool { return strings.ContainsRune(separators, r) }
-	for entry := range strings.FieldsFuncSeq(lookupEnvironment(s.Environ, firstTopicsVariable), separates) {
+	variable := firstTopicsVariable
+	if lookupEnvironment(s.Environ, variable) == "" {
+		variable = debeziumTopicsVariable
+	}
+	for entry := range strings.FieldsFuncSeq(lookupEnvironment(s.Environ, variable), separates) {
 		if entry = strings.TrimSpace(entry); entry == "" {
 			continue
 		}
@@ -40,7 +46,7 @@ func (s Surroundings) firstTopics() (topics []FirstTopic, warnings []string) {
 		replicas, _ := strconv.ParseUint(fields[2], 10, 15)
 		if partitions == 0 || replicas == 0 {
 			warnings = append(warnings, fmt.Sprintf("%s: %q is not created: write it as NAME:PARTITIONS:REPLICAS[:CLEANUP_POLICY], "+
-				"with numbers from 1", firstTopicsVariable, entry))
+				"with numbers from 1", variable, entry))
 			continue
 		}
 		topics = append(topics, FirstTopic{fields[0], int32(partitions), int16(replicas), fields[3]})

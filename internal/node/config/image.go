@@ -19,7 +19,8 @@ func (s Surroundings) inImage() bool { return lookupEnvironment(s.Environ, image
 
 // isReadInImage reports whether a variable is no setting, but has a meaning in the image.
 func isReadInImage(variable string) bool {
-	return slices.Contains([]string{logLevelVariable, firstTopicsVariable, topicSeparatorVariable, usersVariable, passwordsVariable}, variable)
+	return slices.Contains([]string{logLevelVariable, firstTopicsVariable, topicSeparatorVariable, usersVariable, passwordsVariable,
+		redpandaVariable}, variable)
 }
 
 // isClusterID reports whether a text has the form of a Kafka cluster id. Other software sets CLUSTER_ID too, and two
@@ -34,7 +35,7 @@ func imageDefaults(s Surroundings, others []layer) layer {
 	said := func(names ...string) bool {
 		return slices.ContainsFunc(others, func(l layer) bool { return given{values: l}.hasAny(names...) })
 	}
-	l := make(layer)
+	l, g := make(layer), merge(others...)
 	set := func(name, text string) { l[name] = value{Text: text, Origin: "the image", Rank: fromDefault} }
 	if !said("listeners") { // a published port does not reach the container's loopback
 		set("listeners", "PLAINTEXT://:9092")
@@ -42,13 +43,12 @@ func imageDefaults(s Surroundings, others []layer) layer {
 			set("advertised.listeners", "PLAINTEXT://localhost:9092")
 		}
 	}
-	g := merge(others...)
 	unmapped := !strings.Contains(","+strings.ToUpper(g.values[protocolMapSetting].Text), ",CONTROLLER:")
 	if v := g.values["listeners"]; strings.Contains(","+v.Text, ",CONTROLLER://") && (v.Origin == bitnamiPrefix+"LISTENERS" || unmapped) {
 		set("controller.listener.names", "CONTROLLER") // the default of Debezium's image, and of Bitnami's until Kafka 3.4
 	}
 	if !said("log.dir", "log.dirs") {
-		set("log.dirs", s.defaultData())
+		set("log.dirs", s.defaultData(brokerID(g)))
 	}
 	if level := levelOfLog4j(lookupEnvironment(s.Environ, logLevelVariable)); level != "" {
 		set("log.level", level)

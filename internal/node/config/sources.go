@@ -1,6 +1,10 @@
 package config
 
-import "github.com/chronik/chronik/internal/platform/properties"
+import (
+	"maps"
+
+	"github.com/chronik/chronik/internal/platform/properties"
+)
 
 // sources holds the layers of settings, with messages about how they interact.
 type sources struct {
@@ -45,7 +49,18 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 	given.providers = fillPlaceholders(s.Environ, file, environment.kafka, environment.own, fromFlags)
 	file.tidyLists()
 	environment.kafka.tidyLists()
-	given.ignored = environment.kafka.dropOverridden(environment.own, fromFlags)
+	if s.inImage() {
+		redpanda, ignored, err := s.fromRedpanda()
+		if err != nil {
+			return sources{}, err
+		}
+		given.ignored = ignored
+		maps.Copy(environment.kafka, redpanda)
+		if redpanda == nil {
+			given.warnings = append(given.warnings, environment.kafka.adaptDebezium(s, file, environment.kafka, environment.own, fromFlags)...)
+		}
+	}
+	given.ignored = append(given.ignored, environment.kafka.dropOverridden(environment.own, fromFlags)...)
 	given.warnings = append(given.warnings, environment.kafka.keepExistingData(file, environment.own, fromFlags)...)
 	environment.kafka.deriveListeners(file, environment.own, fromFlags)
 	if len(environment.others) > 0 {
@@ -66,6 +81,7 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 			return sources{}, err
 		}
 		given.layers = append([]layer{imageDefaults(s, given.layers), logins}, given.layers...)
+		return given, s.refuseRedpandasData(merge(given.layers...))
 	}
 	return given, nil
 }

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -9,11 +10,13 @@ import (
 	"strings"
 )
 
-// Where the images of Apache and Bitnami keep their data. chronik's image has both directories, so that a new volume
+// Where other images keep their data. chronik's image has these directories, so that a new volume
 // there belongs to its user.
 const (
-	imageData   = "/var/lib/kafka/data"
-	bitnamiData = "/bitnami/kafka/data"
+	imageData    = "/var/lib/kafka/data"
+	bitnamiData  = "/bitnami/kafka/data"
+	debeziumData = "/kafka/data" // with a directory for each node id
+	redpandaData = "/var/lib/redpanda/data"
 )
 
 // has reports whether an absolute path may exist. An inaccessible path counts, so that a mount with the wrong owner
@@ -40,27 +43,31 @@ func (s Surroundings) mountedFile() string {
 type volume struct{ mount, data string }
 
 // volumes returns the mounts that were made for the data of another image, the preferred one first.
-func (s Surroundings) volumes() []volume {
+func (s Surroundings) volumes(node string) []volume {
 	if s.Root == nil || !s.inImage() {
 		return nil
 	}
-	mounts, _ := fs.ReadFile(s.Root, "proc/self/mountinfo") // none: nothing is known to be mounted
 	var all []volume
 	for _, v := range [...]volume{
 		{"/tmp/kafka-logs", "/tmp/kafka-logs"}, {"/tmp/kraft-combined-logs", "/tmp/kraft-combined-logs"},
 		{bitnamiData, bitnamiData}, {"/bitnami/kafka", bitnamiData}, {"/bitnami", bitnamiData}, {"/kafka", "/kafka/kafka-logs"},
+		{debeziumData, path.Join(debeziumData, cmp.Or(node, "1"))}, {redpandaData, redpandaData}, {path.Dir(redpandaData), redpandaData},
 	} {
 		// The image has no such directory in /tmp, so one that exists is in a volume.
-		if isMounted(string(mounts), v.mount) || strings.HasPrefix(v.data, "/tmp/") && s.has(v.data) {
+		if s.isMounted(v.mount) || strings.HasPrefix(v.data, "/tmp/") && s.has(v.data) {
 			all = append(all, v)
 		}
 	}
 	return all
 }
 
-func isMounted(mountinfo, place string) bool {
+func (s Surroundings) isMounted(place string) bool {
+	if s.Root == nil {
+		return false
+	}
+	mountinfo, _ := fs.ReadFile(s.Root, "proc/self/mountinfo") // none: nothing is known to be mounted
 	const placeField = 4
-	for line := range strings.Lines(mountinfo) {
+	for line := range strings.Lines(string(mountinfo)) {
 		if fields := strings.Fields(line); len(fields) > placeField && fields[placeField] == place {
 			return true
 		}
@@ -70,20 +77,34 @@ func isMounted(mountinfo, place string) bool {
 
 // defaultData returns the image's log.dirs: a volume of another image, if there is one. A node that has its data in
 // imageData stays there, since an earlier release did not know every such volume.
-func (s Surroundings) defaultData() string {
+func (s Surroundings) defaultData(node string) string {
 	hasData := func(dir string) bool { return s.has(path.Join(dir, dataMark)) }
-	switch all := s.volumes(); {
-	case len(all) == 0, hasData(imageData) && (all[0].data == bitnamiData || !hasData(all[0].data)):
+	switch all := s.volumes(node); {
+	case len(all) == 0, hasData(imageData) && (all[0].data == bitnamiData || all[0].mount == debeziumData || !hasData(all[0].data)):
 		return imageData
 	default:
 		return all[0].data
 	}
 }
 
+// refuseRedpandasData refuses a directory in which Redpanda has kept its data, before anything is written there.
+func (s Surroundings) refuseRedpandasData(g given) error {
+	if s.Root == nil {
+		return nil
+	}
+	for _, dir := range items(g.values["log.dirs"].Text + "," + g.values["log.dir"].Text) {
+		if _, err := fs.Stat(s.Root, path.Join("./", dir, "redpanda/controller")); err == nil {
+			return fmt.Errorf("%s holds Redpanda's data, which chronik cannot read and has not changed: mount an empty volume there. "+
+				"chronik mirror copies the topics of a running Redpanda", dir)
+		}
+	}
+	return nil
+}
+
 // unusedVolumes warns of each volume of another image that holds none of the node's directories.
 func (s Surroundings) unusedVolumes(c *Config) []string {
 	var all []string
-	for _, v := range s.volumes() {
+	for _, v := range s.volumes(fmt.Sprint(c.NodeID)) {
 		holds := func(dir string) bool { return strings.HasPrefix(path.Join("/", dir)+"/", v.mount+"/") }
 		if !holds(c.DataDir) && !slices.ContainsFunc(c.LogDirs, holds) {
 			all = append(all, fmt.Sprintf("the volume at %s gets no data, which is in %s: mount a volume there, "+

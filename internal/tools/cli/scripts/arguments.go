@@ -27,6 +27,9 @@ func parse(flags string, args []string) (arguments, error) {
 			continue
 		}
 		given, value, hasValue := strings.Cut(strings.TrimPrefix(flag, "-"), "=")
+		if len(given) > 1 && flag[0] != '-' && strings.Trim(given[1:], "0123456789") == "" { // -p3
+			given, value, hasValue = given[:1], given[1:], true
+		}
 		i := slices.IndexFunc(specs, func(spec string) bool { return slices.Contains(namesOf(spec), given) })
 		if i < 0 && given == "zookeeper" {
 			return a, kafkaErrorf("zookeeper is not a recognized option\nWrite --bootstrap-server with a broker's address instead.")

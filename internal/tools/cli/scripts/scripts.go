@@ -1,4 +1,4 @@
-// Package scripts has stand-ins for Kafka's scripts, for the health checks and init containers of existing compose files.
+// Package scripts has stand-ins for Kafka's scripts and for rpk, for the health checks and init containers of existing compose files.
 //
 // The program acts as a script if it is started under the script's name. A stand-in has the commonly used flags, and prints what
 // Kafka 4 prints. Anything else is refused with the chronik command that takes its place.
@@ -54,6 +54,7 @@ func standIns() map[string]script {
 		"kafka-consumer-groups":     {groupsFlags, (*call).groups},
 		"kafka-configs":             {configsFlags, (*call).configs},
 		"kafka-acls":                {aclsFlags, (*call).acls},
+		"rpk":                       {rpkFlags, (*call).rpk},
 		"cub":                       {readyFlags, (*call).ready},
 		"ub":                        {readyFlags, (*call).ready},
 	}
@@ -62,7 +63,7 @@ func standIns() map[string]script {
 // Name returns the script that a program's path names, such as kafka-topics for bin/kafka-topics.sh.
 func Name(program string) (name string, isScript bool) {
 	name = strings.TrimSuffix(filepath.Base(program), ".sh")
-	return name, slices.Contains(strings.Fields(names), name)
+	return name, name == "rpk" || slices.Contains(strings.Fields(names), name) // the image has a script for rpk, and no link
 }
 
 // call is one run of a stand-in.
@@ -113,7 +114,10 @@ func Run(ctx context.Context, env *cli.Env, root *cobra.Command, name string, ar
 		if exists {
 			env.Notef("This is chronik's stand-in for %s. Its flags are %s.", name, listFlags(s.flags))
 		}
-		env.Notef("%s", cmp.Or(familiar.Equivalent(root, append([]string{name}, args...)), "chronik cheat lists chronik's own commands."))
+		if name != "rpk" { // whose commands the table has without that word
+			args = append([]string{name}, args...)
+		}
+		env.Notef("%s", cmp.Or(familiar.Equivalent(root, args), "chronik cheat lists chronik's own commands."))
 	}
 	return exitFailed
 }
@@ -124,7 +128,7 @@ func (s script) execute(ctx context.Context, env *cli.Env, args []string) error 
 	switch {
 	case err != nil:
 	case c.has("help"):
-		err = unsupportedf("Kafka's documentation describes the flags.")
+		err = unsupportedf("The original's documentation describes the flags.")
 	case c.has("version"):
 		c.printf("%s (chronik)", release.Version)
 	default:

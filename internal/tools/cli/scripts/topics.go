@@ -62,18 +62,31 @@ func (c *call) topics(ctx context.Context) error {
 	return err
 }
 
-func (c *call) createTopic(ctx context.Context) error {
-	name, settings := c.value("topic"), map[string]*string{}
-	for _, pair := range c.values["config"] {
+// topicSpec describes a new topic. A number is -1 for the cluster's default.
+type topicSpec struct {
+	partitions, replicas int32
+	settings             map[string]*string
+}
+
+// topicSpec reads --partitions, and the flags with the settings and the replication factor.
+func (c *call) topicSpec(settingsFlag, replicasFlag string) (topicSpec, error) {
+	settings := map[string]*string{}
+	for _, pair := range c.values[settingsFlag] {
 		key, value, found := strings.Cut(pair, "=")
 		if !found {
-			return kafkaErrorf(`requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".`)
+			return topicSpec{}, kafkaErrorf(`requirement failed: Invalid topic config: all configs to be added must be in the format "key=val".`)
 		}
 		settings[strings.TrimSpace(key)] = new(strings.TrimSpace(value))
 	}
 	partitions, err := c.number("partitions", -1)
-	replicas, err2 := c.number("replication-factor", -1)
-	if err := cmp.Or(err, err2); err != nil {
+	replicas, err2 := c.number(replicasFlag, -1)
+	return topicSpec{partitions, replicas, settings}, cmp.Or(err, err2)
+}
+
+func (c *call) createTopic(ctx context.Context) error {
+	name := c.value("topic")
+	spec, err := c.topicSpec("config", "replication-factor")
+	if err != nil {
 		return err
 	}
 	if strings.ContainsAny(name, "._") {
@@ -81,29 +94,35 @@ func (c *call) createTopic(ctx context.Context) error {
 			"To avoid issues it is best to use either, but not both.")
 	}
 	switch {
-	case c.has("replication-factor") && (replicas < 1 || replicas > math.MaxInt16):
+	case c.has("replication-factor") && (spec.replicas < 1 || spec.replicas > math.MaxInt16):
 		return kafkaErrorf("The replication factor must be between 1 and %d inclusive", math.MaxInt16)
-	case c.has("partitions") && partitions < 1:
+	case c.has("partitions") && spec.partitions < 1:
 		return kafkaErrorf("The partitions must be greater than 0")
 	}
-	joining, cancel := context.WithTimeout(ctx, min(joinWait, c.wait))
-	defer cancel()
-	var created kadm.CreateTopicResponse
-	err = whileStarting().Do(joining, func(err error) bool { return errors.Is(err, kerr.InvalidReplicationFactor) }, func() error {
-		created, err = c.cluster.CreateTopic(ctx, partitions, int16(replicas), settings, name)
-		return client.Explain(err, created.ErrMessage)
-	})
+	err = c.create(ctx, name, spec)
 	if errors.Is(err, kerr.TopicAlreadyExists) && c.has("if-not-exists") {
 		return nil
 	}
-	if err != nil {
-		return err
+	if err == nil {
+		c.printf("Created topic %s.", name)
 	}
-	if created.NumPartitions > 0 { // -1 without the DescribeConfigs ACL
+	return err
+}
+
+// create creates a topic, and waits until the brokers report it.
+func (c *call) create(ctx context.Context, name string, spec topicSpec) error {
+	joining, cancel := context.WithTimeout(ctx, min(joinWait, c.wait))
+	defer cancel()
+	replicas := int16(min(max(spec.replicas, math.MinInt16), math.MaxInt16))
+	var created kadm.CreateTopicResponse
+	err := whileStarting().Do(joining, func(err error) bool { return errors.Is(err, kerr.InvalidReplicationFactor) }, func() (err error) {
+		created, err = c.cluster.CreateTopic(ctx, spec.partitions, replicas, spec.settings, name)
+		return client.Explain(err, created.ErrMessage)
+	})
+	if err == nil && created.NumPartitions > 0 { // -1 without the DescribeConfigs ACL
 		c.cluster.AwaitPartitions(ctx, map[string]int32{name: created.NumPartitions})
 	}
-	c.printf("Created topic %s.", name)
-	return nil
+	return err
 }
 
 // topicPattern compiles a pattern for whole names. As in Kafka, a comma means "or", and spaces and enclosing quotes are dropped.
