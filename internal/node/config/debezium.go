@@ -24,8 +24,15 @@ func (l layer) adaptDebezium(s Surroundings, all ...layer) []string {
 		}
 		return value{}
 	}
-	// Other software has variables with the more common names too.
-	sign := first("ZOOKEEPER_CONNECT", "NODE_ROLE")
+	// Other software has variables with these names too.
+	id, role, connect := first("NODE_ID", "BROKER_ID"), first("NODE_ROLE"), first("ZOOKEEPER_CONNECT")
+	if !slices.Contains([]string{"combined", "broker", "controller"}, role.Text) {
+		role = value{}
+	}
+	sign := role
+	if !g.hasAny(zooKeeperSetting) {
+		sign = cmp.Or(connect, role)
+	}
 	if sign.Text == "" && !g.hasAny("node.id", "broker.id") {
 		sign = first("NODE_ID", "BROKER_ID", "ADVERTISED_HOST_NAME", "HOST_NAME", debeziumTopicsVariable)
 	}
@@ -37,7 +44,6 @@ func (l layer) adaptDebezium(s Surroundings, all ...layer) []string {
 			l[name] = value{Text: text, Origin: cmp.Or(from.Origin, sign.Origin), Rank: fromKafkaVariable}
 		}
 	}
-	id, role, connect := first("NODE_ID", "BROKER_ID"), first("NODE_ROLE"), first("ZOOKEEPER_CONNECT")
 	dir := s.defaultData(id.Text)
 	if g.hasAny("log.dir", "log.dirs") {
 		dir = dataDir(g)

@@ -22,7 +22,8 @@ func TestDebeziumsVariablesAreTranslated(t *testing.T) {
 	f("NODE_ID=2 BROKER_ID=1 NODE_ROLE=combined HOST_NAME=b"+voters, debeziumData,
 		"node 2 in /kafka/data/2, PLAINTEXT :9092 as b:9092; at b:9093 with [{1 a:9093}], bootstrap false, agreement true")
 	f("KAFKA_LISTENERS=PLAINTEXT://k:9092,CONTROLLER://k:9093", "/x", "PLAINTEXT k:9092 as k:9092. ")
-	f("KAFKA_NODE_ID=4 NODE_ID=web HOST_NAME=shop PORT=3000", "/x", "node 4 in /var/lib/kafka/data, PLAINTEXT :9092 as localhost:9092. ")
+	f("KAFKA_NODE_ID=4 NODE_ID=web NODE_ROLE=worker HOST_NAME=shop PORT=3000", "/x", "node 4 in /var/lib/kafka/data, PLAINTEXT :9092 as localhost:9092. ")
+	f(zooKeeper+"KAFKA_"+zooKeeper+"KAFKA_BROKER_ID=1 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://k:7", "/x", "0.0.0.0:7 as k:7. ") // Confluent's
 
 	// An earlier release has ignored the variables and the volume.
 	const earlier, kafkas = "var/lib/kafka/data/meta.properties=node.id=1", "kafka/data/1/meta.properties=node.id=1"
