@@ -44,6 +44,13 @@ func TestRecordsAreWrittenAndReadOverHTTP(t *testing.T) {
 	}
 }
 
+func TestTheRegistryOutlastsANode(t *testing.T) {
+	t.Parallel()
+	cluster := chroniktest.Start(t, chroniktest.Nodes(3))
+	cluster.Kill(1)
+	call(t, http.MethodGet, cluster.RegistryURL()+"/subjects", "")
+}
+
 // A killed node's disk fails, and a node with a failed disk would wait 65 s for the next scrape.
 func TestAKilledNodeDoesNotWaitForAScrape(t *testing.T) {
 	address := freeAddress(t)

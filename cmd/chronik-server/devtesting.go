@@ -39,7 +39,10 @@ func (d *devFlags) runForTest(cmd *cobra.Command) error {
 		if !ok {
 			return &usageError{errors.New("--override takes name=value")}
 		}
-		o.Settings[strings.TrimSpace(name)] = value
+		if name = strings.TrimSpace(name); name == "log.level" || name == "log.format" {
+			return &usageError{fmt.Errorf("with --test, %s has no effect; use --log-level and --log-format", name)}
+		}
+		o.Settings[name] = value
 	}
 	o.Logger = slog.New(slog.NewTextHandler(&s.warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	if cmd.Flags().Changed("log-level") {

@@ -168,33 +168,37 @@ func TestATestClusterReplacesItsLeader(t *testing.T) {
 	c.end()
 }
 
-func TestATestClustersRegistryOutlastsNodes(t *testing.T) {
+// register registers a schema, and expects that status.
+func (c *testCluster) register(subject string, status int) {
+	c.t.Helper()
+	url := c.addresses.Registry + "/subjects/" + subject + "/versions"
+	request, err := http.NewRequestWithContext(c.ctx, http.MethodPost, url, strings.NewReader(`{"schema":"\"string\""}`))
+	require.NoError(c.t, err)
+	request.Header.Set("Content-Type", "application/json")
+	response, err := http.DefaultClient.Do(request)
+	require.NoError(c.t, err)
+	defer response.Body.Close()
+	if body, err := io.ReadAll(response.Body); err != nil || response.StatusCode != status {
+		c.t.Fatalf("%s: %s, %v: %s\n%s", subject, response.Status, err, body, c.want(askWarnings, ""))
+	}
+}
+
+func TestATestClustersRegistryOutlastsAnyNode(t *testing.T) {
 	t.Parallel()
-	c := launchTestCluster(t).ready()
-	register := func(subject string, status int) {
-		t.Helper()
-		url := c.addresses.Registry + "/subjects/" + subject + "/versions"
-		request, err := http.NewRequestWithContext(c.ctx, http.MethodPost, url, strings.NewReader(`{"schema":"\"string\""}`))
-		require.NoError(t, err)
-		request.Header.Set("Content-Type", "application/json")
-		response, err := http.DefaultClient.Do(request)
-		require.NoError(t, err)
-		defer response.Body.Close()
-		if body, err := io.ReadAll(response.Body); err != nil || response.StatusCode != status {
-			t.Fatalf("%s: %s, %v: %s", subject, response.Status, err, body)
+	for _, fault := range []string{"kill", "partition"} {
+		for id := 1; id <= 3; id++ {
+			t.Run(fmt.Sprint(fault, id), func(t *testing.T) {
+				t.Parallel()
+				c := launchTestCluster(t).ready()
+				c.register("before", http.StatusOK)
+				c.onNode(fault, id)
+				c.register("after", http.StatusOK)
+				c.want(`{"op":"kill","nodes":[1,2,3]}`, "{}")
+				c.register("none", http.StatusServiceUnavailable)
+				c.end()
+			})
 		}
 	}
-	register("first", http.StatusOK)
-	for id := 1; id <= 3; id++ {
-		c.onNode("kill", id)
-		register(fmt.Sprint("killed", id), http.StatusOK)
-		c.onNode("restart", id)
-	}
-	c.onNode("partition", 1)
-	register("cut", http.StatusOK)
-	c.want(`{"op":"kill","nodes":[1,2,3]}`, "{}")
-	register("none", http.StatusServiceUnavailable)
-	c.end()
 }
 
 func TestATestClusterGoesOnAfterBadRequests(t *testing.T) {
@@ -218,6 +222,20 @@ func TestATestClusterGoesOnAfterBadRequests(t *testing.T) {
 	c.want(createOrders, "{}")
 	c.want(createOrders, "TOPIC_ALREADY_EXISTS")
 	c.wantOffset(0)
+	c.end()
+}
+
+func TestATestClusterReportsANodeThatFails(t *testing.T) {
+	t.Parallel()
+	c := launchTestCluster(t, "--on-disk").ready()
+	c.onNode("kill", 2)
+	data, err := filepath.Glob(filepath.Join(c.temporary, "*", "node2"))
+	require.NoError(t, err)
+	require.NoError(t, os.RemoveAll(data[0]))
+	require.NoError(t, os.WriteFile(data[0], nil, 0o600))
+	c.want(`{"op":"restart","nodes":[2]}`, `{"error":"node 2 has stopped: `)
+	c.want(askWarnings, "node 2 has stopped")
+	c.want(createOrders, "{}")
 	c.end()
 }
 
@@ -308,6 +326,7 @@ func TestATestClusterSaysWhyItDoesNotStart(t *testing.T) {
 		"--nodes 10": "1 to 9 nodes", "-o num.partition=1": "did you mean num.partitions", "-o log.dir=x": "log.dir cannot be set",
 		"-o secret": "takes name=value", "--kafka-port 1": "leave out --kafka-port", "--http-port 1": "leave out --http-port",
 		"--data-dir x": "leave out --data-dir", "--log-format json": "unless --log-level", "--log-level loud": "debug, info",
+		"-o kafka.port=1": "kafka.port cannot be set", "-o log.level=debug": "use --log-level",
 		"--test=false": "--on-disk needs --test", "-o admin.addr=" + taken.Addr().String(): taken.Addr().String(),
 	} {
 		c := launchTestCluster(t, append(strings.Fields(flags), "--on-disk")...)

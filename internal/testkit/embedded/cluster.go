@@ -58,13 +58,15 @@ func New(o Options) (_ *Cluster, err error) {
 	if c.registry, err = newRegistry(c.httpURL); err != nil {
 		return nil, err
 	}
-	c.goroutines.Go(c.registry.serve)
 	if o.OnDisk {
-		c.directory, err = os.MkdirTemp("", "chroniktest")
+		if c.directory, err = os.MkdirTemp("", "chroniktest"); err != nil {
+			err = fmt.Errorf("create a temporary directory for the data: %w", err)
+		}
 	}
 	for id := 1; id <= o.Nodes && err == nil; id++ {
 		err = c.addNode(id)
 	}
+	c.goroutines.Go(c.registry.serve)
 	if err != nil {
 		return nil, errors.Join(err, c.Stop())
 	}

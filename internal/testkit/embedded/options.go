@@ -27,7 +27,7 @@ func (o *Options) check() error {
 	}
 	own := []string{
 		"node.id", "broker.id", "listeners", "advertised.listeners", "log.dir", "log.dirs", "bootstrap", "peers", "raft.addr",
-		"controller.quorum.voters",
+		"controller.quorum.voters", "kafka.port", "advertised.addr",
 	}
 	for name := range o.Settings {
 		if slices.Contains(own, name) {
