@@ -5,11 +5,13 @@ import (
 	"archive/zip"
 	"bytes"
 	"errors"
+	"io"
 	"io/fs"
 	"regexp"
 	"slices"
 	"time"
 
+	"github.com/klauspost/compress/flate"
 	"github.com/klauspost/compress/gzip"
 )
 
@@ -94,8 +96,13 @@ func gzipOf(data []byte, at time.Time) ([]byte, error) {
 
 // zipOf returns a zip archive of files, which must all be regular files.
 func zipOf(files []file, at time.Time) ([]byte, error) {
+	return zipAtLevel(files, at, flate.DefaultCompression)
+}
+
+func zipAtLevel(files []file, at time.Time, level int) ([]byte, error) {
 	var b bytes.Buffer
 	w := zip.NewWriter(&b)
+	w.RegisterCompressor(zip.Deflate, func(to io.Writer) (io.WriteCloser, error) { return flate.NewWriter(to, level) })
 	for _, f := range files {
 		h := zip.FileHeader{Name: f.name, Method: zip.Deflate, Modified: at}
 		h.SetMode(fs.FileMode(f.mode))

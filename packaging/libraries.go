@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/klauspost/compress/flate"
 )
 
 // libraries holds the parts of the packages for tests that are the same on every platform. Their sources are in testing/.
@@ -120,14 +122,15 @@ func (r *release) writeNpmPackage(b *built, library []file) error {
 	return r.write(r.libraryStem(b.platform)+".tgz", data)
 }
 
-// writeJar leaves out the command line, which nobody could run from a jar.
+// writeJar leaves out the command line, which nobody could run from a jar. It does not compress,
+// because each start of a cluster unpacks the server.
 func (r *release) writeJar(b *built, library []file) error {
 	server := slices.DeleteFunc(slices.Clone(b.programs), func(f file) bool { return !strings.HasPrefix(f.name, "chronik-server") })
 	manifest := plain("META-INF/MANIFEST.MF", []byte("Manifest-Version: 1.0\r\nAutomatic-Module-Name: io.github.chronik.test\r\n\r\n"))
 	files := slices.Concat([]file{manifest}, library, below("META-INF", b.licences), below("io/github/chronik/test/"+b.os+"-"+b.arch, server))
 	pom := &files[slices.IndexFunc(files, func(f file) bool { return path.Base(f.name) == "pom.xml" })]
 	pom.data = []byte(strings.Replace(string(pom.data), "<version>"+placeholderVersion+"<", "<version>"+r.version+"<", 1))
-	data, err := zipOf(files, r.time)
+	data, err := zipAtLevel(files, r.time, flate.NoCompression)
 	if err != nil {
 		return err
 	}

@@ -33,11 +33,13 @@ jobs:
       - uses: actions/setup-node@v5
         with:
           node-version: 26
-      - uses: mamba-org/setup-micromamba@v2
+      - &micromamba
+        uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
       # Debian's Java, Maven and Python are too old.
-      - run: |
+      - &toolchains
+        run: |
           micromamba create -qy -p /opt/toolchains -c conda-forge openjdk=25 maven python=3.15
           echo /opt/toolchains/bin >>"$GITHUB_PATH"
       - run: sh -c "$COMMAND"
@@ -87,12 +89,8 @@ jobs:
       - *checkout
       - *trust
       - *newest-go
-      # For the jar of testing/java. Debian's Maven runs on this JDK.
-      - uses: actions/setup-java@v5
-        with:
-          distribution: temurin
-          java-version: 25
-      - run: apt-get -qq update && apt-get -qqy install --no-install-recommends maven
+      - *micromamba
+      - *toolchains # The jar needs the JDK and Maven.
       - run: make release
       - uses: actions/upload-artifact@v4
         with:

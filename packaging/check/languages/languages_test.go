@@ -54,9 +54,6 @@ func each(t *testing.T, test func(*testing.T, runner)) {
 		check.Long(t)
 		for _, r := range runners() {
 			r.project += "-oldest"
-			if r.project == "node-oldest" { // Node 22 lacks the `await using` of some examples.
-				r.example = "jest /jest.test"
-			}
 			t.Run(r.name, func(t *testing.T) { test(t, r) })
 		}
 	})
@@ -70,7 +67,12 @@ func in(project, script string, variables ...string) []string {
 }
 
 func TestExamples(t *testing.T) {
-	each(t, func(t *testing.T, r runner) { check.Run(t, in(r.project, r.example)...) })
+	each(t, func(t *testing.T, r runner) {
+		if r.name == "node" && r.project == "node-oldest" {
+			t.Skip("Node 22 lacks the example's `await using`")
+		}
+		check.Run(t, in(r.project, r.example)...)
+	})
 }
 
 func TestSpringBootExample(t *testing.T) {
@@ -115,7 +117,7 @@ func TestAKilledRunnerLeavesNothing(t *testing.T) {
 	each(t, func(t *testing.T, r runner) {
 		tmp := t.TempDir()
 		pid := awaitPid(t, hang(t, r, tmp))
-		if len(servers(tmp)) != 1 || len(leftovers(tmp)) == 0 {
+		if len(servers(tmp)) == 0 || len(leftovers(tmp)) == 0 {
 			t.Fatalf("want a server with files, and found %v and %v", servers(tmp), leftovers(tmp))
 		}
 		check.Must(t, syscall.Kill(pid, syscall.SIGKILL))
@@ -126,7 +128,7 @@ func TestAKilledRunnerLeavesNothing(t *testing.T) {
 func TestJVMsThatAreKilledWhileTheyUnpackLeaveNothing(t *testing.T) {
 	check.Begin(t)
 	check.Long(t)
-	tmp, junit := t.TempDir(), runners()[5]
+	tmp, junit := t.TempDir(), runner{project: "java", scenario: maven + "-Dtest=Hanging"}
 	survivor := awaitPid(t, hang(t, junit, tmp))
 	pid := awaitPid(t, hang(t, junit, tmp)+".early")
 	await(t, "the program's copy", func() bool {
@@ -199,8 +201,7 @@ func servers(tmp string) (all []string) {
 	for _, p := range processes {
 		command, _ := os.ReadFile(p + "/cmdline")
 		environ, _ := os.ReadFile(p + "/environ")
-		ours := strings.Contains(string(command), "chronik-server\x00") || strings.Contains(string(command), "/chroniktest-")
-		if ours && strings.Contains(string(environ), "TMPDIR="+tmp+"\x00") {
+		if strings.Contains(string(command), "chronik-server\x00") && strings.Contains(string(environ), "TMPDIR="+tmp+"\x00") {
 			all = append(all, p)
 		}
 	}

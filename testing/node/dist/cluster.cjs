@@ -2,6 +2,7 @@
 Object.defineProperty(exports, "__esModule", { value: true });
 exports.startCluster = startCluster;
 // The client of `chronik-server dev --test`.
+/// <reference lib="esnext.disposable" preserve="true" />
 const node_child_process_1 = require("node:child_process");
 const node_fs_1 = require("node:fs");
 const node_path_1 = require("node:path");

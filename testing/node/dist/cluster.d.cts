@@ -1,3 +1,4 @@
+/// <reference lib="esnext.disposable" preserve="true" />
 export interface Options {
     /** The number of nodes, from 1 to 9. The default is 1. */
     nodes?: number;

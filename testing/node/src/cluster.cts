@@ -1,4 +1,5 @@
 // The client of `chronik-server dev --test`.
+/// <reference lib="esnext.disposable" preserve="true" />
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { readFileSync } from "node:fs";
 import type { Socket } from "node:net";

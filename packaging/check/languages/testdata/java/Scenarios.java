@@ -14,6 +14,7 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
@@ -24,6 +25,13 @@ import org.junit.jupiter.api.parallel.ExecutionMode;
 class PassingOperations {
     @RegisterExtension
     static final ChronikCluster cluster = new ChronikCluster().nodes(3).setting("auto.create.topics.enable", false).onDisk();
+
+    static String bootstrap;
+
+    @BeforeAll
+    static void remember() {
+        bootstrap = cluster.bootstrap();
+    }
 
     @Test
     void operations() throws Exception {
@@ -50,7 +58,7 @@ class PassingOperations {
     class Later {
         @Test
         void hasTheSameCluster() {
-            cluster.leader("orders", 0);
+            assertEquals(bootstrap, cluster.bootstrap());
         }
     }
 }

@@ -3,7 +3,6 @@ package io.github.chronik.test;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
-import java.nio.file.attribute.PosixFilePermissions;
 import java.util.Locale;
 import java.util.UUID;
 
@@ -14,35 +13,53 @@ import java.util.UUID;
  */
 final class Program {
     private static final String OS = system();
+
+    /**
+     * Writes $2 bytes of its input to $1, prints an empty line, and removes the directory $0 when its input closes,
+     * also if that is because the JVM was killed. If the JVM wrote the file itself, a process that another thread
+     * starts could inherit the descriptor, and running the file would fail with "Text file busy".
+     */
+    private static final String KEEPER = """
+            trap '' HUP INT PIPE TERM
+            mkdir -m 700 "$0" || exit
+            head -c "$2" >"$1" && chmod 700 "$1" && echo && read -r line
+            rm -rf "$0"
+            """;
+
     private final Path directory = Path.of(System.getProperty("java.io.tmpdir"), "chroniktest-" + UUID.randomUUID()).toAbsolutePath();
     private final Path file = directory.resolve(OS.equals("windows") ? "chronik-server.exe" : "chronik-server");
-    private Process remover;
+    private Process keeper;
 
     Path unpack() throws IOException {
         var platform = OS + "-" + System.getProperty("os.arch").replace("x86_64", "amd64").replace("aarch64", "arm64");
-        try (var packed = Program.class.getResourceAsStream(platform + "/" + file.getFileName())) {
-            if (packed == null) {
-                throw new IllegalStateException("this jar of chroniktest is for another platform: install the one for " + platform);
-            }
+        var resource = Program.class.getResource(platform + "/" + file.getFileName());
+        if (resource == null) {
+            throw new IllegalStateException("this jar of chroniktest is for another platform: install the one for " + platform);
+        }
+        var connection = resource.openConnection();
+        try (var packed = connection.getInputStream()) {
             if (OS.equals("windows")) {
                 Files.createDirectory(directory);
-            } else {
-                // The shell's input closes, and it removes the copy, if the JVM is killed before remove().
-                var script = "trap '' HUP INT TERM; read line; rm -rf \"$0\"";
-                remover = new ProcessBuilder("/bin/sh", "-c", script, directory.toString()).start();
-                Files.createDirectory(directory, PosixFilePermissions.asFileAttribute(PosixFilePermissions.fromString("rwx------")));
+                Files.copy(packed, file);
+                return file;
             }
-            Files.copy(packed, file);
+            var size = Long.toString(connection.getContentLengthLong());
+            keeper = new ProcessBuilder("/bin/sh", "-c", KEEPER, directory.toString(), file.toString(), size).redirectErrorStream(true).start();
+            packed.transferTo(keeper.getOutputStream());
+            keeper.getOutputStream().flush();
         }
-        file.toFile().setExecutable(true);
+        var answer = keeper.inputReader().readLine();
+        if (!"".equals(answer)) {
+            throw new IOException(answer);
+        }
         return file;
     }
 
     void remove() {
         file.toFile().delete();
         directory.toFile().delete();
-        if (remover != null) {
-            remover.destroyForcibly();
+        if (keeper != null) {
+            keeper.destroy(); // It ignores the signal, but its input closes too.
         }
     }
 

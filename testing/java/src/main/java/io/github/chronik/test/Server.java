@@ -20,7 +20,8 @@ final class Server {
             process = new ProcessBuilder(command).redirectErrorStream(true).start();
             addresses = answer();
         } catch (IOException e) {
-            throw new IllegalStateException("cannot run chronik-server: java.io.tmpdir must be writable and allow programs: " + e, e);
+            throw new IllegalStateException("cannot run chronik-server from " + System.getProperty("java.io.tmpdir")
+                    + ": set java.io.tmpdir to a writable directory that has 60 MB free and allows programs", e);
         } finally {
             program.remove();
         }
