@@ -111,7 +111,8 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "Whether TLS settings, SASL settings and connection limits that were set at run time apply. " +
 			"Start a node with false if they lock you out, and unset them."},
 	{Name: "http.addr", Type: String, Null: true,
-		Doc: "The HTTP listener, as host:port, which serves the Schema Registry and records. If unset or none, there is none."},
+		Doc: "The HTTP listener, as host:port, which serves the Schema Registry and records. If unset or none, there is none. " +
+			"For several ports of one host, list the addresses with commas."},
 	{Name: "http.anonymous.enable", Type: Boolean, Null: true,
 		Doc: "Whether http.addr serves requests without a login, as User:ANONYMOUS. If unset, it does unless a listener " +
 			"authenticates its clients or http.ssl.truststore.location is set."},

@@ -34,9 +34,12 @@ func (b *Broker) buildHTTP(ctx context.Context) (err error) {
 		}
 		secured = store.Config()
 	}
-	b.httpListeners, err = bindEach(ctx, c.Binds, listenTCP(net.ListenConfig{}), "the HTTP listener", "--http-addr (http.addr)")
-	if err != nil {
-		return err
+	for _, binds := range append([][]string{c.Binds}, c.Further...) {
+		opened, err := bindEach(ctx, binds, listenTCP(net.ListenConfig{}), "the HTTP listener", "--http-addr (http.addr)")
+		b.httpListeners = append(b.httpListeners, opened...)
+		if err != nil {
+			return err
+		}
 	}
 	gateway := records.Options{
 		Gate: login.NewGate(c.Listener, b.selfAt(c.Listener.Name)), Node: b.config.NodeID, ClientsMax: b.files.httpClients(),

@@ -25,6 +25,8 @@ type HTTP struct {
 	httpapi.Access
 	// Binds is as for a Listener.
 	Binds []string
+	// Further has the Binds of each further address.
+	Further [][]string
 	// ProxyProtocol has the proxies from which it takes the PROXY protocol.
 	ProxyProtocol proxy.Trusted
 	// TLS is nil for plain HTTP.
@@ -42,19 +44,26 @@ func (s *security) decideHTTP(c *Config) (_ *HTTP, err error) {
 	if !ok || strings.EqualFold(text, "none") {
 		return nil, nil
 	}
-	e, err := parseAddress(text, text, "host:port")
-	if err != nil {
-		return nil, fmt.Errorf("%s: %s: %w, nor is it none", v.Origin, httpSetting, err)
-	}
-	if other := c.ownerOf(e); other != "" {
-		return nil, fmt.Errorf("%s: %s and %s share port %d; give each a port of its own", v.Origin, httpSetting, other, e.port)
+	var binds [][]string
+	for _, address := range settings.SplitList(text) {
+		e, err := parseAddress(address, address, "host:port")
+		if err != nil {
+			return nil, fmt.Errorf("%s: %s: %w, nor is it none", v.Origin, httpSetting, err)
+		}
+		if other := c.ownerOf(e); other != "" {
+			return nil, fmt.Errorf("%s: %s and %s share port %d; give each a port of its own", v.Origin, httpSetting, other, e.port)
+		}
+		if binds != nil && hostOf(e.binds()[0]) != hostOf(binds[0][0]) { // what is safe on loopback is decided by the first
+			return nil, fmt.Errorf("%s: %s has addresses with different hosts; they may differ only in their ports", v.Origin, httpSetting)
+		}
+		binds = append(binds, e.binds())
 	}
 	l, err := chooseHTTPListener(g, c)
 	if err != nil {
 		return nil, err
 	}
 	// A password alone must not do where Kafka's clients need a certificate too.
-	h := &HTTP{Binds: e.binds(), TakesLogins: l.SASL != nil && !requiresCertificate(l)}
+	h := &HTTP{Binds: binds[0], Further: binds[1:], TakesLogins: l.SASL != nil && !requiresCertificate(l)}
 	h.Listener = login.Listener{Name: l.Name, Protocol: string(l.Protocol), Trust: s.consoleTrust(l, c.Cluster)}
 	if h.TLS, err = s.httpsOptions("http"); err != nil {
 		return nil, err

@@ -62,3 +62,11 @@ func TestTheAdminListenersHosts(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestHTTPTakesSeveralPortsOfOneHost(t *testing.T) {
+	if h := mustLoad(t, user{file: "http.addr=:8081, :18081\n"}).HTTP; h.Binds[0] != ":8081" || h.Further[0][0] != ":18081" {
+		t.Errorf("%+v", h)
+	}
+	wantError(t, user{file: "http.addr=localhost:8081,:8082\n"},
+		"server.properties:1: http.addr has addresses with different hosts; they may differ only in their ports")
+}

@@ -35,6 +35,7 @@ func (o redpandaOptions) translateAddresses(l layer, s Surroundings) (err error)
 	advertised := endpoints("--advertise-kafka-addr", "9092")
 	bound := endpoints("--kafka-addr", "9092", endpoint{name: append(advertised, endpoint{name: "PLAINTEXT"})[0].name, port: 9092})
 	registry := endpoints("--schema-registry-addr", "8081", endpoint{port: 8081})
+	registry = append(registry, endpoints("--pandaproxy-addr", "8082")...)
 	rpc := endpoints("--rpc-addr", "33145", endpoint{port: 33145})[0]
 	own, seeds := endpoints("--advertise-rpc-addr", "33145", rpc)[0], endpoints("--seeds", "33145")
 	if err != nil {
@@ -55,10 +56,13 @@ func (o redpandaOptions) translateAddresses(l layer, s Surroundings) (err error)
 	l.setFor("--kafka-addr", "listeners", joinEndpoints(bound))
 	l.setFor("--kafka-addr", protocolMapSetting, strings.Join(protocols, ","))
 	l.setFor("--advertise-kafka-addr", "advertised.listeners", joinEndpoints(advertised))
-	l.setFor("--schema-registry-addr", httpSetting, registry[0].address())
-	if len(registry) > 1 {
-		o["all but the first of --schema-registry-addr"] = ""
+	var addresses []string
+	for _, e := range registry {
+		if address := (endpoint{host: registry[0].host, port: e.port}).address(); !slices.Contains(addresses, address) {
+			addresses = append(addresses, address)
+		}
 	}
+	l.setFor("--schema-registry-addr", httpSetting, strings.Join(addresses, ","))
 	if i := slices.IndexFunc(seeds, func(e endpoint) bool { return slices.Contains(hosts, e.host) }); i >= 0 && isUnshared(own) {
 		own = seeds[i]
 	}

@@ -59,7 +59,8 @@ services:
         rpk topic describe five | grep -E 'PARTITIONS +5'
         rpk cluster info | grep -E '^7\* +joined +29092'
         rpk cluster health --exit-when-healthy -X admin.hosts=direct:9644
-        curl -fsS redpanda:8081/subjects
+        for port in 8081 18081; do curl -fsS redpanda:$$port/subjects; done
+        curl -fsS redpanda:18082/topics/orders/partitions/0/records
         curl -s http://joined:9644/v1/cluster/health_overview | grep '"is_healthy":true'
         if curl -sfo /dev/null joined:9644/v1/none || curl -X POST joined:9644 || rpk cluster health -X admin.hosts=localhost; then exit 1; fi
         /entrypoint.sh start '--set redpanda.enable_sasl=true' 2>&1 | grep 'asks for security'
