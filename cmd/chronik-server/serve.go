@@ -89,6 +89,10 @@ func serve(cmd *cobra.Command, flags *config.Flags, p process) error {
 	if err != nil {
 		return err
 	}
+	n = &joinable{node: n, ready: make(chan struct{}), rebuild: func(joined *config.Config) (node, error) {
+		logConfigNotes(log, joined)
+		return p.build(joined, log)
+	}}
 	defer ignoreSIGHUP(log)()
 	ctx, release := stopOnSignals(ctx, log, stderr, os.Interrupt, syscall.SIGTERM)
 	defer release()

@@ -54,7 +54,7 @@ func specJSON(spec model.MirrorSpec) []byte {
 // checkSpec validates a mirror's configuration. The errors name the flags of chronik mirror.
 func (s *Service) checkSpec(spec model.MirrorSpec) error {
 	intervalInRange := spec.IntervalMs >= intervalMin.Milliseconds() && spec.IntervalMs <= intervalMax.Milliseconds()
-	switch nodes := s.Image().Brokers.Len(); {
+	switch nodes := s.Image().Brokers.WithoutControllers().Len(); {
 	case len(spec.Source) == 0:
 		return errors.New("--source: give the address of a broker of the source")
 	case len(specJSON(spec)) > specBytesMax:

@@ -122,7 +122,7 @@ func (b *balancer) step(ctx context.Context) time.Duration {
 func (b *balancer) survey(ctx context.Context) (*balance.Survey, error) {
 	ctx, cancel := context.WithTimeout(ctx, reportTimeout)
 	defer cancel()
-	brokers := b.o.Quorum.Image().Brokers.Sorted()
+	brokers := b.o.Quorum.Image().Brokers.WithoutControllers().Sorted()
 	reports := make([]*balance.Report, len(brokers))
 	g, ctx := errgroup.WithContext(ctx)
 	for i, node := range brokers {

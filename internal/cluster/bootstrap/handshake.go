@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"errors"
 	"fmt"
 	"slices"
 
@@ -43,6 +44,12 @@ func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
 	_, v.term = n.quorum.LastApplied()
 	if r := checkEra(n.quorum.Applied(), h, v.confirmed); r != nil {
 		return r
+	}
+	if r := n.voterDisks.check(n.o.Node, voters, n.quorum.Applied(), h); r != nil {
+		if r.Final {
+			n.o.Fail(errors.New(r.Reason))
+		}
+		return &peer.Rejection{Reason: r.Reason} // the voters' own cluster is in order
 	}
 	n.learnAddress(h)
 	if h.Purpose == peer.PurposeCheck {

@@ -103,6 +103,7 @@ type Node struct {
 	blockers   atomic.Pointer[blockers] // of the last attempt to found a cluster by agreement
 	rejections rejections
 	duplicates duplicateIDs
+	voterDisks voterDisks
 	emptied    chan *meta.Broker // capacity 1: a voter for AutoJoin to demote
 
 	ranBefore     bool   // an earlier run on this directory has applied its registration

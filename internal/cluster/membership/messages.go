@@ -51,6 +51,7 @@ const (
 	KindProducerRoom                          // message, which nodes before Protocol5 drop: producers.Room or null
 	KindSettle                                // from a node that stops: its applied index in 8 bytes → empty; earlier releases refuse it
 	KindSegment                               // package repair; earlier releases answer that they do not know it
+	KindMirrorJob                             // to a dedicated controller, which earlier releases cannot be: package node/broker
 )
 
 // commandResponse is the response to a forwarded command.

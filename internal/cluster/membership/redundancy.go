@@ -77,9 +77,9 @@ func (e *redundancyMonitor) run(ctx context.Context, image func() *meta.Image, v
 }
 
 func (e *redundancyMonitor) warn(image *meta.Image, voters int) {
-	nodes := max(image.Brokers.Len(), voters)
+	nodes := image.Brokers.Expected(voters)
 	single := e.single.Load()
-	if image.Brokers.Len() < 2 {
+	if image.Brokers.WithoutControllers().Len() < 2 {
 		single = 0
 	}
 	switch {

@@ -27,6 +27,8 @@ type TLS struct {
 	// Optional lets nodes without TLS connect, and dials them without it. That protects nothing,
 	// and lets a cluster get its certificates node by node.
 	Optional bool
+	// AnyHost makes the dialer take a certificate of the authorities for any host.
+	AnyHost bool
 }
 
 // config returns the configuration of one connection, for either side.
@@ -72,6 +74,18 @@ func (n *Network) admitCertificate(state tls.ConnectionState) error {
 	return err
 }
 
+// verifyChain returns the check of a server's certificate without its host.
+func verifyChain(authorities *x509.CertPool) func(tls.ConnectionState) error {
+	return func(state tls.ConnectionState) error {
+		o := x509.VerifyOptions{Roots: authorities, Intermediates: x509.NewCertPool()}
+		for _, signer := range state.PeerCertificates[1:] {
+			o.Intermediates.AddCert(signer)
+		}
+		_, err := state.PeerCertificates[0].Verify(o)
+		return err
+	}
+}
+
 // peekedConn is a connection whose first byte is read once more.
 type peekedConn struct {
 	net.Conn
@@ -91,7 +105,11 @@ func (n *Network) dialTLS(ctx context.Context, to model.NodeID, address, via str
 		closeConn(conn)
 		return nil, fmt.Errorf("the address of node %d: %w", to, err)
 	}
-	secured := tls.Client(conn, n.o.TLS.config(host))
+	config := n.o.TLS.config(host)
+	if n.o.TLS.AnyHost {
+		config.InsecureSkipVerify, config.VerifyConnection = true, verifyChain(config.RootCAs)
+	}
+	secured := tls.Client(conn, config)
 	if err = secured.HandshakeContext(ctx); err == nil {
 		return secured, nil
 	}

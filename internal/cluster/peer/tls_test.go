@@ -145,3 +145,23 @@ func TestOptionalTLSLiesBetweenPlainAndRequired(t *testing.T) {
 	f(optional, &TLS{Current: required.Current, Admit: func(*x509.Certificate) error { return nil }}, "TLS")
 	f(optional, &TLS{Current: required.Current, Admit: func(*x509.Certificate) error { return errors.New("a client") }}, "refused")
 }
+
+func TestAnyHostStillChecksTheAuthority(t *testing.T) {
+	ours := newAuthority(t)
+	f := func(acceptor *TLS, anyHost, want bool) {
+		t.Helper()
+		where := new(addresses)
+		a := startHost(t, hostOptions{node: 1, where: where, tls: &TLS{Current: ours.node(ours).Current, AnyHost: anyHost}})
+		startHost(t, hostOptions{node: 2, where: where, tls: acceptor})
+		conn, err := a.dialTLS(t.Context(), 2, "kafka2:9192", a.o.Addresses(2)[0])
+		if err == nil {
+			closeConn(conn)
+		}
+		if (err == nil) != want {
+			t.Errorf("any host: %t: %v", anyHost, err)
+		}
+	}
+	f(ours.node(ours), false, false)
+	f(ours.node(ours), true, true)
+	f(newAuthority(t).node(ours), true, false)
+}

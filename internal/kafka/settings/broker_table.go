@@ -335,8 +335,8 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Doc: "How a client's principal is determined. Only Kafka's default is supported: the SASL user, " +
 			"or else the certificate's subject after ssl.principal.mapping.rules."},
 	{Name: "process.roles", Type: List, Default: "broker,controller", rule: roles(),
-		Doc: "The node's roles in Kafka's terms. Every chronik node is both broker and controller. A node that is given only one role " +
-			"must name other nodes, in controller.quorum.voters or peers."},
+		Doc: "With controller alone, the node gets no partitions and is not shown to clients; one that has been a broker, and still has " +
+			"listeners for clients, stays a broker. A node with one role must name the voters, in controller.quorum.voters or peers."},
 	{Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", rule: atLeast(1),
 		Lenient: true, AlwaysLenient: true,
 		Doc: "How often partitions remove the producers that have been idle for producer.id.expiration.ms."},

@@ -168,7 +168,8 @@ var processTable = inScope(ProcessScope, []Definition{
 			"It makes this node part of a cluster, as the command raft-cluster does."},
 	{Name: "raft.addr", Type: String, Default: "localhost:9192",
 		Doc: "The cluster port, as host:port, which other nodes connect to for metadata and replication; clients never use it. " +
-			"An empty host means every interface, and localhost both loopback addresses."},
+			"An empty host means every interface, and localhost both loopback addresses. With controller.quorum.voters, the default is " +
+			"the controller listener, or on a broker without one, 100 above the port of the listener between brokers."},
 	{Name: "remote.log.cache.bytes", Type: Long, Default: "-1", rule: orMinusOne(),
 		Doc: "The memory for records that are read from the object store. -1 means an eighth of the available memory, " +
 			"between 32 and 512 MiB."},

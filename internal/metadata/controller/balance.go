@@ -9,7 +9,7 @@ import (
 // BalanceCluster converts an image to the balancer's model of the cluster, without loads. A broker that is full counts as cordoned.
 func BalanceCluster(image *meta.Image) *balance.Cluster {
 	c, limit := new(balance.Cluster), newReplicaLimit(image, Env{})
-	for _, b := range image.Brokers.Sorted() {
+	for _, b := range image.Brokers.WithoutControllers().Sorted() {
 		free := limit.free(b.ID, "", true)
 		c.Brokers = append(c.Brokers, balance.Broker{
 			ID: b.ID, Rack: b.Rack, Alive: !b.Fenced && !b.Leaving, FreeBytes: -1,

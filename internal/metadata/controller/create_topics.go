@@ -202,7 +202,7 @@ func (d *topicCreation) partitions(t *CreateTopic, leaderRacks []string) ([]meta
 // one node can create topics. Voters count even before they register, so a topic that is created while the cluster
 // starts does not get too few replicas.
 func (d *topicCreation) defaultFactor() int16 {
-	nodes := max(len(d.env.Voters), d.image.Brokers.Len(), 1)
+	nodes := max(d.image.Brokers.Expected(len(d.env.Voters)), 1)
 	return int16(min(int(d.env.ReplicationFactor), nodes))
 }
 
@@ -244,7 +244,7 @@ func newPartition(image *meta.Image, number int, replicas []model.NodeID, factor
 	for i, n := range replicas {
 		b := image.Brokers.ByID(n)
 		switch {
-		case b == nil:
+		case b == nil || b.ControllerOnly():
 			return meta.Partition{}, wire.Errorf(kerr.InvalidReplicaAssignment,
 				"The manual partition assignment includes broker %d, but no such broker is registered.", n)
 		case slices.Contains(replicas[:i], n):

@@ -69,7 +69,7 @@ func newPlacerAvoiding(image *meta.Image, limit *replicaLimit, cordoned func(mod
 	var order []string // racks, in the order of their first broker
 	byRack := make(map[string][]*meta.Broker)
 	numbers := make(map[string]int)
-	for _, b := range image.Brokers.Sorted() {
+	for _, b := range image.Brokers.WithoutControllers().Sorted() {
 		if cordoned(b.ID) {
 			p.cordoned = append(p.cordoned, b)
 			continue

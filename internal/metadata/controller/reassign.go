@@ -136,7 +136,7 @@ func checkTarget(image *meta.Image, current, target []model.NodeID) *wire.Error 
 		switch {
 		case slices.Contains(target[:i], n):
 			return wire.Errorf(kerr.InvalidReplicaAssignment, "The manual partition assignment includes the broker %d more than once.", n)
-		case image.Brokers.ByID(n) == nil:
+		case image.Brokers.WithoutControllers().ByID(n) == nil:
 			return wire.Errorf(kerr.InvalidReplicaAssignment,
 				"The manual partition assignment includes broker %d, but no such broker is registered.", n)
 		case !slices.Contains(current, n) && image.Cordoned(n):

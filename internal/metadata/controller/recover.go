@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"math"
@@ -76,6 +77,10 @@ type PartitionFate struct {
 // are fenced in it and no partition has a leader, so the usual elections follow.
 func (c Recovery) Apply(old *meta.Image) (*meta.Image, []PartitionFate, error) {
 	r := recovering{Recovery: c, old: old, nodes: slices.Sorted(maps.Keys(c.Survivors))}
+	r.nodes = slices.DeleteFunc(r.nodes, func(n model.NodeID) bool { b := old.Brokers.ByID(n); return b != nil && b.ControllerOnly() })
+	if len(r.nodes) == 0 && old.Topics.Len()+old.SoftDeleted.Len() > 0 {
+		return nil, nil, errors.New("only dedicated controllers are left, and they have no partitions: name a broker that has survived too")
+	}
 	var records []meta.Record
 	for record := range old.Records() {
 		if record = r.rewrite(record); record != nil {

@@ -46,3 +46,21 @@ func TestRecoveryGivesEachPartitionItsFate(t *testing.T) {
 	f("t", nodes{2, 3}, nodes{2, 3}, false, FateOffline, nodes{0})
 	f("__consumer_offsets", nodes{2, 3}, nodes{2, 3}, false, FateEmptied, nodes{0})
 }
+
+func TestRecoveryPlacesNothingOnADedicatedController(t *testing.T) {
+	c := newCluster(t, 3)
+	id := c.topic("t", []model.NodeID{2}).ID
+	controller := *c.image.Brokers.ByID(0)
+	controller.Endpoints, controller.ClusterAddress, controller.Epoch = nil, "c0:9093", model.BrokerEpoch(c.image.Index)
+	c.store(&meta.RegisterBrokerRecord{Broker: controller})
+	survivors := map[model.NodeID]Survivor{0: {Directory: controller.Directory}}
+	if _, _, err := (Recovery{Survivors: survivors, Index: 1 << 40}).Apply(c.image); err == nil {
+		t.Error("a controller alone has been recovered")
+	}
+	survivors[1] = Survivor{Directory: c.image.Brokers.ByID(1).Directory}
+	image, _, err := Recovery{Survivors: survivors, Index: 1 << 40}.Apply(c.image)
+	require.NoError(t, err)
+	if got := image.Topics.ByID(id).Partitions[0].Replicas; !slices.Equal(got, []model.NodeID{1}) {
+		t.Errorf("the replicas are %v", got)
+	}
+}

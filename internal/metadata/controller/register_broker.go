@@ -23,7 +23,7 @@ type RegisterBroker struct {
 	ClusterID   string // "" if the broker does not know it yet
 	Incarnation model.Incarnation
 	Directory   model.DirectoryID
-	Endpoints   []meta.Endpoint
+	Endpoints   []meta.Endpoint // none for a dedicated controller
 	// ClusterAddress is as in meta.Broker.
 	ClusterAddress string `json:",omitempty"`
 	Rack           string
@@ -110,7 +110,7 @@ func (c RegisterBroker) check(image *meta.Image) error {
 			"node %d knows %s, and %s is in force: start a build there that knows it, such as release %s",
 			c.Node, c.supports(), image.Version, image.Version.Since())
 	case len(c.Endpoints) == 0:
-		return wire.Errorf(kerr.InvalidRegistration, "node %d registers without a listener", c.Node)
+		return c.checkController(image)
 	}
 	if twice := repeated(c.Endpoints, func(e meta.Endpoint) string { return e.Listener }); len(twice) > 0 {
 		return wire.Errorf(kerr.InvalidRegistration, "node %d registers a listener twice", c.Node)
@@ -118,6 +118,20 @@ func (c RegisterBroker) check(image *meta.Image) error {
 	invalid := func(p netip.Prefix) bool { return !p.IsValid() || p.Addr().Is4In6() }
 	if slices.ContainsFunc(c.Endpoints, func(e meta.Endpoint) bool { return slices.ContainsFunc(e.Candidates, invalid) }) {
 		return wire.Errorf(kerr.InvalidRegistration, "node %d registers an invalid address", c.Node)
+	}
+	return nil
+}
+
+// checkController admits a node without listeners. Its replicas would be out of the clients' reach, so it must have none.
+func (c RegisterBroker) checkController(image *meta.Image) error {
+	if c.ClusterAddress == "" || image.Version < meta.Version2 {
+		return wire.Errorf(kerr.InvalidRegistration, "node %d registers without a listener", c.Node)
+	}
+	if count, example := replicasOn(image, c.Node); count > 0 {
+		return wire.Errorf(kerr.InvalidRegistration,
+			"node %d cannot be a dedicated controller, since it has replicas of %d partitions, %s among them: start it with "+
+				"process.roles=broker,controller and its listeners; to make it one later, run chronik node drain %[1]d first",
+			c.Node, count, example)
 	}
 	return nil
 }

@@ -96,9 +96,10 @@ func CheckUndelete(image *meta.Image, t *meta.SoftDeletedTopic) *wire.Error {
 		return errRestoring()
 	}
 	refillable := image.Version.HasRefills() && slices.ContainsFunc(t.Remotes, func(r *model.RemoteLog) bool { return r != nil && r.Exists() })
+	brokers := image.Brokers.WithoutControllers()
 	for i := range t.Partitions {
 		p := &t.Partitions[i]
-		if at := slices.IndexFunc(p.Replicas, func(n model.NodeID) bool { return image.Brokers.ByID(n) == nil }); at >= 0 {
+		if at := slices.IndexFunc(p.Replicas, func(n model.NodeID) bool { return brokers.ByID(n) == nil }); at >= 0 {
 			return wire.Errorf(kerr.InvalidReplicaAssignment,
 				"partition %d had a replica on node %d, which has left the cluster: let a node with that id join first", i, p.Replicas[at])
 		}

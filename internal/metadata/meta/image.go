@@ -234,7 +234,7 @@ func (t Topics) All() func(yield func(*Topic) bool) {
 	}
 }
 
-// Brokers is the set of registered brokers.
+// Brokers is the set of registered nodes. It includes dedicated controllers; see WithoutControllers.
 type Brokers struct {
 	byID map[model.NodeID]*Broker
 }

@@ -302,7 +302,7 @@ func (c *checker) addTopic(d kadm.TopicDetail) {
 				name.String())
 		}
 	}
-	t.ReplicationFactor = cmp.Or(int(c.spec.ReplicationFactor), max(min(replicas, image.Brokers.Len()), 1))
+	t.ReplicationFactor = cmp.Or(int(c.spec.ReplicationFactor), max(min(replicas, image.Brokers.WithoutControllers().Len()), 1))
 	c.topics, c.names = append(c.topics, t), append(c.names, t.Name)
 	c.partitions = append(c.partitions, t.partitions...)
 	if t.ReplicationFactor < replicas {

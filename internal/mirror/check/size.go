@@ -69,7 +69,7 @@ func (c *checker) compareDisks(ctx context.Context) {
 	r := &c.result
 	image := c.Image()
 	var largestFree int64
-	for _, b := range image.Brokers.Sorted() {
+	for _, b := range image.Brokers.WithoutControllers().Sorted() {
 		if image.Cordoned(b.ID) {
 			continue
 		}

@@ -128,7 +128,7 @@ func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.Mir
 			skipped = append(skipped, leftOutTopic(name, "the source cannot describe it: "+atSource.Err.Error()))
 			continue
 		}
-		factor := cmp.Or(int(mirror.Spec.ReplicationFactor), min(max(atSource.Replicas, replicasMin), image.Brokers.Len()), -1)
+		factor := cmp.Or(int(mirror.Spec.ReplicationFactor), min(max(atSource.Replicas, replicasMin), image.Brokers.WithoutControllers().Len()), -1)
 		wanted = append(wanted, controller.MirrorTopic{
 			Name: name, ID: atSource.ID, Partitions: int32(atSource.Partitions), ReplicationFactor: int16(factor),
 			SourceEpoch: atSource.Epoch, OwnID: site.WasReturned(mirror, name) || isDeletedOriginal(image, mirror, atSource.ID),

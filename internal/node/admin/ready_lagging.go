@@ -36,7 +36,7 @@ func isLastResort(image *meta.Image, node model.NodeID) bool {
 			}
 		}
 	}
-	for b := range image.Brokers.All() {
+	for b := range image.Brokers.WithoutControllers().All() {
 		if !b.Fenced && !b.Leaving && (b.ID < node || !lags[b.ID]) {
 			return false
 		}

@@ -227,7 +227,7 @@ func (m *machine) refuseIfController(s *inspection, found listing) bool {
 	if isBroker || s.Metadata == nil || slices.ContainsFunc(s.Metadata.Brokers, isSelf) {
 		return false
 	}
-	m.refuse("node %d is a dedicated controller, which chronik does not have: leave it stopped and its directory as it is, "+
+	m.refuse("node %d is a dedicated controller, and only brokers can be adopted: leave it stopped and its directory as it is, "+
 		"and adopt the brokers. One of them can take a copy of this directory with --metadata", m.Config.NodeID)
 	return true
 }

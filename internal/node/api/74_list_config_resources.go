@@ -79,7 +79,7 @@ func configResourceNames(image *meta.Image, resourceType int8) ([]string, bool) 
 			names = append(names, topic.Name)
 		}
 	case int8(meta.BrokerResource), brokerLoggerResource:
-		for b := range image.Brokers.All() {
+		for b := range image.Brokers.WithoutControllers().All() {
 			names = append(names, strconv.Itoa(int(b.ID)))
 		}
 	case int8(meta.PrincipalGroupResource), int8(meta.TopicPolicyResource):

@@ -120,6 +120,7 @@ func (c call) reportLayout(q nodeinfo.Request, limited bool) *nodeinfo.Layout {
 	for _, b := range c.image.Brokers.Sorted() {
 		n := nodeinfo.Node{
 			ID: int32(b.ID), Rack: b.Rack, Fenced: b.Fenced, Cordoned: c.image.Cordoned(b.ID), Since: c.h.Report.Timeline.Node(b.ID),
+			ControllerOnly: b.ControllerOnly(),
 		}
 		if e, ok := c.h.endpoint(c.image, b, c.Conn); ok {
 			n.Address = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))

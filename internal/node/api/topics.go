@@ -60,16 +60,17 @@ func (h *Handler) leaderEndpoints(conn *server.ConnInfo, leaders []int32) []brok
 // dead one.
 func (h *Handler) controllerID(image *meta.Image) model.NodeID {
 	active, self := h.ControllerID(), h.Node
-	if own := image.Brokers.ByID(self); self != active && own != nil && !own.Fenced {
+	brokers := image.Brokers.WithoutControllers()
+	if own := brokers.ByID(self); self != active && own != nil && !own.Fenced {
 		return self
 	}
 	var others []model.NodeID
-	for b := range image.Brokers.All() {
+	for b := range brokers.All() {
 		if !b.Fenced && b.ID != active {
 			others = append(others, b.ID)
 		}
 	}
-	if b := image.Brokers.ByID(active); len(others) == 0 && b != nil && !b.Fenced {
+	if b := brokers.ByID(active); len(others) == 0 && b != nil && !b.Fenced {
 		return active
 	}
 	if len(others) == 0 {

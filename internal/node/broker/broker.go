@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -29,6 +30,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/mirror"
+	"github.com/chronik/chronik/internal/mirror/check"
 	"github.com/chronik/chronik/internal/node/adopt/firststart"
 	"github.com/chronik/chronik/internal/node/api"
 	"github.com/chronik/chronik/internal/node/audit"
@@ -94,7 +96,8 @@ type Broker struct {
 	internal       []coordinator.Topic
 	points         *restorepoint.Service // nil without an object store
 	mirrors        *mirror.Service
-	audit          *audit.Log // nil: none
+	brokerLogins   atomic.Pointer[check.Logins] // on a dedicated controller: see forwardedJob
+	audit          *audit.Log                   // nil: none
 	handler        *api.Handler
 	authenticators map[string]*sasl.Replaceable // by listener
 	replays        kerberos.Replays
@@ -121,6 +124,7 @@ type Broker struct {
 	timeline  *timeline.Timeline
 
 	failed chan error // capacity 1: why the node has to stop
+	joined chan error // capacity 1: a JoinedError
 	ready  chan struct{}
 	// waiting has capacity 1: see Waiting.
 	waiting chan struct{}
@@ -165,7 +169,7 @@ func New(o Options) (*Broker, error) {
 	}
 	b := &Broker{
 		config: o.Config, logger: o.Logger, listen: o.Listen, dial: o.Dial, files: fileLimitOf(filesMax()), incarnation: model.NewUUID(),
-		purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), ready: make(chan struct{}),
+		purgeDue: make(chan struct{}, 1), failed: make(chan error, 1), joined: make(chan error, 1), ready: make(chan struct{}),
 		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
 		consoleFactory: o.Console, openOther: o.OpenStore, givenLogFiles: o.LogFilesMax, givenCores: o.Cores,
 	}
@@ -195,6 +199,11 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 	if err := b.chooseConfig(); err != nil {
 		return err
 	}
+	release, err := b.checkZooKeeperEra(ctx)
+	defer release()
+	if err != nil {
+		return err
+	}
 	secured, err := b.loadListenerTLS()
 	if err != nil {
 		return err
@@ -214,7 +223,9 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 		return err
 	}
 	running := newStages(b.logger)
-	if err := b.startOrFail(ctx, running); err != nil {
+	if err := b.startOrFail(ctx, running); Joined(err) != nil {
+		return cmp.Or(b.stop(running, true), err)
+	} else if err != nil {
 		return errors.Join(err, b.stop(running, false))
 	}
 	if ctx.Err() != nil { // stopped while it waited for other nodes
@@ -228,6 +239,8 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 	var failed error
 	select {
 	case <-ctx.Done():
+	case joined := <-b.joined:
+		return cmp.Or(b.stop(running, true), joined)
 	case <-running.ended:
 		failed = running.failure()
 	case failed = <-b.failed:

@@ -71,6 +71,11 @@ func (b standalone) newMember() (*membership.Router, *membership.Member) {
 
 // checkMetadata refuses the metadata of a cluster with other voters: without them there is no majority.
 func (b standalone) checkMetadata() error {
+	if b.hasMembers() {
+		if joined, _ := b.config.Joined(); joined != nil { // a refusal is about new brokers, and these have joined
+			return &JoinedError{joined}
+		}
+	}
 	voters := b.quorum.Members().Voters
 	if slices.Equal(voters, []model.NodeID{b.config.NodeID}) || len(voters) == 0 && b.adoption != nil {
 		return nil
@@ -87,7 +92,10 @@ func (b standalone) join(ctx context.Context, _ *stages) error {
 	return b.member.Register(ctx, b.registration())
 }
 
-func (b standalone) serve(ctx context.Context, _ *stages) error { return b.leadLostPartitions(ctx) }
+func (b standalone) serve(ctx context.Context, running *stages) error {
+	b.awaitBrokers(ctx, running)
+	return b.leadLostPartitions(ctx)
+}
 
 // newRelay is called once the partitions are built.
 func (b *Broker) newRelay() *relay.Relay {

@@ -53,7 +53,7 @@ const (
 
 // newClustered binds the cluster port and builds the components that use it.
 func newClustered(ctx context.Context, b *Broker) (*clustered, error) {
-	security, err := clusterTLS(b.config.Cluster.TLS, b.certificates)
+	security, err := clusterTLS(b.config.Cluster, b.certificates)
 	if err != nil {
 		return nil, err
 	}
@@ -64,7 +64,7 @@ func newClustered(ctx context.Context, b *Broker) (*clustered, error) {
 	if c.listener, err = bindCluster(ctx, b.config.Cluster, b.listen.orTCP(net.ListenConfig{})); err != nil {
 		return nil, err
 	}
-	c.address = clusterAddress(b.config.Cluster, c.listener, b.endpoints)
+	c.address = clusterAddress(ctx, b.config.Cluster, c.listener, b.endpoints)
 	c.network = peer.New(peer.Options{
 		Node: b.config.NodeID, Listener: c.listener, Dial: b.dial,
 		Addresses: c.bootstrap.Addresses, Hello: c.bootstrap.Hello, CheckPeer: c.bootstrap.CheckPeer,
@@ -209,6 +209,10 @@ func (b *clustered) join(ctx context.Context, running *stages) error {
 func (b *clustered) registration() controller.RegisterBroker {
 	r := b.Broker.registration()
 	r.Fenced, r.ClusterAddress = true, b.address
+	// Releases up to 0.6 ran a node with this role and listeners as a broker. It stays one, and keeps its partitions.
+	if was := b.quorum.Applied().Brokers.ByID(r.Node); b.config.Cluster.ControllerOnly && (was == nil || was.ControllerOnly()) {
+		r.Endpoints = nil
+	}
 	return r
 }
 
@@ -228,6 +232,10 @@ func (b *clustered) serve(ctx context.Context, running *stages) error {
 	// The controller's answer can arrive before the image that clients are shown, in which this node would still be down.
 	if _, err := b.quorum.Await(ctx, b.isUnfencedIn); err != nil {
 		return err
+	}
+	if b.config.Cluster.ControllerOnly && len(b.registration().Endpoints) > 0 {
+		b.logger.Warn("This node has process.roles=controller, and stays a broker because it has been one", "advice",
+			"write process.roles=broker,controller; or run chronik node drain, and then leave only the controller listener in listeners")
 	}
 	if c := b.config.Cluster.Balancer; c.Enable {
 		running.start("balancer", func(ctx context.Context) error {
@@ -276,7 +284,7 @@ type stream struct{ *peer.Stream }
 // shards returns how many streams this node opens to each leader. They take at most an eighth of the connections between nodes.
 func (b *clustered) shards() int {
 	cores := min(cmp.Or(b.givenCores, runtime.GOMAXPROCS(0)), b.files.nodes()/4)
-	return min(replication.ShardsFor(cores, b.Image().Brokers.Len()), peer.ShardsMax)
+	return min(replication.ShardsFor(cores, b.Image().Brokers.WithoutControllers().Len()), peer.ShardsMax)
 }
 
 func (b *clustered) dialLeader(ctx context.Context, to model.NodeID, shard replication.Shard) (replication.Stream, error) {

@@ -7,8 +7,12 @@ import (
 	"crypto/x509"
 	"errors"
 	"net"
+	"net/netip"
+	"slices"
+	"strings"
 	"sync"
 	"syscall"
+	"time"
 
 	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -40,7 +44,7 @@ func bindCluster(ctx context.Context, c *config.Cluster, listen listenFunc) (net
 
 // clusterAddress returns the address that other nodes are told to connect to: this node's entry in --peers, or else
 // the bound address. If that is a wildcard, the host is the one advertised to clients.
-func clusterAddress(c *config.Cluster, bound net.Listener, clients []meta.Endpoint) string {
+func clusterAddress(ctx context.Context, c *config.Cluster, bound net.Listener, clients []meta.Endpoint) string {
 	host, port, err := net.SplitHostPort(cmp.Or(c.Advertised, c.Bind[0]))
 	if err != nil {
 		return ""
@@ -48,19 +52,49 @@ func clusterAddress(c *config.Cluster, bound net.Listener, clients []meta.Endpoi
 	if port == "0" && bound != nil {
 		_, port, _ = net.SplitHostPort(bound.Addr().String()) // a TCP address always splits
 	}
-	if ip := net.ParseIP(host); (host == "" || ip != nil && ip.IsUnspecified()) && len(clients) > 0 {
+	switch wildcard := host == "" || net.ParseIP(host).IsUnspecified(); {
+	case c.Derived, wildcard && len(clients) == 0:
+		host = ownHost(ctx, host, c.Bind[0])
+	case wildcard:
 		host = clients[0].Host
 	}
 	return net.JoinHostPort(host, port)
 }
 
-// unboundClusterAddress is clusterAddress for a node that opens no ports.
-func unboundClusterAddress(c *config.Config) string {
-	client := meta.Endpoint{Host: c.Listeners[0].AdvertisedHost}
-	if machine, _ := machineAddresses(); c.Listeners[0].AdvertiseAuto && len(machine) > 0 { // without any, the node could not start
-		client.Host = defaultHost(machine)
+// lookupTimeout bounds the lookup of a host name at the start.
+const lookupTimeout = 2 * time.Second
+
+// ownHost returns a host at which other machines reach a bound address: the preferred one, unless that leads elsewhere. In a
+// container, names such as localhost or host.docker.internal do, since they are meant for a published port.
+func ownHost(ctx context.Context, preferred, bind string) string {
+	machine, _ := machineAddresses() // without any, the node could not start
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	defer cancel()
+	found, err := net.DefaultResolver.LookupNetIP(ctx, "ip", preferred)
+	isOwn := func(a netip.Addr) bool {
+		return !a.IsLoopback() && slices.ContainsFunc(machine, func(p netip.Prefix) bool { return p.Addr() == a.Unmap() })
 	}
-	return clusterAddress(c.Cluster, nil, []meta.Endpoint{client})
+	bound, _, _ := net.SplitHostPort(bind) // the configuration has checked it
+	switch {
+	case slices.ContainsFunc(found, isOwn), len(machine) == 0:
+		return preferred
+	case bound != "" && !net.ParseIP(bound).IsUnspecified():
+		return bound
+	case err != nil && preferred != "" && !strings.HasSuffix(preferred, ".internal"): // the name of a pod resolves only later
+		return preferred
+	}
+	return defaultHost(machine)
+}
+
+// unboundClusterAddress is clusterAddress for a node that opens no ports.
+func unboundClusterAddress(ctx context.Context, c *config.Config) string {
+	var clients []meta.Endpoint
+	if len(c.Listeners) > 0 && !c.Listeners[0].AdvertiseAuto {
+		clients = append(clients, meta.Endpoint{Host: c.Listeners[0].AdvertisedHost})
+	} else if machine, _ := machineAddresses(); len(machine) > 0 { // without any, the node could not start
+		clients = append(clients, meta.Endpoint{Host: defaultHost(machine)})
+	}
+	return clusterAddress(ctx, c.Cluster, nil, clients)
 }
 
 // multiListener merges several listeners into one. It has a goroutine for each, which Close ends.
@@ -129,19 +163,20 @@ func (l *multiListener) Close() error {
 
 // clusterTLS loads the certificates for connections between nodes, which are reloaded when they change. It returns
 // nil if TLS is off.
-func clusterTLS(c *config.ClusterTLS, stores *certificates) (*peer.TLS, error) {
+func clusterTLS(cluster *config.Cluster, stores *certificates) (*peer.TLS, error) {
+	c := cluster.TLS
 	if c == nil {
 		return nil, nil
 	}
-	security := &peer.TLS{Optional: c.Optional}
-	if c.Stores != nil {
+	security := &peer.TLS{Optional: c.Optional, AnyHost: c.AnyHost}
+	if c.Stores != nil && !cluster.Open {
 		security.Admit = c.Stores.Admit
 	}
 	store, err := stores.open("the cluster port", c.Options())
 	if err != nil {
 		return nil, err
 	}
-	if c.Optional {
+	if c.Optional && !cluster.Open { // the configuration warns of that
 		stores.logger.Warn("the cluster port accepts connections without TLS",
 			"advice", "leave cluster.ssl.required=false out once every node has its certificate")
 	}

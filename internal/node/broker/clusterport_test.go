@@ -107,7 +107,7 @@ func TestClusterPortReadsStoresOfKeytool(t *testing.T) {
 		CertificateFile: stores + "keystore.jks", KeyFile: stores + "keystore.jks", CAFile: stores + "truststore.p12",
 		StorePassword: "store-secret", KeyPassword: "key-sécret", CAPassword: "store-secret",
 	}
-	security, err := clusterTLS(&c, opened)
+	security, err := clusterTLS(&config.Cluster{TLS: &c}, opened)
 	require.NoError(t, err)
 	own, authorities := security.Current()
 	if _, err := own[0].Leaf.Verify(x509.VerifyOptions{Roots: authorities, DNSName: "localhost",
@@ -120,7 +120,7 @@ func TestClusterPortReadsStoresOfKeytool(t *testing.T) {
 	} {
 		right := *password
 		*password = "wrong"
-		if _, err := clusterTLS(&c, opened); err == nil || !strings.Contains(err.Error(), setting) {
+		if _, err := clusterTLS(&config.Cluster{TLS: &c}, opened); err == nil || !strings.Contains(err.Error(), setting) {
 			t.Errorf("a wrong %s: %v", setting, err)
 		}
 		*password = right
@@ -131,12 +131,25 @@ func TestClusterPortReadsStoresOfKeytool(t *testing.T) {
 func TestClusterPortWithAListenersStoresRefusesClients(t *testing.T) {
 	store := certificate.Source{File: "../../security/certificate/testdata/stores/keystore-pkcs12.jks", StorePassword: "store-secret"}
 	stores := &config.NodeStores{Identity: certificate.Identity{Chain: store, Key: store}, Trust: store}
-	security, err := clusterTLS(&config.ClusterTLS{Stores: stores}, newCertificates(slog.New(slog.DiscardHandler)))
+	security, err := clusterTLS(&config.Cluster{TLS: &config.ClusterTLS{Stores: stores}}, newCertificates(slog.New(slog.DiscardHandler)))
 	require.NoError(t, err)
 	pair := certtest.NewAuthority(t, "ca").Issue(t, pkix.Name{CommonName: "client"})
 	client, err := tls.X509KeyPair([]byte(pair.Certificate), []byte(pair.Key))
 	require.NoError(t, err)
 	if security.Admit == nil || security.Admit(client.Leaf) == nil {
 		t.Error("a client is taken for a node")
+	}
+}
+
+func TestOtherNodesAreNotSentToAPublishedPort(t *testing.T) {
+	machine, err := machineAddresses()
+	require.NoError(t, err)
+	for _, published := range []string{"127.0.0.1", "198.51.100.7"} {
+		if got := ownHost(t.Context(), published, ":9192"); got != defaultHost(machine) {
+			t.Errorf("for %s: %s", published, got)
+		}
+		if got := ownHost(t.Context(), published, "10.0.0.4:9192"); got != "10.0.0.4" {
+			t.Errorf("for %s, at one address: %s", published, got)
+		}
 	}
 }

@@ -94,7 +94,7 @@ func (b *Broker) urlOf(l net.Listener, secured bool) string {
 	scheme, host := "http://", address.Addr().String()
 	if secured {
 		scheme = "https://"
-		if netip.MustParseAddrPort(l.Addr().String()).Addr().IsUnspecified() {
+		if netip.MustParseAddrPort(l.Addr().String()).Addr().IsUnspecified() && len(b.endpoints) > 0 {
 			host = b.endpoints[0].Host // the certificate is for that name
 		}
 	}

@@ -51,7 +51,8 @@ func (b *Broker) startFirstTopics(ctx context.Context, running *stages) {
 
 // lacksNodes reports whether a topic is missing, and has to wait until more nodes have joined.
 func (b *Broker) lacksNodes(image *meta.Image, t config.FirstTopic) bool {
-	return b.config.Cluster != nil && image.Brokers.Len() < int(t.ReplicationFactor) && image.Topics.ByName(t.Name) == nil
+	return b.config.Cluster != nil && image.Brokers.WithoutControllers().Len() < int(t.ReplicationFactor) &&
+		image.Topics.ByName(t.Name) == nil
 }
 
 // settleFirstTopic creates a topic, and reports whether it now exists or is refused for good.

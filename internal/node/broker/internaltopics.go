@@ -54,7 +54,13 @@ func (b *Broker) createInternalTopic(ctx context.Context, t *coordinator.Topic) 
 	if c := b.config.Cluster; c != nil && quorum.EraOf(b.quorum.Image().Index) == 0 {
 		configured += len(c.Peers)
 	}
-	factor := min(int(t.ReplicationFactor), max(configured, b.quorum.Image().Brokers.Len()))
+	nodes := b.quorum.Image().Brokers
+	brokers := nodes.Expected(configured)
+	if nodes.WithoutControllers().Len() < nodes.Len() { // no setting names the brokers, but this one tells how many are to come
+		asked, _ := strconv.Atoi(b.config.Static["offsets.topic.replication.factor"]) // 0 unless it is given
+		brokers = max(brokers, asked)
+	}
+	factor := min(int(t.ReplicationFactor), max(brokers, 1))
 	topic := controller.CreateTopic{Name: t.Name, Partitions: int32(t.Partitions), ReplicationFactor: int16(factor)}
 	return b.createTopic(ctx, topic, t.Configs)
 }

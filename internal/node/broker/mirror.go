@@ -32,6 +32,9 @@ func (b *Broker) newMirrors() *mirror.Service {
 
 // logins says which users this node's listeners can authenticate.
 func (b *Broker) logins() (all check.Logins) {
+	if told := b.brokerLogins.Load(); told != nil {
+		return *told
+	}
 	all.Claims = b.config.Authorizer != nil && b.config.Authorizer.ReadsClaims
 	for _, l := range b.config.Listeners {
 		if l.SASL == nil {

@@ -174,7 +174,7 @@ func (b *Broker) apiServices() api.Services {
 		TopicNames: b.partitions.Dirs, Retention: b.partitions.Retention, Moves: b.partitions.Moves,
 		Partitions: b.partitions, Producers: b.producers, Groups: b.groups,
 		Transactions: b.transactions, ShareStates: b.shares.states, Shares: b.shares.queues, BucketJobs: b.restores,
-		MirrorJobs:     b.mirrors,
+		MirrorJobs:     mirrorJobs{b},
 		Registry:       b.registry,
 		Validator:      b.newValidator(),
 		InternalTopics: b.internal, CreateInternalTopic: b.createInternalTopic,

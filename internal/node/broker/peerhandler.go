@@ -99,6 +99,8 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.mirrors.Groups.Handle(ctx, body)
 	case membership.KindMirrorVerify:
 		return h.b.mirrors.Verifier.Handle(ctx, body)
+	case membership.KindMirrorJob:
+		return mirrorJobs{h.b.Broker}.handle(ctx, body)
 	case membership.KindRegistry:
 		return h.b.registry.Handle(ctx, body)
 	case membership.KindFound:

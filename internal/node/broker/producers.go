@@ -57,7 +57,7 @@ func (b *clustered) reportProducerRoom(ctx context.Context) error {
 		case <-ctx.Done():
 			return nil
 		}
-		nodes := b.Image().Brokers
+		nodes := b.Image().Brokers.WithoutControllers()
 		room := b.producers.RoomForLeaders(nodes.Len())
 		body, err := json.Marshal(room)
 		if err != nil {

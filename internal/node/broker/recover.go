@@ -20,7 +20,7 @@ func (b *Broker) Recover(
 ) (aside string, err error) {
 	defer b.beginStop()
 	defer context.AfterFunc(ctx, b.startShortageTimeout)()
-	security, err := clusterTLS(b.config.Cluster.TLS, b.certificates)
+	security, err := clusterTLS(b.config.Cluster, b.certificates)
 	if err != nil {
 		return "", err
 	}
@@ -40,7 +40,7 @@ func (b *Broker) Recover(
 	if err := b.leaveAsFound(); err != nil {
 		return "", err
 	}
-	node := &clustered{Broker: b, address: unboundClusterAddress(b.config)}
+	node := &clustered{Broker: b, address: unboundClusterAddress(ctx, b.config)}
 	plan, err := bootstrap.PlanRecovery(ctx, node.bootstrapOptions(security), remains, gone)
 	if err != nil {
 		return "", err

@@ -17,6 +17,13 @@ type Cluster struct {
 	Bind []string
 	// Advertised is the host:port that other nodes are told to connect to; "" means Bind.
 	Advertised string
+	// Derived is set if no setting gives the cluster port, so that it lies beside the listener between brokers. Advertised then has
+	// that listener's host, which may lead to a published port instead of this machine.
+	Derived bool
+	// ControllerOnly is process.roles=controller. The node stays a broker if it has listeners for clients, and has been one.
+	ControllerOnly bool
+	// Open is set if the cluster port takes connections without TLS because the file's controller listener does.
+	Open bool
 	// Peers lists other nodes, sorted by id: all voters of a new cluster, or any nodes of an existing one. It may be empty.
 	Peers []Peer
 	// Bootstrap starts a new cluster of this node and its peers, if the data directory is empty.
@@ -58,6 +65,8 @@ type ClusterTLS struct {
 	StrictTrust                            bool // see certificate.Source
 	// Optional also allows plaintext connections from and to other nodes.
 	Optional bool
+	// AnyHost takes the certificate of a dialed node for whatever host it is, as an empty ssl.endpoint.identification.algorithm asks.
+	AnyHost bool
 	// Stores, if not nil, replaces the files.
 	Stores *NodeStores
 }
@@ -89,12 +98,28 @@ func decideCluster(g given, asked bool, l listenerDecision) (clusterDecision, er
 	switch {
 	case err != nil:
 		return clusterDecision{}, err
+	case !asked && from.Origin == "" && isControllerOnly(g) && len(l.bound) == 0:
+		return soleController(g, l)
 	case !asked && from.Origin == "":
 		return clusterDecision{ignored: clusterOnlyIgnored(g, l), refusals: unnamedPeers(g, l)}, nil
-	case !asked && len(nodes) == 1 && !g.hasAny("peers"):
+	case !asked && len(nodes) == 1 && !g.hasAny("peers") && len(l.bound) > 0:
 		return joinVoter(g, nodes, from, l), nil
 	}
 	return formClusterWithID(g, nodes, from, l, asked)
+}
+
+// soleController handles a dedicated controller whose settings name no other node. It begins a cluster if it is the only voter.
+func soleController(g given, l listenerDecision) (clusterDecision, error) {
+	v, named := g.get(votersSetting)
+	if !named {
+		return clusterDecision{}, errors.New(strings.Join(unnamedPeers(g, l), "; "))
+	}
+	nodes, _ := parseNodeAddresses(votersSetting, v.Text) // none if its address is a wildcard
+	decided, err := formCluster(g, nodes, v, l, false)
+	if err == nil {
+		decided.cluster.Bootstrap = true
+	}
+	return decided, err
 }
 
 // joinVoter handles a node whose controller.quorum.voters names only one other node. Earlier releases ran such a node
@@ -162,6 +187,7 @@ func formCluster(g given, nodes []nodeAddress, from value, l listenerDecision, a
 	c := &Cluster{Bind: bind.binds(), Bootstrap: boolean(g, "bootstrap"), Command: asked, PeersSetting: "peers",
 		Heartbeat: duration(g, "broker.heartbeat.interval.ms"), Session: duration(g, "broker.session.timeout.ms"),
 		UncleanElections: boolean(g, "unclean.leader.election.enable"), AutoJoin: boolean(g, "controller.quorum.auto.join.enable")}
+	c.ControllerOnly = isControllerOnly(g)
 	c.Balancer = Balancer{
 		Enable: boolean(g, "balancer.enable"), BytesPerSecond: integer(g, "balancer.max.bytes.per.second"),
 		Interval: seconds(g, "balancer.check.interval.seconds"),
@@ -178,7 +204,15 @@ func formCluster(g given, nodes []nodeAddress, from value, l listenerDecision, a
 		c.Advertised = nodes[self].address.address()
 		others = slices.Delete(slices.Clone(nodes), self, self+1)
 	}
+	c.Derived = origin == derivedOrigin
+	if c.Derived {
+		c.Advertised = endpoint{host: l.listeners[interBrokerListener(g, l.listeners)].AdvertisedHost, port: bind.port}.address()
+	}
 	for _, n := range others {
+		if self < 0 && origin == controllerOrigin && n.address.port == bind.port && !isLocalOnly(n.address.host) && l.isOwnHost(n.address.host, bind) {
+			return clusterDecision{}, fmt.Errorf("%s: %s has this node's own address, and its node.id is %d: make the two ids the same",
+				from.Origin, n, own)
+		}
 		if err := checkPeer(n, bind, origin, from, asked); err != nil {
 			return clusterDecision{}, err
 		}

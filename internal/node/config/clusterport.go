@@ -12,6 +12,7 @@ import (
 const (
 	controllerOrigin = "controller.listener.names"
 	defaultOrigin    = "the default of raft.addr"
+	derivedOrigin    = "the listener between brokers"
 )
 
 // clusterEndpoint returns the address of the cluster port: raft.addr, or else its equivalent among Kafka's settings.
@@ -31,6 +32,10 @@ func clusterEndpoint(g given, nodes []nodeAddress, self int, l listenerDecision,
 		bind, origin = nodes[self].address, votersSetting
 	case len(nodes) > 0 && !g.hasAny("peers"): // a Kafka broker that is not a voter; a machine may have several
 		bind, origin = endpoint{host: "localhost", port: defaultClusterPort(l.bound[0].port)}, defaultOrigin
+		between := l.bound[interBrokerListener(g, l.listeners)]
+		if !isLocalOnly(between.host) && slices.ContainsFunc(nodes, func(n nodeAddress) bool { return !isLocalOnly(n.address.host) }) {
+			bind, origin = endpoint{host: between.host, port: defaultClusterPort(between.port)}, derivedOrigin
+		}
 	default:
 		text := g.text("raft.addr")
 		bind, err = parseAddress(text, text, "host:port")

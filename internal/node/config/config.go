@@ -42,7 +42,7 @@ type Config struct {
 	LogDirs []string
 	// KafkaMetadataDir is metadata.log.dir, or "". Only an adoption uses it.
 	KafkaMetadataDir string
-	// Listeners is not empty, and is in the configured order. The first is the one that other nodes are told about.
+	// Listeners is in the configured order, and empty only on a dedicated controller. The first is the one that other nodes are told about.
 	Listeners []Listener
 	// Cluster is nil for a single node, which has no cluster port.
 	Cluster *Cluster
@@ -51,6 +51,8 @@ type Config struct {
 	// WithVoters, if not nil, returns the configuration for a directory of a Kafka cluster with several brokers. voters
 	// are those of its dynamic quorum, as in controller.quorum.voters.
 	WithVoters func(voters string) (*Config, error)
+	// ZooKeeperEra, if not nil, says that Cluster is a conclusion from a file with ZooKeeper, which the start has to check.
+	ZooKeeperEra *ZooKeeperEra
 
 	Admin Admin
 	// HTTP is nil unless http.addr is set.
@@ -108,7 +110,8 @@ type Config struct {
 	// FirstTopics are those of KAFKA_CREATE_TOPICS.
 	FirstTopics []FirstTopic
 
-	startup *startup // for dynamic settings
+	startup   *startup // for dynamic settings
+	soleVoter bool     // see Joined
 }
 
 // asAlone returns the same configuration for a single-node cluster.

@@ -34,7 +34,7 @@ func (c *Config) HasSecurity() bool {
 // make it fail.
 func (s *security) decideConsole(c *Config) (*consoleconfig.Config, error) {
 	g := s.given
-	if c.Admin.Addr == "" || !boolean(g, "console.enable") {
+	if c.Admin.Addr == "" || len(c.Listeners) == 0 || !boolean(g, "console.enable") {
 		return nil, nil
 	}
 	decided := &consoleconfig.Config{Sessions: consoleconfig.Lifetime{Idle: duration(g, "console.session.idle.ms"),

@@ -45,6 +45,9 @@ func Variable(name string) string {
 	return environmentPrefix + strings.ToUpper(strings.NewReplacer(".", "_", "_", "__", "-", "___").Replace(name))
 }
 
+// anyHostVariable ends the name of the variable that, if it is empty, turns the check of host names off.
+const anyHostVariable = "_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM"
+
 // variables holds the settings from the environment.
 type variables struct {
 	own, kafka layer
@@ -54,14 +57,14 @@ type variables struct {
 }
 
 // readEnvironment reads the variables that begin with CHRONIK_ or KAFKA_. An empty one counts as unset, since that is
-// how a compose file omits one, unless it is an allowlist.
+// how a compose file omits one, unless it is an allowlist, or turns the check of host names off.
 func readEnvironment(s Surroundings) (variables, error) {
 	v := variables{own: make(layer), kafka: make(layer)}
 	for _, entry := range slices.Sorted(slices.Values(s.Environ)) {
 		variable, text, _ := strings.Cut(entry, "=")
 		switch {
 		case variable == configVariable || variable == imageVariable || variable == nodeinfo.StarterVariable:
-		case strings.TrimSpace(text) == "" && !allowlistVariables.MatchString(variable):
+		case strings.TrimSpace(text) == "" && !allowlistVariables.MatchString(variable) && !strings.HasSuffix(variable, anyHostVariable):
 		case cliVariables.MatchString(variable):
 		case s.inImage() && isReadInImage(variable):
 		case variable == clusterIDVariable && isClusterID(text):

@@ -70,12 +70,12 @@ func adminWarning(_ given, c *Config) string {
 // clusterPortWarning warns of a cluster port without TLS. A private network is good enough only for a cluster that
 // also trusts all its clients.
 func clusterPortWarning(_ given, c *Config) string {
-	if c.Cluster == nil || c.Cluster.TLS != nil {
+	if c.Cluster == nil || c.Cluster.TLS != nil && !c.Cluster.Open {
 		return ""
 	}
 	bind, files := c.Cluster.Bind[0], strings.Join(tlsSettings[:], ", ")
 	switch {
-	case isExposed(bind) && c.HasSecurity():
+	case isExposed(bind) && (c.HasSecurity() || c.Cluster.Open):
 		return fmt.Sprintf("THE CLUSTER IS NOT SECURED: the cluster port %s is open to other machines without certificates, "+
 			"and whoever reaches it can read and change everything, past all passwords and ACLs; set %s (chronik-server init makes them)",
 			bind, files)

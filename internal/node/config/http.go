@@ -44,6 +44,10 @@ func (s *security) decideHTTP(c *Config) (_ *HTTP, err error) {
 	if !ok || strings.EqualFold(text, "none") {
 		return nil, nil
 	}
+	if len(c.Listeners) == 0 {
+		s.ignored = append(s.ignored, Ignored{Reason: "a dedicated controller serves no clients", Names: []string{httpSetting}})
+		return nil, nil
+	}
 	var binds [][]string
 	for _, address := range settings.SplitList(text) {
 		e, err := parseAddress(address, address, "host:port")

@@ -19,6 +19,14 @@ type listenerDecision struct {
 	static map[string]string
 }
 
+// ports returns the listeners for clients, or those of a dedicated controller, which may have no others.
+func (l *listenerDecision) ports() []endpoint {
+	if len(l.bound) == 0 {
+		return l.controllers
+	}
+	return l.bound
+}
+
 // decideListeners determines the addresses to bind and to advertise:
 //
 //   - listeners and advertised.listeners mean the same as in Kafka.
@@ -52,7 +60,7 @@ func decideListeners(g given, hostname func() (string, error)) (listenerDecision
 		l.listeners = append(l.listeners, Listener{Name: e.name, Protocol: protocols[i], Binds: e.binds(),
 			AdvertisedHost: advertisedAs.host, AdvertisedPort: advertisedAs.port, AdvertiseAuto: auto})
 	}
-	if g.hasAny("listeners", "advertised.listeners", "advertised.addr", "kafka.port") {
+	if len(bound) > 0 && g.hasAny("listeners", "advertised.listeners", "advertised.addr", "kafka.port") {
 		l.static["listeners"] = joinEndpoints(bound)
 		l.static["advertised.listeners"] = joinEndpoints(advertised)
 	}
@@ -114,9 +122,8 @@ func boundEndpoints(g given) (bound, controllers []endpoint, err error) {
 			bound = append(bound, e)
 		}
 	}
-	if len(bound) == 0 && strings.TrimSpace(g.text("process.roles")) == "controller" {
-		return nil, nil, fmt.Errorf("%s: these are the settings of a dedicated controller, which chronik does not have: "+
-			"leave it stopped, and name three or five brokers in controller.quorum.voters", given.Origin)
+	if len(bound) == 0 && len(controllers) > 0 && isControllerOnly(g) {
+		return nil, controllers, nil
 	}
 	if len(bound) == 0 {
 		return nil, nil, fmt.Errorf("%s: listeners leaves none for clients; add one, such as PLAINTEXT://:9092", given.Origin)

@@ -69,8 +69,8 @@ func TestListenersThatCannotWorkAreRefusedInASentence(t *testing.T) {
 		"listener PLAINTEXT: QUIC is not a protocol; use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL")
 	f("listener.security.protocol.map=PLAINTEXT\n", at+`listener.security.protocol.map: "PLAINTEXT" is not of the form NAME:PROTOCOL`)
 	f("listeners=C://:1\ncontroller.listener.names=C\n", at+"listeners leaves none for clients; add one, such as PLAINTEXT://:9092")
-	f("listeners=C://:1\ncontroller.listener.names=C\nprocess.roles=controller\n", at+"these are the settings of a dedicated controller, "+
-		"which chronik does not have: leave it stopped, and name three or five brokers in controller.quorum.voters")
+	f("listeners=C://:1\ncontroller.listener.names=C\nprocess.roles=controller\n", "server.properties:3: process.roles=controller "+
+		"makes this one node of several, and nothing names the others: "+nameVotersHint+", or write process.roles=broker,controller for a single node")
 	f("advertised.listeners=PLAINTEXT://0.0.0.0:1\n",
 		at+"advertised.listeners: clients cannot connect to PLAINTEXT://0.0.0.0:1; name a host or address they can reach")
 	f("advertised.listeners=OUT://x:1\n", at+"advertised.listeners names OUT, which listeners does not have")

@@ -76,6 +76,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	}
 	unknown.dropRefusedZooKeeper(g, clustering.refusals)
 	c := build(g, readMemory(s))
+	c.ZooKeeperEra = from.zooKeeperEra
 	c.ClusterID, c.InImage, c.NotifySocket = from.clusterID, s.inImage(), s.NotifySocket()
 	if c.StartedBy, err = s.startedBy(); err != nil {
 		return nil, err
@@ -86,7 +87,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	c.KafkaMetadataDir = strings.TrimSpace(g.values["metadata.log.dir"].Text)
 	c.Listeners, c.Cluster = listening.listeners, clustering.cluster
 	var moved []string
-	if c.Admin, moved, err = decideAdmin(g, listening.bound, clustering.cluster); err != nil {
+	if c.Admin, moved, err = decideAdmin(g, listening.ports(), clustering.cluster); err != nil {
 		return nil, err
 	}
 	if err := security.decide(c, from); err != nil {
@@ -112,6 +113,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	}
 	if c.Cluster == nil {
 		c.WithVoters = withVoters(g, from, flags, s)
+		c.soleVoter = len(listening.controllers) > 0 && g.hasAny(votersSetting) && len(clustering.refusals) == 0
 	}
 	c.setDefaultReplicationFactor(g)
 	return c, c.check()
@@ -132,7 +134,7 @@ func (c *Config) DerivedReplicationFactor() int {
 	switch {
 	case c.Cluster == nil:
 		return 1
-	case !c.Cluster.Bootstrap && !c.Cluster.Agreement: // --peers need not name all nodes
+	case !c.Cluster.Bootstrap && !c.Cluster.Agreement, c.Cluster.ControllerOnly: // the peers need not be all nodes
 		return defaultReplicas
 	}
 	return min(defaultReplicas, 1+len(c.Cluster.Peers))

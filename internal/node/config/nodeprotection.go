@@ -12,7 +12,7 @@ import (
 // cluster port, where anybody could then read and change everything. With certificates the nodes use mutual TLS, which
 // satisfies all such settings.
 func unprotectedNodes(g given, c *Cluster) []string {
-	if c == nil || c.TLS != nil {
+	if c == nil || c.TLS != nil || c.Open {
 		return nil
 	}
 	asked := nodeProtection(g)

@@ -51,20 +51,60 @@ func (s *security) protectNodes(c *Config) error {
 	case c.Cluster.TLS != nil:
 		s.addSecretFile("cluster.ssl.key.file", c.Cluster.TLS.KeyFile)
 		return nil
-	case !s.newListeners || len(nodeProtection(s.given)) == 0:
+	case len(nodeProtection(s.given)) == 0:
 		return nil
 	}
+	open := s.inImage && leavesControllersOpen(s.given)
+	var err error
+	// A dedicated controller of such a file has no certificate, so a broker that may have joined one cannot require it.
+	if s.newListeners && !(open && (c.Cluster.Derived || len(c.Listeners) == 0)) {
+		err = s.requireStores(c)
+	}
+	algorithm, given := s.given.values["ssl.endpoint.identification.algorithm"]
+	anyHost := given && strings.TrimSpace(algorithm.Text) == ""
+	if open && c.Cluster.TLS == nil && (err == nil || anyHost) { // a wrong certificate must not open a port that was closed
+		return s.leaveOpen(c, anyHost)
+	}
+	return err
+}
+
+// leaveOpen gives the cluster port the protection that Kafka has with an open controller listener: anybody may connect, and
+// records are encrypted between brokers if the listener between them has TLS.
+func (s *security) leaveOpen(c *Config, anyHost bool) error {
+	if len(c.Listeners) > 0 {
+		between := c.Listeners[interBrokerListener(s.given, c.Listeners)]
+		of := s.of(between.Name)
+		if between.TLS != nil && (!s.newListeners || !of.hasStores()) {
+			return nil // unprotectedNodes reports this
+		}
+		if between.TLS != nil {
+			stores, err := of.nodeStores(&Cluster{Advertised: c.Cluster.Advertised}, anyHost)
+			if err != nil {
+				return unfitStores(between.Name, err)
+			}
+			c.Cluster.TLS = &ClusterTLS{Stores: stores, Optional: true, AnyHost: anyHost}
+		}
+	}
+	c.Cluster.Open = true
+	return nil
+}
+
+func unfitStores(listener string, err error) error {
+	return fmt.Errorf("nodes know each other by certificates, and the stores of listener %s do not allow that: %w; "+
+		"correct that, or set %s (chronik-server init makes them)", listener, err, strings.Join(tlsSettings[:], ", "))
+}
+
+// requireStores makes the nodes know each other by the stores of the first listener between them that has any.
+func (s *security) requireStores(c *Config) error {
 	for _, setting := range [...]string{"controller.listener.names", "inter.broker.listener.name", "security.inter.broker.protocol"} {
 		for _, listener := range settings.SplitList(s.given.values[setting].Text) {
 			of := s.of(listener)
 			if !of.hasStores() {
 				continue
 			}
-			stores, err := of.nodeStores(c.Cluster)
+			stores, err := of.nodeStores(c.Cluster, false)
 			if err != nil {
-				return fmt.Errorf("nodes know each other by certificates, and the stores of listener %s do not allow that: %w; "+
-					"correct that, or set %s (chronik-server init makes them)",
-					listener, err, strings.Join(tlsSettings[:], ", "))
+				return unfitStores(listener, err)
 			}
 			if !s.given.hasAny(of.own("ssl.client.auth")) || of.text("ssl.client.auth") != "required" {
 				s.warn("nodes know each other by certificates alone: whoever has one for a node's host, a wildcard too, "+
@@ -84,7 +124,7 @@ func (s listenerSettings) hasStores() bool {
 		(has("ssl.truststore.location") || has("ssl.truststore.certificates"))
 }
 
-func (s listenerSettings) nodeStores(c *Cluster) (n *NodeStores, err error) {
+func (s listenerSettings) nodeStores(c *Cluster, anyHost bool) (n *NodeStores, err error) {
 	n = new(NodeStores)
 	if n.Identity, err = s.identity(); err != nil {
 		return nil, err
@@ -104,6 +144,9 @@ func (s listenerSettings) nodeStores(c *Cluster) (n *NodeStores, err error) {
 	own := hostOf(c.Advertised)
 	if own != "" {
 		n.hosts = append(n.hosts, own)
+	}
+	if anyHost {
+		own = ""
 	}
 	leaf, err := n.verifyOwn(own)
 	if err == nil && c.PeersSetting == votersSetting { // all nodes have the same voters, so they will decide the same

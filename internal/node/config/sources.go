@@ -12,9 +12,10 @@ type sources struct {
 	ignored  []Ignored
 	warnings []string
 	// secretFile is the configuration file, if it has a secret.
-	secretFile string
-	clusterID  string
-	providers  properties.Providers
+	secretFile   string
+	clusterID    string
+	providers    properties.Providers
+	zooKeeperEra *ZooKeeperEra
 }
 
 // readSources reads file, environment and flags.
@@ -75,7 +76,7 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 		for _, l := range forKafka {
 			given.warnings = append(given.warnings, l.dropNearMisses(merge(given.layers...))...)
 		}
-		given.warnings = append(given.warnings, environment.kafka.adaptZooKeeperEra(given.layers...)...)
+		given.adaptZooKeeperEra(environment.kafka)
 		logins, err := bitnamiLogins(s)
 		if err != nil {
 			return sources{}, err

@@ -13,7 +13,8 @@ import (
 const bootstrapServers = "controller.quorum.bootstrap.servers"
 
 // nameVotersHint tells the operator how to name the nodes of a cluster.
-const nameVotersHint = "name all nodes in controller.quorum.voters, as id@host:port"
+const nameVotersHint = "give each node its own node.id, and name all nodes in controller.quorum.voters, as id@host:port " +
+	"(the same list on each, such as 1@kafka1:9192,2@kafka2:9192,3@kafka3:9192; with dedicated controllers, only those)"
 
 // unnamedPeers refuses settings that suggest a multi-node cluster, in a configuration that does not name the other
 // nodes. Started as a single node, this one would accept records that the others never see.
@@ -45,6 +46,18 @@ func unnamedPeers(g given, l listenerDecision) []string {
 // single node's. That is so if ZooKeeper is on the same machine and this is the first broker, as in Kafka's sample
 // file: further brokers on that machine have ids from 1 on.
 func sharedZooKeeper(g given, connect string) string {
+	if why := remoteZooKeeper(connect); why != "" {
+		return why
+	}
+	id, _ := strconv.Atoi(strings.TrimSpace(g.values["broker.id"].Text)) // it may not have been validated yet
+	if id > 0 {
+		return fmt.Sprint("broker.id is ", id)
+	}
+	return askedReplicas(g)
+}
+
+// remoteZooKeeper returns why brokers on other machines may use a ZooKeeper too, or "".
+func remoteZooKeeper(connect string) string {
 	connect, _, _ = strings.Cut(connect, "/")
 	servers := settings.SplitList(connect)
 	if len(servers) > 1 {
@@ -59,11 +72,7 @@ func sharedZooKeeper(g given, connect string) string {
 			return server + " may be shared with other brokers"
 		}
 	}
-	id, _ := strconv.Atoi(strings.TrimSpace(g.values["broker.id"].Text)) // it may not have been validated yet
-	if id > 0 {
-		return fmt.Sprint("broker.id is ", id)
-	}
-	return askedReplicas(g)
+	return ""
 }
 
 // askedReplicas describes a setting that needs several nodes, or returns "".

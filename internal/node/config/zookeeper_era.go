@@ -12,31 +12,64 @@ import (
 
 const zooKeeperSetting = "zookeeper.connect"
 
+// ZooKeeperEra is what a node has concluded about its cluster from settings that name only ZooKeeper.
+type ZooKeeperEra struct {
+	// Connect is zookeeper.connect, and Port follows from it.
+	Connect string
+	Port    uint16
+	// Shared is set if ZooKeeper is on another machine, so that other brokers of it may be too.
+	Shared bool
+	// Joins is the broker that is expected to begin the cluster, as id@host:port; "" if this node begins it.
+	Joins string
+	// Remedy says how to name the nodes instead.
+	Remedy string
+}
+
+const zooKeeperRemedy = "give each broker its own KAFKA_NODE_ID, and all the same KAFKA_CONTROLLER_QUORUM_VOTERS with their ids and host names, " +
+	"such as 1@kafka1:9192,2@kafka2:9192; for a single node, leave zookeeper.connect out"
+
 // adaptZooKeeperEra rewrites the settings of a broker that used ZooKeeper, as compose files for Kafka 3 and older have
-// them, and returns warnings. It applies in the image only. all has every layer, including l.
-func (l layer) adaptZooKeeperEra(all ...layer) []string {
-	g := merge(all...)
+// them, in the layer l. It applies in the image only.
+func (s *sources) adaptZooKeeperEra(l layer) {
+	g := merge(s.layers...)
 	connect, ok := g.get(zooKeeperSetting)
-	if !ok || sharedZooKeeper(g, connect.Text) == "" { // such a single node starts as it is, as in earlier releases
-		return nil
+	if !ok {
+		return
+	}
+	text := strings.TrimSpace(connect.Text)
+	// The port follows from ZooKeeper's address, so that a broker of another ZooKeeper does not join.
+	era := &ZooKeeperEra{
+		Connect: text, Port: uint16(numberedPortMin + crc32.ChecksumIEEE([]byte(text))%numberedPorts), Shared: remoteZooKeeper(text) != "",
+		Remedy: zooKeeperRemedy,
+	}
+	explicit := g.hasAny("peers", "raft.addr", "bootstrap")
+	if !explicit && !g.hasAny(votersSetting) {
+		s.zooKeeperEra = era
+	}
+	if sharedZooKeeper(g, text) == "" { // such a single node starts as it is, as in earlier releases
+		return
 	}
 	l.deriveFromHostAndPort(g)
-	if g = merge(all...); g.hasAny("peers", "raft.addr", "bootstrap") {
-		return nil
+	if explicit {
+		return
 	}
-	const remedy = ": to decide that yourself, " + nameVotersHint + ", or leave zookeeper.connect out for a single node"
+	g = merge(s.layers...)
+	const remedy = ": to decide that yourself, " + zooKeeperRemedy
 	outcome := "this node is a cluster of its own" + remedy
 	if g.hasAny(votersSetting) {
 		outcome = votersSetting + " names the cluster"
-	} else if first := l.gatherNumbered(g, connect); first != "" {
+	} else if first := l.gatherNumbered(g, connect, era.Port); first != "" {
+		if brokerID(g) != "1" {
+			era.Joins = first
+		}
 		outcome = "brokers with numbered host names form a cluster, whose only voter is " + first + remedy
 	} else if !isFirstOrOnlyBroker(g) {
-		return nil // unnamedPeers refuses it
+		return // unnamedPeers refuses it
 	}
-	for _, other := range all {
+	for _, other := range s.layers {
 		delete(other, zooKeeperSetting)
 	}
-	return []string{connect.Origin + ": ZooKeeper is not used, and " + outcome}
+	s.warnings = append(s.warnings, connect.Origin+": ZooKeeper is not used, and "+outcome)
 }
 
 // deriveFromHostAndPort sets the listeners from the variables that Kafka had for them until version 3.0. Without any, such a broker
@@ -68,7 +101,7 @@ const numberedPortMin, numberedPorts = 11000, 8000
 
 // gatherNumbered makes a broker whose host name ends in its id, such as kafka2, join kafka1, which begins the cluster. It returns
 // that node, or "" if the broker has no such name, or is secured: the cluster port would be a way around that.
-func (l layer) gatherNumbered(g given, connect value) (first string) {
+func (l layer) gatherNumbered(g given, connect value, port uint16) (first string) {
 	id := brokerID(g)
 	hosts := numberedHost.FindAllStringSubmatch(g.values["advertised.listeners"].Text, -1)
 	own := slices.IndexFunc(hosts, func(host []string) bool { return host[2] == id && host[3] == ":" })
@@ -76,8 +109,6 @@ func (l layer) gatherNumbered(g given, connect value) (first string) {
 	if own < 0 || strings.Contains(protocols, "SSL") || strings.Contains(protocols, "SASL") || g.hasAny("authorizer.class.name") {
 		return ""
 	}
-	// The port follows from ZooKeeper's address, so that a broker of another ZooKeeper does not join.
-	port := numberedPortMin + crc32.ChecksumIEEE([]byte(strings.TrimSpace(connect.Text)))%numberedPorts
 	node := func(id string) string { return fmt.Sprintf("%s@%s%[1]s:%[3]d", id, hosts[own][1], port) }
 	set := func(name, text string) { l[name] = value{Text: text, Origin: connect.Origin, Rank: fromKafkaVariable} }
 	set("raft.addr", fmt.Sprintf(":%d", port))

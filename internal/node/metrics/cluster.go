@@ -11,12 +11,14 @@ type cluster struct {
 	image   *meta.Image
 	applied uint64 // index in the metadata log
 
-	topics, partitions           int
-	offline                      int // partitions without a leader
-	lost                         int // members of an ISR that may lack records
-	notPreferred                 int // partitions whose leader is not their first replica
-	single                       int // partitions with one replica, if there are several nodes
+	topics, partitions int
+	offline            int // partitions without a leader
+	lost               int // members of an ISR that may lack records
+	notPreferred       int // partitions whose leader is not their first replica
+	single             int // partitions with one replica, if there are several nodes
+	// activeBrokers and fencedBrokers include dedicated controllers, so that the alerts about nodes cover those too.
 	activeBrokers, fencedBrokers int
+	listedBrokers                int
 	state                        brokerState
 }
 
@@ -36,6 +38,7 @@ func clusterOf(image *meta.Image, node model.NodeID, incarnation model.Incarnati
 		return c
 	}
 	c.known, c.image, c.applied, c.topics = true, image, image.Index, image.Topics.Len()
+	several := image.Brokers.WithoutControllers().Len() > 1
 	for topic := range image.Topics.All() {
 		c.partitions += len(topic.Partitions)
 		for i := range topic.Partitions {
@@ -47,7 +50,7 @@ func clusterOf(image *meta.Image, node model.NodeID, incarnation model.Incarnati
 			if p.Leader != p.Replicas[0] {
 				c.notPreferred++
 			}
-			if image.Brokers.Len() > 1 && p.ReplicaCount() == 1 {
+			if several && p.ReplicaCount() == 1 {
 				c.single++
 			}
 		}
@@ -57,6 +60,9 @@ func clusterOf(image *meta.Image, node model.NodeID, incarnation model.Incarnati
 			c.fencedBrokers++
 		} else {
 			c.activeBrokers++
+			if !b.ControllerOnly() {
+				c.listedBrokers++
+			}
 		}
 	}
 	if self := image.Brokers.ByID(node); self != nil && self.Incarnation == incarnation {

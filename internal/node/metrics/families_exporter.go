@@ -21,7 +21,7 @@ func exporterFamilies() []family {
 		},
 		{
 			name: "kafka_brokers", kind: gauge, help: "Brokers that are listed in Metadata responses.",
-			collect: oneKnown(func(s *scrape) (float64, bool) { return float64(s.cluster.activeBrokers), s.isActiveController() }),
+			collect: oneKnown(func(s *scrape) (float64, bool) { return float64(s.cluster.listedBrokers), s.isActiveController() }),
 		},
 		{
 			name: "kafka_topic_partitions", kind: gauge, labels: []string{"topic"}, help: "Partitions of the topic.",

@@ -146,9 +146,6 @@ func (o *Options) validate() error {
 	if o.Handler == nil || o.Logger == nil {
 		return errors.New("server: a Handler and a Logger are needed")
 	}
-	if len(o.Listeners) == 0 {
-		return errors.New("listeners: at least one is needed")
-	}
 	names := make(map[string]bool, len(o.Listeners)) // with their addresses: a listener may have several
 	for _, l := range o.Listeners {
 		switch {

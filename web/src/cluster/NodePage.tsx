@@ -48,7 +48,7 @@ export function NodePage({ id, tab }: { id: string; tab?: string }) {
       title={`Node ${id}`}
       crumbs={[{ label: "Nodes", href: href(["nodes"]) }]}
       badge={node && !resource.error && <NodeState node={node} />}
-      actions={node && <NodeActions key={id} node={node} />}
+      actions={node && !node.controller_only && <NodeActions key={id} node={node} />}
     >
       <Tabs
         items={[
@@ -59,6 +59,7 @@ export function NodePage({ id, tab }: { id: string; tab?: string }) {
       <Loaded of={resource}>
         {(overview) => {
           if (!node) return <Notice tone="warn">The cluster has no such node.</Notice>;
+          if (node.controller_only) return <ControllerStatus node={node} overview={overview} />;
           return settings ? <SettingsTable kind="node" name={id} /> : <NodeStatus key={id} node={node} overview={overview} />;
         }}
       </Loaded>
@@ -66,17 +67,31 @@ export function NodePage({ id, tab }: { id: string; tab?: string }) {
   );
 }
 
+function NodeFindings({ node, overview }: { node: Node; overview: Overview }) {
+  const findings = overview.findings.filter((finding) => finding.node === node.id);
+  if (findings.length === 0) return null;
+  return (
+    <Notice tone="warn">
+      <Findings findings={findings} overview={overview} />
+    </Notice>
+  );
+}
+
+function ControllerStatus({ node, overview }: { node: Node; overview: Overview }) {
+  return (
+    <>
+      <NodeFindings node={node} overview={overview} />
+      <Notice>This node is a dedicated controller. It has no partitions and serves no clients, so it reports nothing here.</Notice>
+    </>
+  );
+}
+
 function NodeStatus({ node, overview }: { node: Node; overview: Overview }) {
   const { id, machine } = node;
   const traffic = useTraffic();
-  const findings = overview.findings.filter((finding) => finding.node === id);
   return (
     <>
-      {findings.length > 0 && (
-        <Notice tone="warn">
-          <Findings findings={findings} overview={overview} />
-        </Notice>
-      )}
+      <NodeFindings node={node} overview={overview} />
       <Stats>
         {nodeCounts(overview).map(({ label, field, as }) => (
           <Stat key={field} label={label} value={count(node[field])} href={href(["partitions"], { node: id, as })} />

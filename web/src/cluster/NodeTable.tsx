@@ -28,6 +28,7 @@ export function NodeState({ node }: { node: Node }) {
   return (
     <span class="cluster-inline">
       <Badge tone={tone}>{label}</Badge> {node.role === "leader" && <Badge>Active controller</Badge>}
+      {node.controller_only && <Badge>Controller only</Badge>}
       {node.cordoned && <Badge tone="warn">Cordoned</Badge>}
     </span>
   );

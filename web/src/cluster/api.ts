@@ -19,6 +19,7 @@ export type Node = {
   state: "up" | "down" | "unreachable";
   role: "leader" | "voter" | "learner" | null;
   cordoned: boolean;
+  controller_only?: boolean;
   down_since: Since | null;
   replicas: number;
   leaders: number;

@@ -54,6 +54,9 @@ func checkRacks(f *Facts, out *findings) {
 	var named, unnamed []int32
 	for _, n := range f.Nodes {
 		r[n.ID] = n.Rack
+		if n.ControllerOnly { // its rack matters only to checkVoters
+			continue
+		}
 		if n.Rack == "" {
 			unnamed = append(unnamed, n.ID)
 		} else {

@@ -155,7 +155,7 @@ func (e *examination) checkVoters() {
 		Kind: VoterMissing, What: "a voter is missing: the metadata quorum has " + survey.Named("voter", voters), Meaning: meaning,
 		Remedy: "Start " + survey.Named("node", others) + ". The command that gives the vote is shown then.",
 	}
-	if spare := e.IDs(func(n survey.Node) bool { return !n.Votes() && n.Serves() }); len(spare) > 0 {
+	if spare := e.IDs(func(n survey.Node) bool { return !n.Votes() && n.Runs() }); len(spare) > 0 {
 		f.Remedy, f.Commands = "Make another node a voter.", survey.Commands("chronik cluster quorum add-controller %d", spare[:1])
 	}
 	e.add(f)

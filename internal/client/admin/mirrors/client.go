@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -89,10 +90,15 @@ func (c Client) Run(ctx context.Context, request mirrorjob.Request) (mirrorjob.R
 }
 
 // controller returns the active controller, or any node if that is unknown. It asks for the quorum's leader, because
-// the controller id in a Metadata response is deliberately that of another node.
+// the controller id in a Metadata response is deliberately that of another node. A dedicated controller has no listener, and any
+// broker passes requests on to it.
 func (c Client) controller(ctx context.Context) kmsg.Requestor {
 	if cluster, ok := c.Cluster.(*client.Cluster); ok {
-		if quorum, err := cluster.Quorum(ctx); err == nil && quorum.LeaderID >= 0 {
+		quorum, nodes, err := client.QuorumWithNodes(ctx, cluster)
+		isDedicated := func(n kmsg.DescribeQuorumResponseNode) bool {
+			return n.NodeID == quorum.LeaderID && len(n.Listeners) == 0
+		}
+		if err == nil && quorum.LeaderID >= 0 && !slices.ContainsFunc(nodes, isDedicated) {
 			return cluster.Broker(quorum.LeaderID)
 		}
 	}

@@ -86,7 +86,7 @@ func (p *Plan) removeVoter(id int32) { p.Add(RemoveVote, id, "remove node %d fro
 
 // await adds a step that waits for a node to be started, unless it is up.
 func (p *Plan) await(s *survey.State, id int32) {
-	if !s.Node(id).Serves() {
+	if !s.Node(id).Runs() {
 		p.Add(AwaitNode, id, "wait for you to start node %d", id)
 	}
 }
@@ -108,7 +108,7 @@ func CheckChangeable(s *survey.State) error {
 }
 
 // spare reports whether a node could become a voter.
-func spare(n survey.Node) bool { return n.Serves() && !n.Votes() }
+func spare(n survey.Node) bool { return n.Runs() && !n.Votes() }
 
 // Join plans the addition of new nodes. If vote is nil, nodes become voters only to reach safeVoters.
 func (p *Plan) Join(s *survey.State, ids []int32, vote *bool, balance bool) {
@@ -161,6 +161,8 @@ func (p *Plan) Cordon(s *survey.State, id int32) error {
 	switch n := s.Node(id); {
 	case n.State == "":
 		return unknownNode(s, id)
+	case n.ControllerOnly:
+		return holdsNothing(id)
 	case !n.Serves():
 		return fmt.Errorf("node %d cannot be cordoned while it is down: run chronik node cordon %[1]d when it is back", id)
 	case !n.Cordoned:
@@ -174,6 +176,8 @@ func (p *Plan) Uncordon(s *survey.State, id int32) error {
 	switch n := s.Node(id); {
 	case n.State == "":
 		return unknownNode(s, id)
+	case n.ControllerOnly:
+		return holdsNothing(id)
 	case !n.Serves():
 		return fmt.Errorf("node %d is down: start it first", id)
 	}
@@ -211,7 +215,7 @@ func (p *Plan) empty(s *survey.State, id int32) error {
 		return err
 	}
 	targets, to := s.IDs(func(n survey.Node) bool { return n.Serves() && !n.Cordoned }), "the other nodes"
-	if p.successor != NoNode {
+	if p.successor != NoNode && !s.Node(p.successor).ControllerOnly {
 		targets, to = append(targets, p.successor), fmt.Sprintf("node %d, or to others where that cannot take them", p.successor)
 	}
 	stuck := s.Names(func(x *survey.Partition) bool {
@@ -224,6 +228,10 @@ func (p *Plan) empty(s *survey.State, id int32) error {
 	}
 	p.Add(Drain, id, "move the replicas of node %d (%d) to %s", id, n.Replicas, to)
 	return nil
+}
+
+func holdsNothing(id int32) error {
+	return fmt.Errorf("node %d is a dedicated controller, and never gets partitions", id)
 }
 
 func unknownNode(s *survey.State, id int32) error {
@@ -278,7 +286,7 @@ func (p *Plan) replaceVoter(s *survey.State, id int32, fewer bool) error {
 		left, up = left+1, up+1
 	case left%2 == 1 || fewer:
 	case len(spares) > 0:
-		p.addVoter(spares[0])
+		p.addVoter(spares[max(0, slices.IndexFunc(spares, func(id int32) bool { return s.Node(id).ControllerOnly }))])
 		left, up = left+1, up+1
 	case left > 0:
 		return fmt.Errorf("no node can replace node %d as a voter, and the %d voters left would survive one failure less: "+

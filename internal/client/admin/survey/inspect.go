@@ -89,6 +89,9 @@ func FromReports(described *nodeinfo.Report, reports []*nodeinfo.Report, silent 
 		}
 	}
 	s.addRegistered(l.Nodes)
+	if !described.Led {
+		s.doubtControllers()
+	}
 	for _, r := range reports {
 		s.add(r.Node).Report = r
 	}

@@ -62,6 +62,8 @@ type Node struct {
 	OutOfSync int    `json:"out_of_sync"`
 	// Cordoned nodes get no new partitions. Only AddCordons sets it.
 	Cordoned bool `json:"cordoned"`
+	// ControllerOnly is set for a dedicated controller of chronik.
+	ControllerOnly bool `json:"controller_only,omitempty"`
 	// VersionMax is the highest metadata.version that it supports; 0 if it has not said.
 	VersionMax int16 `json:"metadata_version_max"`
 	// Version is the finalized metadata.version, as this node knows it.
@@ -79,7 +81,10 @@ type Node struct {
 // Votes reports whether the node is a voter of the metadata quorum.
 func (n Node) Votes() bool { return n.Role == client.RoleLeader || n.Role == client.RoleVoter }
 
-// Serves reports whether the node is a broker that is up. Kafka also has controller-only nodes.
+// Runs reports whether the node is a broker or a dedicated controller that is up.
+func (n Node) Runs() bool { return n.Serves() || n.ControllerOnly && n.State == Up }
+
+// Serves reports whether the node is a broker that is up.
 func (n Node) Serves() bool { return n.State == Up && n.Address != "" }
 
 // Partition is a partition's leader and replicas.

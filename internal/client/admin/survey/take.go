@@ -96,7 +96,19 @@ func (s *State) complete(ctx context.Context, node kmsg.Requestor, metadata *kms
 	if s.QuorumErr != nil && silent && s.Lost == nil { // this needs no ACL
 		s.Lost = client.LostQuorum(ctx, node)
 	}
+	if s.Lost != nil {
+		s.doubtControllers()
+	}
 	s.PartitionsErr = cmp.Or(s.PartitionsErr, err, s.addMinISR(ctx, node))
+}
+
+// doubtControllers is for a cluster without a quorum. Only the metadata says that a dedicated controller is up, and that is stale then.
+func (s *State) doubtControllers() {
+	for i := range s.Nodes {
+		if n := &s.Nodes[i]; n.ControllerOnly {
+			n.State = Down
+		}
+	}
 }
 
 // askQuorum describes the quorum, and finds out whether it is lost. A leader steps down only up to two session timeouts after
@@ -119,7 +131,7 @@ func (s *State) askQuorum(ctx context.Context, node kmsg.Requestor, timeout time
 			if !known {
 				heard[v.ReplicaID] = v.LastFetchTimestamp
 			}
-			if s.Node(v.ReplicaID).State == Up || known && v.LastFetchTimestamp > before {
+			if n := s.Node(v.ReplicaID); n.State == Up && !n.ControllerOnly || known && v.LastFetchTimestamp > before {
 				alive++
 			}
 		}
@@ -252,14 +264,16 @@ func (s *State) addFenced(ctx context.Context, node kmsg.Requestor, short *Short
 func (s *State) addRegistered(nodes []nodeinfo.Node) {
 	for _, registered := range nodes {
 		n := s.add(registered.ID)
-		n.Address, n.Rack = registered.Address, registered.Rack
+		n.Address, n.Rack, n.ControllerOnly = registered.Address, registered.Rack, registered.ControllerOnly
 		if registered.Fenced {
 			n.State = Down
+		} else if n.ControllerOnly {
+			n.State = Up
 		}
 	}
 }
 
-// AddQuorum sets the nodes' roles, and which voters are unheard. It marks controller-only nodes as up if they have fetched
+// AddQuorum sets the nodes' roles, and which voters are unheard. It marks Kafka's controller-only nodes as up if they have fetched
 // recently.
 func (s *State) AddQuorum(q *client.Quorum) {
 	s.Leader = q.LeaderID
@@ -272,7 +286,7 @@ func (s *State) AddQuorum(q *client.Quorum) {
 	}
 	for _, v := range slices.Concat(q.CurrentVoters, q.Observers) {
 		n, heard := s.add(v.ReplicaID), now-v.LastFetchTimestamp < SilenceMax.Milliseconds()
-		if n.Address == "" && n.Replicas == 0 && v.LogEndOffset >= 0 && heard {
+		if n.Address == "" && !n.ControllerOnly && n.Replicas == 0 && v.LogEndOffset >= 0 && heard {
 			n.State = Up
 		}
 		n.Unheard = n.Role == client.RoleVoter && !heard

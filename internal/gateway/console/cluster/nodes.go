@@ -14,13 +14,15 @@ type node struct {
 	Address string `json:"address"`
 	Rack    string `json:"rack"`
 	// State is survey.Up, Down or Unreachable, and Role is one of the client.Role constants.
-	State     string          `json:"state"`
-	Role      *string         `json:"role"`
-	Cordoned  bool            `json:"cordoned"`
-	DownSince *nodeinfo.Since `json:"down_since"`
-	Replicas  int             `json:"replicas"`
-	Leaders   int             `json:"leaders"`
-	OutOfSync int             `json:"out_of_sync"`
+	State    string  `json:"state"`
+	Role     *string `json:"role"`
+	Cordoned bool    `json:"cordoned"`
+	// ControllerOnly is set for a dedicated controller, which has no Address and no Machine.
+	ControllerOnly bool            `json:"controller_only,omitempty"`
+	DownSince      *nodeinfo.Since `json:"down_since"`
+	Replicas       int             `json:"replicas"`
+	Leaders        int             `json:"leaders"`
+	OutOfSync      int             `json:"out_of_sync"`
 	// Leaving counts the replicas that are being moved off the node, and Coming those that are being moved to it.
 	Leaving int               `json:"leaving"`
 	Coming  int               `json:"coming"`
@@ -39,6 +41,7 @@ func (v *view) nodes() []*node {
 	for _, surveyed := range v.surveyed.Nodes {
 		n := of(surveyed.ID)
 		n.Address, n.Rack, n.State, n.DownSince = surveyed.Address, surveyed.Rack, surveyed.State, known(v.downSince[n.ID])
+		n.ControllerOnly = surveyed.ControllerOnly
 		if surveyed.Role != "" {
 			n.Role = &surveyed.Role
 		}

@@ -47,7 +47,9 @@ func getPartitions(ctx context.Context, c endpoint.Call) (*partitions, error) {
 	}
 	answer := &partitions{Nodes: []int32{}, Partitions: nonNil(v.partitions)}
 	for _, n := range v.described.Layout.Nodes {
-		answer.Nodes = append(answer.Nodes, n.ID)
+		if !n.ControllerOnly {
+			answer.Nodes = append(answer.Nodes, n.ID)
+		}
 	}
 	return answer, nil
 }

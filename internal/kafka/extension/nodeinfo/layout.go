@@ -24,6 +24,8 @@ type Node struct {
 	Address string `json:"address"`
 	Rack    string `json:"rack"`
 	Fenced  bool   `json:"fenced"`
+	// ControllerOnly is set for a dedicated controller. It has no Address, and cannot be asked for a report.
+	ControllerOnly bool `json:"controller_only,omitempty"`
 	// Cordoned nodes get no new partitions.
 	Cordoned bool `json:"cordoned,omitempty"`
 	// Since is when it was last fenced or unfenced.

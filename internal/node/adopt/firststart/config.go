@@ -29,7 +29,7 @@ func CheckConfig(c *config.Config, kafka *kraft.Cluster) (*config.Config, error)
 	refuse := func(cause string, args ...any) (*config.Config, error) {
 		return nil, fmt.Errorf("%s: %s", fmt.Sprintf(cause, args...), votersAdvice(kafka, needed))
 	}
-	const dedicated = "node %d is a voter and was no broker, and chronik has no dedicated controllers; leave those stopped"
+	const dedicated = "node %d is a voter and was no broker, and only brokers can be adopted; leave the dedicated controllers stopped"
 	if c.Cluster == nil && clustered && c.WithVoters != nil {
 		if i := slices.IndexFunc(voters, func(v model.NodeID) bool { return !isBroker(v) }); i >= 0 {
 			return refuse(dedicated, voters[i])

@@ -73,6 +73,9 @@ func NodeTable(p *cli.Page, nodes []survey.Node) {
 		} else if n.State == survey.Up {
 			state = cli.Good(n.State)
 		}
+		if n.ControllerOnly {
+			n.Address = "(controller only)"
+		}
 		t.Row(n.ID, n.Address, n.Rack, state, client.RoleName(n.Role), n.Replicas, n.Leaders, n.OutOfSync)
 	}
 }

@@ -32,7 +32,7 @@ func (g *guide) execute(ctx context.Context, st *nodeplan.Step) error {
 		if err := g.noteStart(ctx, st.Node); err != nil {
 			return err
 		}
-		return g.awaitNode(ctx, st.Node, survey.Node.Serves)
+		return g.awaitNode(ctx, st.Node, survey.Node.Runs)
 	case nodeplan.AwaitSync:
 		return g.awaitNode(ctx, st.Node, func(n survey.Node) bool {
 			progress.Set(int64(n.Replicas-n.OutOfSync), int64(n.Replicas))

@@ -23,7 +23,7 @@ services:
     volumes: ["logs:/kafka"]
     environment:
       KAFKA_VERSION: 2.1.1
-      KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
+      KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181/wurstmeister
       KAFKA_ADVERTISED_HOST_NAME: wurstmeister
       KAFKA_ADVERTISED_PORT: 9092
       KAFKA_CREATE_TOPICS: "clicks:3:1,users:1:1:compact"
@@ -35,7 +35,7 @@ services:
     environment:
       HOSTNAME_COMMAND: echo commands
       BROKER_ID_COMMAND: echo kafka-0 | cut -d- -f2
-      KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181
+      KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181/commands
       KAFKA_LISTENERS: INSIDE://0.0.0.0:9093,OUTSIDE://0.0.0.0:9092
       KAFKA_ADVERTISED_LISTENERS: INSIDE://_{HOSTNAME_COMMAND}:9093,OUTSIDE://localhost:9092
       KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT

@@ -1,0 +1,256 @@
+package nodetest_test
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/testkit/brokertest"
+	"github.com/chronik/chronik/internal/testkit/require"
+)
+
+// rolesCluster is nodes with the files that Kafka's have, for any roles.
+type rolesCluster struct {
+	t            *testing.T
+	binary, root string
+	voters       string
+	variables    []string
+	// By node id.
+	clientAddr, clusterAddr [7]string
+	nodes                   [7]*brokertest.Process
+}
+
+func newRolesCluster(t *testing.T, voters ...int) *rolesCluster {
+	t.Helper()
+	c := &rolesCluster{t: t, binary: brokertest.Build(t), root: t.TempDir()}
+	for id := range c.nodes {
+		c.clientAddr[id], c.clusterAddr[id] = "127.0.0.1:"+brokertest.FreePort(t), "127.0.0.1:"+brokertest.FreePort(t)
+	}
+	for _, id := range voters {
+		c.voters += fmt.Sprintf("%d@%s,", id, c.clusterAddr[id])
+	}
+	return c
+}
+
+func (c *rolesCluster) dir(id int) string { return filepath.Join(c.root, fmt.Sprint(id)) }
+
+// launch starts a node with the listeners of its roles. Later settings replace earlier ones.
+func (c *rolesCluster) launch(id int, roles string, settings ...string) *brokertest.Process {
+	c.t.Helper()
+	clients, controllers := "PLAINTEXT://"+c.clientAddr[id], "CONTROLLER://"+c.clusterAddr[id]
+	listeners := map[string]string{"broker": clients + "\nraft.addr=" + c.clusterAddr[id], "controller": controllers,
+		"broker,controller": clients + "," + controllers}
+	file := fmt.Sprintf("process.roles=%s\nnode.id=%d\ncontroller.quorum.voters=%s\ncontroller.listener.names=CONTROLLER\nlog.dirs=%s\n"+
+		"listeners=%s\noffsets.topic.num.partitions=1\n", roles, id, strings.TrimSuffix(c.voters, ","), c.dir(id), listeners[roles])
+	args := []string{"--config", writeProperties(c.t, file), "--admin-addr", "none", "--log-format", "text", "-o", brokertest.LongSessionTimeout}
+	for _, s := range settings {
+		args = append(args, "-o", s)
+	}
+	c.nodes[id] = brokertest.Launch(c.t, "env", slices.Concat(c.variables, []string{c.binary}, args)...)
+	return c.nodes[id]
+}
+
+func (c *rolesCluster) awaitReady(ids ...int) {
+	c.t.Helper()
+	for _, id := range ids {
+		c.nodes[id].AwaitReady()
+	}
+}
+
+// expectBrokers waits until a node lists these brokers. It must name one of them as the controller.
+func (c *rolesCluster) expectBrokers(at int, want ...int32) {
+	c.t.Helper()
+	client := brokertest.Client(c.t, c.clientAddr[at])
+	require.Eventually(c.t, func() error {
+		m, err := kmsg.NewPtrMetadataRequest().RequestWith(brokertest.Context(c.t), client.SeedBrokers()[0])
+		if err != nil {
+			return err
+		}
+		var got []int32
+		for _, b := range m.Brokers {
+			got = append(got, b.NodeID)
+		}
+		if !slices.Equal(got, want) || !slices.Contains(want, m.ControllerID) {
+			return fmt.Errorf("the brokers are %v with the controller %d, want %v", got, m.ControllerID, want)
+		}
+		return nil
+	})
+}
+
+func (c *rolesCluster) expectRecords(at int, want ...string) {
+	c.t.Helper()
+	got := brokertest.Client(c.t, c.clientAddr[at], kgo.ConsumeTopics("orders")).ReadSorted(len(want))
+	if !slices.Equal(got, want) {
+		c.t.Errorf("read %q, want %q", got, want)
+	}
+}
+
+func expectRefusal(t *testing.T, p *brokertest.Process, text string) {
+	t.Helper()
+	if err := p.Ended(brokertest.Context(t)); err == nil || !strings.Contains(p.Log(), text) {
+		t.Errorf("ended with %v, and not with %q:\n%s", err, text, p.Log())
+	}
+}
+
+func TestDedicatedControllersVoteAndHoldNothing(t *testing.T) {
+	t.Parallel()
+	c := newRolesCluster(t, 1, 2, 3)
+	for id := 1; id <= 3; id++ {
+		c.launch(id, "controller")
+		c.launch(id+3, "broker")
+	}
+	c.awaitReady(1, 2, 3, 4, 5, 6)
+	c.expectBrokers(4, 4, 5, 6)
+	client := brokertest.Client(t, c.clientAddr[4])
+	client.CreateTopic("orders", 6, -1)
+	client.Write("orders", "a")
+	admin := kadm.NewClient(client.Client)
+	topics, err := admin.ListTopics(brokertest.Context(t), "orders")
+	require.NoError(t, err)
+	for _, p := range topics["orders"].Partitions {
+		if !slices.Equal(slices.Sorted(slices.Values(p.Replicas)), []int32{4, 5, 6}) {
+			t.Errorf("partition %d is on %v", p.Partition, p.Replicas)
+		}
+	}
+	var move kadm.AlterPartitionAssignmentsReq
+	move.Assign("orders", 0, []int32{1, 4, 5})
+	if moved, err := admin.AlterPartitionAssignments(brokertest.Context(t), move); err != nil || moved.Error() == nil {
+		t.Errorf("a move to a controller: %v, %v", moved, err)
+	}
+	if _, err := admin.CreateTopic(brokertest.Context(t), 1, 4, nil, "four"); err == nil {
+		t.Error("three brokers hold four replicas")
+	}
+
+	c.nodes[1].Kill() // the first active controller
+	c.nodes[6].Kill()
+	c.expectBrokers(4, 4, 5)
+	brokertest.Client(t, c.clientAddr[4]).Write("orders", "b")
+	c.expectRecords(5, "a", "b")
+
+	expectRefusal(t, c.launch(6, "controller"), "cannot be a dedicated controller, since it has replicas of 6 partitions")
+}
+
+// The commands for mirrors run on the active controller, which no client reaches here.
+func TestAMirrorIsRunByADedicatedController(t *testing.T) {
+	t.Parallel()
+	source := brokertest.Start(t, t.TempDir())
+	source.Client().CreateTopic("orders", 1, 1)
+	source.Client().Write("orders", "a")
+	c := newRolesCluster(t, 1)
+	c.launch(1, "controller")
+	c.launch(2, "broker").AwaitReady()
+	jobs, ctx := brokertest.Mirrors(t, c.clientAddr[2]), brokertest.Context(t)
+	_, err := jobs.Create(ctx, "old", mirrorjob.Create{Spec: model.MirrorSpec{Source: []string{source.Addr}}}, nil)
+	require.NoError(t, err)
+	c.expectRecords(2, "a")
+	if _, err := jobs.Status(ctx, "other"); !errors.Is(err, mirrors.ErrNoMirror) {
+		t.Errorf("a mirror that does not exist: %v", err)
+	}
+	_, err = jobs.Promote(ctx, "old", mirrorjob.Promote{})
+	require.NoError(t, err)
+	brokertest.Client(t, c.clientAddr[2]).Write("orders", "b")
+	c.expectRecords(2, "a", "b")
+}
+
+// Release 0.6 ran a node with process.roles=controller as a broker, if it had a listener for clients.
+func TestABrokerWithTheRoleOfAControllerKeepsItsPartitions(t *testing.T) {
+	t.Parallel()
+	c := newRolesCluster(t, 1, 2)
+	c.launch(1, "broker,controller")
+	c.launch(2, "broker,controller", "process.roles=controller")
+	c.awaitReady(1, 2)
+	c.expectBrokers(2, 1) // a new node takes the role, although it has a listener
+	brokertest.Client(t, c.clientAddr[1]).CreateTopic("orders", 1, -1)
+	brokertest.Client(t, c.clientAddr[1]).Write("orders", "a")
+	c.nodes[1].Kill()
+	c.launch(1, "broker,controller", "process.roles=controller").Await("stays a broker")
+	c.expectRecords(2, "a")
+}
+
+func TestABrokerJoinsASingleNodeThatIsItsOwnVoter(t *testing.T) {
+	t.Parallel()
+	c := newRolesCluster(t, 1)
+	c.launch(1, "broker,controller").AwaitReady()
+	client := brokertest.Client(t, c.clientAddr[1])
+	client.CreateTopic("orders", 1, 1)
+	client.Write("orders", "a")
+	if strings.Contains(c.nodes[1].Log(), "Active controller") {
+		t.Error("a node that is alone runs as a cluster")
+	}
+	c.launch(2, "broker").AwaitReady()
+	c.expectBrokers(1, 1, 2)
+	c.expectRecords(2, "a")
+
+	c.nodes[1].Kill()
+	c.nodes[2].Kill()
+	c.launch(1, "broker,controller").Await("Active controller") // also while the other is down
+	c.launch(2, "broker").AwaitReady()
+	c.expectRecords(2, "a")
+
+	c.nodes[1].Kill()
+	c.nodes[2].Kill()
+	require.NoError(t, os.RemoveAll(c.dir(1)))
+	c.launch(1, "broker,controller").AwaitReady()
+	expectRefusal(t, c.launch(2, "broker"), "which node 2 has never joined")
+}
+
+func TestNoBrokerJoinsASecuredSingleNodeUnasked(t *testing.T) {
+	t.Parallel()
+	c := newRolesCluster(t, 1)
+	c.launch(1, "broker,controller", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer").AwaitReady()
+	expectRefusal(t, c.launch(2, "broker"), "peers=1@"+c.clusterAddr[1])
+	c.nodes[1].Kill()
+	c.launch(1, "broker,controller", "peers=1@"+c.clusterAddr[1], "bootstrap=true")
+	c.launch(2, "broker").AwaitReady()
+}
+
+// A compose file often has a fixed CLUSTER_ID, and volumes only for the brokers.
+func TestABrokerKeepsItsDataFromAControllerThatHasBegunAnew(t *testing.T) {
+	t.Parallel()
+	c := newRolesCluster(t, 1)
+	c.variables = []string{"CHRONIK_IN_IMAGE=true", "CLUSTER_ID=AAECAwQFBgcICQoLDA0ODw"}
+	c.launch(1, "controller")
+	c.launch(2, "broker").AwaitReady()
+	client := brokertest.Client(t, c.clientAddr[2])
+	client.CreateTopic("orders", 1, -1)
+	client.Write("orders", "a")
+	c.nodes[1].Kill()
+	require.NoError(t, os.Rename(c.dir(1), c.dir(0)))
+	c.launch(1, "controller").AwaitReady()
+	expectRefusal(t, c.nodes[2], "all have new data directories")
+	expectRefusal(t, c.launch(2, "broker"), "all have new data directories")
+
+	c.nodes[1].Kill()
+	c.launch(1, "controller", "log.dirs="+c.dir(0))
+	c.launch(2, "broker").AwaitReady()
+	c.expectRecords(2, "a")
+}
+
+func TestTwoBrokersOfOneZooKeeperDoNotBecomeTwoClusters(t *testing.T) {
+	t.Parallel()
+	binary, root := brokertest.Build(t), t.TempDir()
+	launch := func(id, zooKeeper string) *brokertest.Process {
+		return brokertest.Launch(t, "env", "CHRONIK_IN_IMAGE=true", "KAFKA_BROKER_ID="+id,
+			fmt.Sprint("KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181/", zooKeeper, os.Getpid()), "KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:"+brokertest.FreePort(t),
+			binary, "--data-dir", filepath.Join(root, id), "--admin-addr", "none", "--log-format", "text")
+	}
+	launch("0", "one").AwaitReady()
+	expectRefusal(t, launch("1", "one"), "the two would be separate clusters")
+	other := launch("1", "two")
+	other.AwaitReady()
+	other.Kill()
+	withData := launch("1", "one")
+	withData.Await("the two would be separate clusters")
+	withData.AwaitReady()
+}
