@@ -171,7 +171,7 @@ func (s *injector) victim(ctx context.Context, fault plan.Fault) int {
 	case plan.Controller:
 		found, err = s.admin.Controller(ctx)
 	}
-	if found == 0 || err != nil {
+	if found == 0 || found > plan.Nodes || err != nil { // a dedicated controller is no victim
 		return fault.Victim
 	}
 	return found

@@ -170,6 +170,9 @@ func (w *world) writeAndRead(p *partition, whole bool) error {
 
 // voters returns the voters of the metadata quorum.
 func (w *world) voters() (voters []*node, _ error) {
+	if w.controller != nil {
+		return []*node{w.controller}, nil
+	}
 	resp, err := ask[*kmsg.DescribeQuorumResponse](w, w.anyNode(), 1, &kmsg.DescribeQuorumRequest{
 		Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}},
 	})

@@ -102,7 +102,7 @@ func (w *world) isolate(a arguments) bool {
 }
 
 func (w *world) setIsolated(n *node, isolated bool) {
-	for _, other := range w.nodes {
+	for _, other := range w.members() {
 		w.network.SetCut(n.id, other.id, isolated)
 		w.network.SetCut(other.id, n.id, isolated)
 	}
@@ -140,7 +140,7 @@ func (w *world) cutRoutes(n *node, ways int, others ...*node) {
 
 // setBlocked blocks or unblocks the connections that a node opens to the others, or that they open to it.
 func (w *world) setBlocked(n *node, ways int, blocked bool) {
-	for _, other := range w.nodes {
+	for _, other := range w.members() {
 		if ways&outward != 0 && other != n {
 			w.network.SetBlocked(n.id, other.id, blocked)
 		}
@@ -195,7 +195,7 @@ func (w *world) heal() {
 	for _, n := range w.nodes {
 		w.repair(n)
 	}
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		if !w.within(healthyTimeout, func() bool { return n.process.Serving() }) {
 			w.fail(kindNode, "node %d is not ready within %s", n.id, healthyTimeout)
 		}

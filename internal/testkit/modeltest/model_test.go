@@ -18,21 +18,22 @@ import (
 )
 
 var (
-	seeds    = flag.Uint64("model.seeds", defaultSeeds(), "how many seeds TestSeeds runs")
-	from     = flag.Uint64("model.from", 1, "the first seed")
-	minutes  = flag.Float64("model.minutes", 0, "begin no seed after so many minutes; 0: no limit")
-	surveys  = flag.Bool("model.survey", false, "go on after failures, and count them by kind instead of shrinking the first")
-	shrinks  = flag.Bool("model.shrink", true, "shrink the first failure")
-	only     = flag.String("model.kind", "", "ignore failures of other kinds than these, as kind,kind")
-	tiered   = flag.Bool("model.tiered", false, "skip the seeds without an object store")
-	mirrored = flag.Bool("model.mirrored", false, "skip the seeds without a second cluster")
-	staged   = flag.Bool("model.staged", false, "skip the seeds that do not move topics one at a time")
-	sided    = flag.Bool("model.sides", false, "skip the seeds whose clusters have the same defaults, settings and rights")
-	schemas  = flag.Bool("model.schemas", false, "skip the seeds without the schema registry")
-	adopted  = flag.Bool("model.adopted", false, "skip the seeds that do not begin with Kafka's directories")
-	disks    = flag.Bool("model.disks", false, "skip the seeds without faulty disks")
-	harmless = flag.Bool("model.harmless", false, "skip the seeds with faults")
-	replay   = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
+	seeds     = flag.Uint64("model.seeds", defaultSeeds(), "how many seeds TestSeeds runs")
+	from      = flag.Uint64("model.from", 1, "the first seed")
+	minutes   = flag.Float64("model.minutes", 0, "begin no seed after so many minutes; 0: no limit")
+	surveys   = flag.Bool("model.survey", false, "go on after failures, and count them by kind instead of shrinking the first")
+	shrinks   = flag.Bool("model.shrink", true, "shrink the first failure")
+	only      = flag.String("model.kind", "", "ignore failures of other kinds than these, as kind,kind")
+	tiered    = flag.Bool("model.tiered", false, "skip the seeds without an object store")
+	mirrored  = flag.Bool("model.mirrored", false, "skip the seeds without a second cluster")
+	staged    = flag.Bool("model.staged", false, "skip the seeds that do not move topics one at a time")
+	sided     = flag.Bool("model.sides", false, "skip the seeds whose clusters have the same defaults, settings and rights")
+	schemas   = flag.Bool("model.schemas", false, "skip the seeds without the schema registry")
+	adopted   = flag.Bool("model.adopted", false, "skip the seeds that do not begin with Kafka's directories")
+	disks     = flag.Bool("model.disks", false, "skip the seeds without faulty disks")
+	harmless  = flag.Bool("model.harmless", false, "skip the seeds with faults")
+	dedicated = flag.Bool("model.dedicated", false, "skip the seeds without a dedicated controller")
+	replay    = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
 )
 
 // defaultSeeds is small except in make nightly. Only 100 seeds or more are expected to exercise every operation.
@@ -87,7 +88,7 @@ func TestSeeds(t *testing.T) {
 		if *shrinks {
 			t.Logf("shrunk; save it, and run make model REPLAY=file\n%s", shrink(Generate(failed[0]), first.Kind))
 		}
-	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted && !*disks && !*staged && !*sided && !*harmless:
+	case found.clean >= 100 && !*tiered && !*mirrored && !*schemas && !*adopted && !*disks && !*staged && !*sided && !*harmless && !*dedicated:
 		for _, o := range allOperations() {
 			awaitEffect(t, found, o.name, *from+count)
 		}
@@ -146,7 +147,8 @@ func runSeeds(t *testing.T, count uint64) *tally {
 				}
 				seed := *from + n - 1
 				if *tiered && !Tiered(seed) || *mirrored && !Mirrored(seed) || *schemas && !HasSchemas(seed) || *adopted && !Adopted(seed) ||
-					*disks && !FaultyDisks(seed) || *staged && !Staged(seed) || *sided && !HasSides(seed) || *harmless && !Harmless(seed) {
+					*disks && !FaultyDisks(seed) || *staged && !Staged(seed) || *sided && !HasSides(seed) || *harmless && !Harmless(seed) ||
+					*dedicated && !Generate(seed).has("dedicate-controller") {
 					continue
 				}
 				for _, f := range found.add(seed, w.run(Generate(seed))) {

@@ -126,8 +126,8 @@ func operations() []*operation {
 // allOperations returns the operations that a scenario may have.
 func allOperations() []*operation {
 	return slices.Concat(operations(), addedOperations(),
-		[]*operation{policyOperation(), serveOperation(), outlastOperation(), preferRackOperation(), moveByHandOperation()}, plannedOperations(),
-		diskOperations(), storeOperations(), schemaOperations(), mirrorOperations(),
+		[]*operation{policyOperation(), serveOperation(), outlastOperation(), preferRackOperation(), moveByHandOperation(), dedicateOperation()},
+		plannedOperations(), diskOperations(), storeOperations(), schemaOperations(), mirrorOperations(),
 		stagedOperations(), sidesOperations())
 }
 

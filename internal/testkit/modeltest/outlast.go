@@ -54,7 +54,11 @@ func (w *world) outlast(a arguments) bool {
 	all := placements(w.stabilize())
 	at := p.among(all)
 	n, voters := w.victim(at, a["victim"]), w.nodes
-	if a["vote"] == 0 {
+	losesVote := a["vote"] == 0 && w.controller == nil
+	if w.controller != nil {
+		voters = []*node{w.controller}
+	}
+	if losesVote {
 		voters = slices.DeleteFunc(slices.Clone(voters), func(v *node) bool { return v == n })
 		w.setVote(n, false)
 	}
@@ -75,7 +79,7 @@ func (w *world) outlast(a arguments) bool {
 	w.awaitService(due, electionMax)
 
 	w.heal()
-	if a["vote"] == 0 {
+	if losesVote {
 		w.setVote(n, true)
 	}
 	if !w.harmsDisks { // or there may be alarms that wait for an operator
@@ -107,9 +111,9 @@ func (w *world) inject(fault int, n *node, p *partition) {
 	case isolated:
 		w.setIsolated(n, true)
 	case cutOutward:
-		w.cutRoutes(n, outward, w.nodes...)
+		w.cutRoutes(n, outward, w.members()...)
 	case cutInward:
-		w.cutRoutes(n, inward, w.nodes...)
+		w.cutRoutes(n, inward, w.members()...)
 	case blockedOutward:
 		w.setBlocked(n, outward, true)
 	case blockedInward:

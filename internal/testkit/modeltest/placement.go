@@ -44,6 +44,7 @@ func (w *world) metadata(n *node) (*kmsg.MetadataResponse, error) {
 	resp, err := ask[*kmsg.MetadataResponse](w, n, 12, &kmsg.MetadataRequest{})
 	if err == nil {
 		slices.SortFunc(resp.Topics, func(a, b kmsg.MetadataResponseTopic) int { return strings.Compare(*a.Topic, *b.Topic) })
+		w.checkControllerHidden(resp)
 	}
 	return resp, err
 }

@@ -128,6 +128,7 @@ func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 && !Harmless(
 // Generate returns a seed's scenario. In one of three, settings of the nodes change now and then. If it is adopted, Kafka has
 // created its first topic. Half of the clusters with more than three nodes have racks, prefer one for leaders, and lose one.
 // One in four has topic policies. Where nodes have two log directories, an operator moves partitions between them by hand.
+// Some clusters hand the metadata quorum over to a dedicated controller.
 func Generate(seed uint64) Scenario {
 	if Staged(seed) {
 		return generateStaged(seed)
@@ -176,6 +177,11 @@ func Generate(seed uint64) Scenario {
 	if s.cluster.args["log-dirs"] > 1 && !Harmless(seed) {
 		for range 1 + len(s.steps)/16 {
 			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(moveByHandOperation()))
+		}
+	}
+	if s.mayDedicate() && g.rand.IntN(3) == 0 {
+		for range 1 + len(s.steps)/16 {
+			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(dedicateOperation()))
 		}
 	}
 	return s

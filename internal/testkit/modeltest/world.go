@@ -105,6 +105,7 @@ const (
 // site is a cluster's nodes and their faults.
 type site struct {
 	nodes        []*node
+	controller   *node          // nil unless a dedicated controller is the only voter
 	store        *store         // nil: the cluster has no object store
 	faulty       []*node        // oldest fault first
 	calm         bool           // there has been no fault and no move since the last check
@@ -278,7 +279,7 @@ func (w *world) startSite(base int, adoption arguments) {
 
 // end stops all goroutines of the bubble.
 func (w *world) end() {
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		if n.process != nil {
 			n.process.crash(false, 0)
 		}

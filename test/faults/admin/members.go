@@ -127,3 +127,14 @@ func errorUnless(already error, code int16, why *string) error {
 	}
 	return err
 }
+
+// Unregister removes a node without a vote and without replicas from the cluster.
+func (a *Admin) Unregister(ctx context.Context, node int) error {
+	return withRetries(ctx, func(asked context.Context) error {
+		answer, err := (&kmsg.UnregisterBrokerRequest{BrokerID: int32(node)}).RequestWith(asked, a.client)
+		if err != nil {
+			return err
+		}
+		return errorUnless(kerr.BrokerIDNotRegistered, answer.ErrorCode, answer.ErrorMessage)
+	})
+}

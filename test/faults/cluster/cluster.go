@@ -26,6 +26,10 @@ type Cluster struct {
 	net   *nets.Network
 
 	standby *Standby // nil until it is started
+
+	options    Options
+	peers      []string       // all nodes, as id@host:port
+	controller *launcher.Node // nil unless a dedicated controller is started
 }
 
 // Options say what to run, and where.
@@ -53,11 +57,11 @@ const stopMax = 30 * time.Second
 
 // New makes the networks and the disks, and starts nothing.
 func New(o Options) (*Cluster, error) {
-	network, err := nets.New(o.Nodes + 1) // one for the standby
+	network, err := nets.New(o.Nodes + 2) // for the standby, and for a dedicated controller
 	if err != nil {
 		return nil, err
 	}
-	c := &Cluster{net: network}
+	c := &Cluster{net: network, options: o}
 	var specs []launcher.Spec
 	for id := 1; id <= o.Nodes; id++ {
 		settings := slices.Clone(o.Settings)
@@ -72,6 +76,7 @@ func New(o Options) (*Cluster, error) {
 	}
 	launcher.Connect(specs)
 	for _, s := range specs {
+		c.peers = append(c.peers, s.AsPeer())
 		if err := c.add(o, s); err != nil {
 			return nil, errors.Join(fmt.Errorf("node %d: %w", s.ID, err), c.Close())
 		}
@@ -176,6 +181,7 @@ func (c *Cluster) Dropped() (int64, error) {
 // Close kills the nodes, and removes their disks and the network.
 func (c *Cluster) Close() error {
 	var endings []*Ending
+	c.KillController()
 	err := c.standby.stop()
 	for _, n := range c.Nodes {
 		e, failed := n.Signal(syscall.SIGKILL)
