@@ -79,10 +79,12 @@ func (w *world) crashBetweenGenerations(a arguments) bool {
 // crashThrottled crashes a node while it tries the remedies for a disk at its limit (pacing.Allowance). The disk stalls after every few
 // syncs, and a producer writes without a pause: until the time is up, or the node spaces its commits, which takes about three seconds.
 func (w *world) crashThrottled(a arguments) bool {
-	const spared = 15
+	const spared, stall = 15, 80 * time.Millisecond
 	p := w.markFaulty(a).process
-	p.setSlowness(&slowness{delay: 80 * time.Millisecond, spared: spared, ended: make(chan struct{})})
-	for end := time.Now().Add(a.duration("ms")); time.Now().Before(end); {
+	p.setSlowness(&slowness{delay: stall, spared: spared, ended: make(chan struct{})})
+	end := time.Now().Add(a.duration("ms"))
+	// The rounds are bounded too: writes that need not wait for this node take almost no time, and may each begin a segment.
+	for rounds := a.duration("ms") / stall; rounds > 0 && time.Now().Before(end); rounds-- {
 		for range spared {
 			if !w.write(arguments{"partition": a["partition"], "acks": -1}) || !p.Serving() {
 				return false
