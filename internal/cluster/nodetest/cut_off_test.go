@@ -10,6 +10,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
@@ -50,6 +51,27 @@ func TestWhomACutOffNodeTurnsAway(t *testing.T) {
 				t.Errorf("%s: %v", library, err)
 			}
 		}
+	})
+}
+
+// librdkafka gets its Metadata from the node that it is connected to, and so would never learn of that node's successor.
+func TestACutOffLeaderTurnsLibrdkafkasProducerAway(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
+		cluster.Client().EnsureTopicOn("t", [][]int32{{3, 1, 2}})
+		produce := func(node int, library string) error {
+			client := cluster.Nodes[node-1].Client(kgo.SoftwareNameAndVersion(library, "1"))
+			defer client.Close()
+			request := brokertest.ProduceBatchTo("t", brokertest.GoodBatch(record.CodecNone, []byte("a")))
+			request.Topics[0].TopicID = cluster.Nodes[0].Image().Topics.ByName("t").ID
+			_, err := request.RequestWith(t.Context(), client.SeedBrokers()[0])
+			return err
+		}
+		require.NoError(t, produce(1, "librdkafka")) // NOT_LEADER_OR_FOLLOWER, from a node that knows the leader
+		cutOff(cluster, 3, true)
+		defer cutOff(cluster, 3, false)
+		require.Until(t, "librdkafka is turned away", func() bool { return produce(3, "librdkafka") != nil })
+		require.NoError(t, produce(3, "kafka-python"))
 	})
 }
 

@@ -225,6 +225,9 @@ func (h *Handler) finishProduce(
 		if a.err != nil {
 			failed = true
 			if codeOf(a.err) == kerr.NotLeaderForPartition {
+				if isLibrdkafka(req.Software()) && h.OutOfTouch() { // it would ask only this node, which names itself, for ever
+					return nil, errIsolated
+				}
 				h.awaitLeader(ctx, req.Received, a.name)
 			}
 			h.setProduceError(r, a)

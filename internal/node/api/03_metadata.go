@@ -99,8 +99,10 @@ func (c call) turnAwayIfIsolated() error {
 	if client := c.Software(); isLibrdkafka(client) || client.Name == "kafka-python" || !c.h.OutOfTouch() {
 		return nil
 	}
-	return fmt.Errorf("%w: this node is isolated from the others, and its metadata may be stale", server.ErrReset)
+	return errIsolated
 }
+
+var errIsolated = fmt.Errorf("%w: this node is isolated from the others, and its metadata may be stale", server.ErrReset)
 
 // isLibrdkafka reports whether a client is librdkafka, or a library that is built on it.
 func isLibrdkafka(client server.Software) bool {
