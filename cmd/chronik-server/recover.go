@@ -41,6 +41,7 @@ const recoverNextSteps = `
 Next:
   1. Start this node as usual, at once. Other nodes that are left follow it by themselves.
   2. Start new nodes with empty data directories, without --bootstrap. They may have the old ids.
+     Give those of controller.quorum.voters the setting peers=%d@%s, or they may begin another cluster.
   3. Make three nodes voters:     chronik-server quorum add-controller --controller-id ID
   4. Give topics their replicas:  chronik-server balance
 `
@@ -89,8 +90,10 @@ func (r *recoverFlags) run(cmd *cobra.Command, cfg *config.Config) error {
 	progress("Reading the metadata, and waiting for the other nodes to answer", 0, 0)
 	last := "Nothing was changed. Run this without --dry-run to recover.\n"
 	recovered := false
+	var next string
 	aside, err := b.Recover(cmd.Context(), gone, func(plan *bootstrap.Recovery) (bool, error) {
 		stop()
+		next = fmt.Sprintf(recoverNextSteps, plan.Node, plan.Address)
 		if _, err := io.WriteString(cmd.OutOrStdout(), describeRecovery(plan, r.all)); err != nil || r.dryRun {
 			return false, err
 		}
@@ -101,9 +104,9 @@ func (r *recoverFlags) run(cmd *cobra.Command, cfg *config.Config) error {
 	stop()
 	switch {
 	case recovered && aside == "":
-		last = "Recovered.\n" + recoverNextSteps
+		last = "Recovered.\n" + next
 	case recovered:
-		last = fmt.Sprintf("Recovered. The metadata from before is kept in %s.\n%s", aside, recoverNextSteps)
+		last = fmt.Sprintf("Recovered. The metadata from before is kept in %s.\n%s", aside, next)
 	case errors.Is(err, bootstrap.ErrOnlyVoter):
 		last, err = fmt.Sprintf("Node %d is the only voter already, so there is nothing to recover. Start it as usual.\n", cfg.NodeID), nil
 	}

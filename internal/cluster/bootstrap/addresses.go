@@ -74,7 +74,13 @@ func (n *Node) MovedFrom() string {
 // learnAddress notes where a node of this cluster listens. The node may have moved, and has to be reached before it can register again.
 // Its registration does not show that: it is not fenced if the cluster has had no controller since.
 func (n *Node) learnAddress(h peer.Hello) {
-	for h.Address != "" && h.ClusterID != "" && h.ClusterID == n.clusterID() && h.Node != n.o.Node {
+	if h.ClusterID != "" && h.ClusterID == n.clusterID() && h.Node != n.o.Node {
+		n.storeAddress(h)
+	}
+}
+
+func (n *Node) storeAddress(h peer.Hello) {
+	for h.Address != "" {
 		before := n.learned.Load()
 		next := map[model.NodeID]string{}
 		maps.Copy(next, *before)

@@ -40,7 +40,7 @@ func checkEra(image *meta.Image, h peer.Hello, confirmed bool) *peer.Rejection {
 func leftOutReason(node model.NodeID) string {
 	return fmt.Sprintf(leftOutText+"node %d, after most of its voters were lost: "+
 		"keep this data directory, which may have records that the cluster lacks, and start the node with an empty one, "+
-		"without --bootstrap", node)
+		"without --bootstrap, and with peers that names a node of the recovered cluster", node)
 }
 
 // StopIfLeftOut stops this node if another one says that the cluster was recovered without it, and reports whether it has. Unlike

@@ -34,7 +34,7 @@ func (n *Node) voterState() voterState {
 	voters := n.voters()
 	s := voterState{New: len(voters) == 0, Registration: n.o.Registration()}
 	switch {
-	case n.o.Adopted, len(voters) == 0 && n.o.Dir.ClusterID() != "":
+	case n.o.Adopted, len(voters) == 0 && (n.o.Dir.ClusterID() != "" || n.exists.Load()):
 		s.New = false // so that no empty cluster is founded in its place
 	case s.New && n.o.Agreement:
 		s.Voters = n.InitialVoters()

@@ -51,6 +51,7 @@ func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
 		}
 		return &peer.Rejection{Reason: r.Reason} // the voters' own cluster is in order
 	}
+	n.noteOwnCluster(h)
 	n.learnAddress(h)
 	if h.Purpose == peer.PurposeCheck {
 		return n.answerCheck(h, v.term)

@@ -11,6 +11,20 @@ import (
 	"github.com/chronik/chronik/internal/metadata/quorum"
 )
 
+// LostVotersAdvice is the remedy for a broker whose voters have begun another cluster.
+const LostVotersAdvice = "start the voters on their old data directories. If those are lost, stop the voters, start all brokers but one, " +
+	"and repeat that one's command with `recover` added. To begin anew, empty the brokers' data directories too"
+
+// noteOwnCluster notes a node that is no configured voter, and has the metadata of the cluster that CLUSTER_ID names. An empty voter
+// then founds no second cluster under that id. It asks the node to admit it, which succeeds if the cluster was recovered there.
+func (n *Node) noteOwnCluster(h peer.Hello) {
+	_, isVoter := n.o.Peers[h.Node]
+	if n.o.Agreement && !isVoter && h.Node != n.o.Node && n.clusterID() == "" && h.ClusterID != "" && h.ClusterID == n.o.ClusterID && len(h.Voters) > 0 {
+		n.exists.Store(true)
+		n.storeAddress(h)
+	}
+}
+
 // voterDisks notes, on a node without a vote, which voters still have the data directories that its metadata names.
 //
 // Voters that have all lost their directories begin a new cluster, and CLUSTER_ID gives it the old id. That happens when a compose
@@ -43,6 +57,5 @@ func (d *voterDisks) check(self model.NodeID, voters []model.NodeID, image *meta
 		return &peer.Rejection{Reason: fmt.Sprintf("node %d has a new data directory, and node %d waits for a voter that has its old one", h.Node, self)}
 	}
 	return &peer.Rejection{Final: true, Reason: fmt.Sprintf("the voters %v all have new data directories, and so another cluster than node %d, "+
-		"whose data is untouched: start them on their old directories; if those are lost, stop them, and run chronik-server recover on node %[2]d; "+
-		"to begin anew, empty the data directory of node %[2]d too", voters, self)}
+		"whose data is untouched: %s", voters, self, LostVotersAdvice)}
 }

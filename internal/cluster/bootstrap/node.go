@@ -109,6 +109,7 @@ type Node struct {
 	ranBefore     bool   // an earlier run on this directory has applied its registration
 	loggedAtStart uint64 // Hello.Logged before the quorum ran
 	registered    atomic.Bool
+	exists        atomic.Bool // see noteOwnCluster
 	leftOut       atomic.Bool
 	contacts      contacts
 	start         wholeStart

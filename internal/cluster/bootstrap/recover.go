@@ -20,6 +20,8 @@ var ErrOnlyVoter = errors.New("this node is the only voter, and needs no other t
 // Recovery is the plan to make a cluster of the nodes that are left, after most of the voters were lost (ADR 41).
 type Recovery struct {
 	Node model.NodeID
+	// Address is that of this node's cluster port.
+	Address string
 	// Before is the metadata as of this node's last entry, and Voters are its voters.
 	Before *meta.Image
 	Voters []model.NodeID
@@ -38,7 +40,7 @@ func PlanRecovery(ctx context.Context, o Options, remains *quorum.Remains, gone 
 	if err := checkNotLeftOut(&o); err != nil {
 		return nil, err
 	}
-	r, members := &Recovery{Node: o.Node, Before: remains.Image, Damage: remains.Damage}, remains.Members
+	r, members := &Recovery{Node: o.Node, Address: o.Address(), Before: remains.Image, Damage: remains.Damage}, remains.Members
 	if r.Before.Brokers.ByID(o.Node) == nil {
 		return nil, fmt.Errorf("data directory %s has no metadata of a cluster with node %d (%w): run this on another node that is left, "+
 			"or restore the directory from a backup", o.Dir.Path, o.Node, cmp.Or(r.Damage, errors.New("it has not joined one")))

@@ -13,6 +13,8 @@ func (n *Node) LogWaiting() {
 	switch why := n.quorum.Withdrawn(); {
 	case why != nil:
 		n.logWithdrawn(why)
+	case len(voters) == 0 && n.exists.Load():
+		n.logger.Warn("Waiting to join: this voter's data directory is empty, and a broker has the cluster's data", "advice", LostVotersAdvice)
 	case len(voters) == 0 && n.o.Agreement && !n.o.Adopted:
 		n.logBlockers()
 	case len(voters) == 0:

@@ -26,6 +26,7 @@ type rolesCluster struct {
 	binary, root string
 	voters       string
 	variables    []string
+	command      []string // of chronik-server; nil runs the node
 	// By node id.
 	clientAddr, clusterAddr [7]string
 	nodes                   [7]*brokertest.Process
@@ -57,7 +58,7 @@ func (c *rolesCluster) launch(id int, roles string, settings ...string) *brokert
 	for _, s := range settings {
 		args = append(args, "-o", s)
 	}
-	c.nodes[id] = brokertest.Launch(c.t, "env", slices.Concat(c.variables, []string{c.binary}, args)...)
+	c.nodes[id] = brokertest.Launch(c.t, "env", slices.Concat(c.variables, []string{c.binary}, c.command, args)...)
 	return c.nodes[id]
 }
 
@@ -235,6 +236,41 @@ func TestABrokerKeepsItsDataFromAControllerThatHasBegunAnew(t *testing.T) {
 	c.launch(1, "controller", "log.dirs="+c.dir(0))
 	c.launch(2, "broker").AwaitReady()
 	c.expectRecords(2, "a")
+}
+
+// Goal: after the loss of all controllers, the printed steps give one cluster with the old records, and controllers with their old
+// files found no second one once they have met it.
+func TestControllersReturnToARecoveredBroker(t *testing.T) {
+	t.Parallel()
+	c := newRolesCluster(t, 1, 2, 3)
+	c.variables = []string{"CHRONIK_IN_IMAGE=true", "CLUSTER_ID=AAECAwQFBgcICQoLDA0ODw"}
+	for id := 1; id <= 3; id++ {
+		c.launch(id, "controller")
+	}
+	c.launch(4, "broker").AwaitReady()
+	client := brokertest.Client(t, c.clientAddr[4])
+	client.CreateTopic("orders", 1, -1)
+	client.Write("orders", "a")
+	for id := 1; id <= 4; id++ {
+		c.nodes[id].Kill()
+	}
+	for id := 1; id <= 3; id++ {
+		require.NoError(t, os.RemoveAll(c.dir(id)))
+	}
+	c.command = []string{"recover", "--yes"}
+	recovery := c.launch(4, "broker")
+	require.NoError(t, recovery.Ended(brokertest.Context(t)))
+	peers := "peers=4@" + c.clusterAddr[4]
+	if !strings.Contains(recovery.Log(), peers) {
+		t.Errorf("the steps lack %s:\n%s", peers, recovery.Log())
+	}
+	c.command = nil
+	c.launch(4, "broker").AwaitReady()
+	c.launch(1, "controller", peers).AwaitReady()
+	c.launch(2, "controller").AwaitReady() // as long as node 3 is down, it cannot have founded a cluster
+	c.launch(3, "controller").AwaitReady()
+	c.nodes[4].Await("learners=\"[1 2 3]\"")
+	c.expectRecords(4, "a")
 }
 
 func TestTwoBrokersOfOneZooKeeperDoNotBecomeTwoClusters(t *testing.T) {

@@ -235,7 +235,7 @@ func (b *clustered) serve(ctx context.Context, running *stages) error {
 	}
 	if b.config.Cluster.ControllerOnly && len(b.registration().Endpoints) > 0 {
 		b.logger.Warn("This node has process.roles=controller, and stays a broker because it has been one", "advice",
-			"write process.roles=broker,controller; or run chronik node drain, and then leave only the controller listener in listeners")
+			"write process.roles=broker,controller; a node without replicas becomes a controller once it has only the controller listener")
 	}
 	if c := b.config.Cluster.Balancer; c.Enable {
 		running.start("balancer", func(ctx context.Context) error {

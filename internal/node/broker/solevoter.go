@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"net"
 
+	"github.com/chronik/chronik/internal/cluster/bootstrap"
 	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/config"
@@ -47,8 +48,8 @@ func (b standalone) awaitBrokers(ctx context.Context, running *stages) {
 			return &peer.Rejection{Final: true, Reason: fmt.Sprintf("node %d is here already: give each node a node.id of its own", h.Node)}
 		case h.ClusterID != "" && h.ClusterID != cluster || len(h.Voters) > 0:
 			return &peer.Rejection{Final: true, Reason: fmt.Sprintf("node %d is the only voter of cluster %s, which node %d has never joined: "+
-				"give all nodes the same controller.quorum.voters; if node %[1]d has lost its data directory, bring that back, "+
-				"or run chronik-server recover on node %[3]d", b.config.NodeID, cluster, h.Node)}
+				"give all nodes the same controller.quorum.voters; if they have that, %s",
+				b.config.NodeID, cluster, h.Node, bootstrap.LostVotersAdvice)}
 		case refusal != nil:
 			return &peer.Rejection{Final: true, Reason: refusal.Error()}
 		}

@@ -229,6 +229,10 @@ func formCluster(g given, nodes []nodeAddress, from value, l listenerDecision, a
 	if peersGiven && g.hasAny(votersSetting) {
 		decided.ignored = addIgnored(decided.ignored, []Ignored{{Reason: votersReason, Names: []string{votersSetting}}})
 	}
+	if self >= 0 && origin == controllerOrigin && nodes[self].address.port != bind.port {
+		decided.warnings = append(decided.warnings, fmt.Sprintf("%s: the other nodes look for this one at %s, and it listens at port %d: "+
+			"unless that port is forwarded, they wait for ever; name port %[3]d there", from.Origin, nodes[self], bind.port))
+	}
 	if origin != controllerOrigin {
 		decided.ignored = addIgnored(decided.ignored, controllersIgnored(l))
 	}

@@ -39,7 +39,8 @@ func imageDefaults(s Surroundings, others []layer) layer {
 	set := func(name, text string) { l[name] = value{Text: text, Origin: "the image", Rank: fromDefault} }
 	if !said("listeners") { // a published port does not reach the container's loopback
 		set("listeners", "PLAINTEXT://:9092")
-		if !said("advertised.listeners", "advertised.addr", "kafka.port") {
+		// Clients of several brokers cannot find them all at localhost.
+		if !said("advertised.listeners", "advertised.addr", "kafka.port") && strings.TrimSpace(g.values["process.roles"].Text) != "broker" {
 			set("advertised.listeners", "PLAINTEXT://localhost:9092")
 		}
 	}

@@ -14,7 +14,8 @@ const bootstrapServers = "controller.quorum.bootstrap.servers"
 
 // nameVotersHint tells the operator how to name the nodes of a cluster.
 const nameVotersHint = "give each node its own node.id, and name all nodes in controller.quorum.voters, as id@host:port " +
-	"(the same list on each, such as 1@kafka1:9192,2@kafka2:9192,3@kafka3:9192; with dedicated controllers, only those)"
+	"(the same list on each, such as 1@kafka1:9192,2@kafka2:9192,3@kafka3:9192; with dedicated controllers, only those; " +
+	"a node with a controller listener has that port there)"
 
 // unnamedPeers refuses settings that suggest a multi-node cluster, in a configuration that does not name the other
 // nodes. Started as a single node, this one would accept records that the others never see.

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -61,18 +62,21 @@ func (s Surroundings) volumes(node string) []volume {
 	return all
 }
 
-func (s Surroundings) isMounted(place string) bool {
+func (s Surroundings) isMounted(place string) bool { return s.mountSource(place) != "" }
+
+// mountSource returns the directory that is mounted at a place, within its file system, or "".
+func (s Surroundings) mountSource(place string) string {
 	if s.Root == nil {
-		return false
+		return ""
 	}
 	mountinfo, _ := fs.ReadFile(s.Root, "proc/self/mountinfo") // none: nothing is known to be mounted
 	const placeField = 4
 	for line := range strings.Lines(string(mountinfo)) {
 		if fields := strings.Fields(line); len(fields) > placeField && fields[placeField] == place {
-			return true
+			return fields[placeField-1]
 		}
 	}
-	return false
+	return ""
 }
 
 // defaultData returns the image's log.dirs: a volume of another image, if there is one. A node that has its data in
@@ -101,10 +105,17 @@ func (s Surroundings) refuseRedpandasData(g given) error {
 	return nil
 }
 
-// unusedVolumes warns of each volume of another image that holds none of the node's directories.
+// anonymousVolume matches the directory of a volume that the container engine has made by itself, as it does for imageData.
+var anonymousVolume = regexp.MustCompile(`/[0-9a-f]{64}(/_data)?$`)
+
+// unusedVolumes warns of each volume for data that holds none of the node's directories.
 func (s Surroundings) unusedVolumes(c *Config) []string {
 	var all []string
-	for _, v := range s.volumes(fmt.Sprint(c.NodeID)) {
+	volumes := s.volumes(fmt.Sprint(c.NodeID))
+	if source := s.mountSource(imageData); s.inImage() && source != "" && !anonymousVolume.MatchString(source) {
+		volumes = append(volumes, volume{imageData, imageData})
+	}
+	for _, v := range volumes {
 		holds := func(dir string) bool { return strings.HasPrefix(path.Join("/", dir)+"/", v.mount+"/") }
 		if !holds(c.DataDir) && !slices.ContainsFunc(c.LogDirs, holds) {
 			all = append(all, fmt.Sprintf("the volume at %s gets no data, which is in %s: mount a volume there, "+
