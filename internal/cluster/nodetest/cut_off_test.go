@@ -10,6 +10,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -162,5 +165,31 @@ func TestLibrdkafkaFindsACoordinatorThroughoutAShortOutage(t *testing.T) {
 				require.NoError(t, askEachNode())
 			}
 		}
+	})
+}
+
+// A client library would retry at the node that Metadata names as the controller, which is never the active one.
+func TestAMirrorCommandThatBeginsWithoutAControllerFindsTheNext(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
+		options := cluster.Nodes[0].Options()
+		options.Timeout = 0 // the library's own limits
+		connected, err := client.New(options)
+		require.NoError(t, err)
+		defer connected.Close()
+		cutAll := func(cut bool) {
+			cutOff(cluster, 1, cut)
+			cutOff(cluster, 2, cut)
+		}
+		cutAll(true)
+		require.Until(t, "no node is the controller", func() bool {
+			q, err := connected.Quorum(t.Context())
+			return err == nil && q.LeaderID < 0
+		})
+		time.AfterFunc(time.Second, func() { cutAll(false) })
+		ctx, cancel := context.WithTimeout(t.Context(), 15*time.Second) // of virtual time
+		defer cancel()
+		_, err = mirrors.Client{Cluster: connected}.List(ctx, mirrorjob.Status{})
+		require.NoError(t, err)
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
 	"time"
 
@@ -93,16 +94,20 @@ func (c Client) Run(ctx context.Context, request mirrorjob.Request) (mirrorjob.R
 // the controller id in a Metadata response is deliberately that of another node. A dedicated controller has no listener, and any
 // broker passes requests on to it.
 func (c Client) controller(ctx context.Context) kmsg.Requestor {
-	if cluster, ok := c.Cluster.(*client.Cluster); ok {
-		quorum, nodes, err := client.QuorumWithNodes(ctx, cluster)
-		isDedicated := func(n kmsg.DescribeQuorumResponseNode) bool {
-			return n.NodeID == quorum.LeaderID && len(n.Listeners) == 0
-		}
-		if err == nil && quorum.LeaderID >= 0 && !slices.ContainsFunc(nodes, isDedicated) {
-			return cluster.Broker(quorum.LeaderID)
-		}
+	cluster, ok := c.Cluster.(*client.Cluster)
+	if !ok {
+		return c.Cluster
 	}
-	return c.Cluster
+	quorum, nodes, err := client.QuorumWithNodes(ctx, cluster)
+	isDedicated := func(n kmsg.DescribeQuorumResponseNode) bool { return n.NodeID == quorum.LeaderID && len(n.Listeners) == 0 }
+	if err == nil && quorum.LeaderID >= 0 && !slices.ContainsFunc(nodes, isDedicated) {
+		return cluster.Broker(quorum.LeaderID)
+	}
+	// Given the choice, the client library would retry at Metadata's controller for half a minute.
+	if known := cluster.KnownBrokers(); len(known) > 0 {
+		return known[rand.N(len(known))]
+	}
+	return cluster
 }
 
 // Result runs a job, and returns the field of the response that has the type *R, or the whole response if that has.
