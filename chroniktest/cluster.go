@@ -1,6 +1,7 @@
 package chroniktest
 
 import (
+	"context"
 	"log/slog"
 	"strings"
 
@@ -55,14 +56,14 @@ func (c *Cluster) RegistryURL() string { return c.nodes.RegistryURL() }
 // For anything else, use a client's admin API.
 func (c *Cluster) CreateTopic(name string, partitions int32) {
 	c.t.Helper()
-	c.must(c.nodes.CreateTopic(name, partitions))
+	c.must(c.nodes.CreateTopic(context.Background(), name, partitions))
 }
 
 // Leader returns the id of the node that leads a partition, and waits while no running node does. A leader that
 // Partition has cut off counts until the others have replaced it, which takes about two seconds.
 func (c *Cluster) Leader(topic string, partition int32) int {
 	c.t.Helper()
-	leader, err := c.nodes.Leader(topic, partition)
+	leader, err := c.nodes.Leader(context.Background(), topic, partition)
 	c.must(err)
 	return leader
 }
@@ -78,7 +79,7 @@ func (c *Cluster) Kill(ids ...int) {
 // It does not wait for a node that Partition has cut off from the majority: that one serves after Heal.
 func (c *Cluster) Restart(ids ...int) {
 	c.t.Helper()
-	c.must(c.nodes.Restart(ids...))
+	c.must(c.nodes.Restart(context.Background(), ids...))
 }
 
 // Partition cuts the network between these nodes and all others, in place of an earlier partition. Clients still reach

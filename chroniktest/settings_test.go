@@ -44,6 +44,22 @@ func TestRecordsAreWrittenAndReadOverHTTP(t *testing.T) {
 	}
 }
 
+func TestSettingsAboutMembershipThatChangeNothingAreAccepted(t *testing.T) {
+	t.Parallel()
+	for setting, sizes := range map[string][]int{
+		"process.roles=broker,controller": {1, 3}, "process.roles=broker": {3}, "zookeeper.connect=localhost:1": {1, 3},
+		"zookeeper.connect=localhost:1,localhost:2": {3}, "controller.quorum.bootstrap.servers=localhost:1": {3},
+	} {
+		name, value, _ := strings.Cut(setting, "=")
+		for _, nodes := range sizes {
+			t.Run(setting, func(t *testing.T) {
+				o := startOrders(t, chroniktest.Nodes(nodes), chroniktest.Setting(name, value))
+				o.write(o.cluster.Addrs()...)
+			})
+		}
+	}
+}
+
 func TestTheRegistryOutlastsANode(t *testing.T) {
 	t.Parallel()
 	cluster := chroniktest.Start(t, chroniktest.Nodes(3))

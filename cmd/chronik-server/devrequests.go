@@ -2,11 +2,13 @@ package main
 
 import (
 	"bufio"
+	"context"
 	"encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	"github.com/chronik/chronik/internal/testkit/embedded"
 )
@@ -53,11 +55,12 @@ func parseRequest(line []byte) (r request, _ error) {
 		return r, fmt.Errorf("a request may have at most %d bytes", requestBytesMax)
 	}
 	var given map[string]any
-	if err := json.Unmarshal(line, &given); err != nil {
-		return r, fmt.Errorf(`a request is a JSON object on one line, such as {"op":"heal"}: %w`, err)
+	if json.Unmarshal(line, &given) != nil {
+		return r, errors.New(`a request is a JSON object on one line, such as {"op":"heal"}`)
 	}
-	if err := json.Unmarshal(line, &r); err != nil {
-		return r, fmt.Errorf("op and topic are strings, partitions and partition integers, and nodes is a list of integers: %w", err)
+	if wrong, ok := errors.AsType[*json.SemanticError](json.Unmarshal(line, &r)); ok {
+		return r, fmt.Errorf("the value of %s does not fit: op and topic are strings, partitions and partition 32-bit integers, "+
+			"and nodes is a list of integers", strings.TrimPrefix(string(wrong.JSONPointer), "/"))
 	}
 	fields, known := map[string][]string{
 		"create-topic": {"op", "topic", "partitions"}, "leader": {"op", "topic", "partition"},
@@ -75,21 +78,21 @@ func parseRequest(line []byte) (r request, _ error) {
 }
 
 // carryOut does what a line asks for.
-func carryOut(line []byte, c *embedded.Cluster, warnings *embedded.Tail) (response, error) {
+func carryOut(ctx context.Context, line []byte, c *embedded.Cluster, warnings *embedded.Tail) (response, error) {
 	r, err := parseRequest(line)
 	if err != nil {
 		return nil, err
 	}
 	switch r.Op {
 	case "create-topic":
-		return nil, c.CreateTopic(r.Topic, r.Partitions)
+		return nil, c.CreateTopic(ctx, r.Topic, r.Partitions)
 	case "leader":
-		leader, err := c.Leader(r.Topic, r.Partition)
+		leader, err := c.Leader(ctx, r.Topic, r.Partition)
 		return response{"leader": leader}, err
 	case "kill":
 		return nil, c.Kill(r.Nodes...)
 	case "restart":
-		return nil, c.Restart(r.Nodes...)
+		return nil, c.Restart(ctx, r.Nodes...)
 	case "partition", "heal":
 		return nil, c.Partition(r.Nodes...)
 	}

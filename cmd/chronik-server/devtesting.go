@@ -9,7 +9,9 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"os/signal"
 	"strings"
+	"syscall"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -25,12 +27,15 @@ const (
 	requestsQueuedMax = 1024
 	// lastAnswerWait is how long each remaining request may take after the input has closed.
 	lastAnswerWait = 500 * time.Millisecond
+	// warningsWait is how long the requests ahead of one for the warnings may go on waiting. A runner asks for the warnings when
+	// a test has timed out. It is longer than a failover, which a concurrent test may wait for, and shorter than Jest's hooks may take.
+	warningsWait = 3 * time.Second
 )
 
 // runForTest runs "dev --test" until the input or the output closes, or a signal or the command's context stops it.
 func (d *devFlags) runForTest(cmd *cobra.Command) error {
 	s := &session{
-		output: filter{cmd.OutOrStdout(), printable.JSON}, requests: make(chan []byte, requestsQueuedMax),
+		output: filter{cmd.OutOrStdout(), printable.JSON}, requests: make(chan queued, requestsQueuedMax),
 		closed: make(chan struct{}), answered: make(chan struct{}, 1),
 	}
 	o := embedded.Options{Nodes: d.plan.Nodes, OnDisk: d.onDisk, Settings: map[string]any{}, Failed: func(error) {}}
@@ -56,7 +61,7 @@ func (d *devFlags) runForTest(cmd *cobra.Command) error {
 	}
 	ctx, release := stopOnSignal(cmd.Context(), o.Logger)
 	defer release()
-	ctx, cancel := context.WithCancel(ctx)
+	ctx, cancel := signal.NotifyContext(ctx, syscall.SIGQUIT)
 	defer cancel()
 	go func() {
 		if stdout, ok := cmd.OutOrStdout().(filter); ok {
@@ -77,9 +82,29 @@ type session struct {
 	cluster  *embedded.Cluster
 	warnings embedded.Tail
 	output   io.Writer
-	requests chan []byte
+	requests chan queued
 	closed   chan struct{} // closed when the input has ended
 	answered chan struct{} // capacity 1: a request has been answered
+}
+
+// queued is a line of input, and the context that ends its wait.
+type queued struct {
+	line []byte
+	wait context.Context
+}
+
+// read queues the input's lines.
+func (s *session) read(input io.Reader) {
+	wait, end := context.WithCancel(context.Background())
+	readLines(input, func(line []byte) {
+		s.requests <- queued{line, wait}
+		if r, err := parseRequest(line); err == nil && r.Op == "warnings" {
+			time.AfterFunc(warningsWait, end)
+			wait, end = context.WithCancel(context.Background())
+		}
+	})
+	close(s.closed)
+	close(s.requests)
 }
 
 // run returns when the cluster is to stop. Its goroutines may be blocked on a pipe then, and end with the process.
@@ -87,11 +112,7 @@ type session struct {
 // Input that has requests and ends before the cluster is ready is a script, and is answered in full. Otherwise the end of
 // the input means that the test is over or dead, and nothing that waits is finished.
 func (s *session) run(ctx context.Context, input io.Reader) error {
-	go func() {
-		readLines(input, func(line []byte) { s.requests <- line })
-		close(s.closed)
-		close(s.requests)
-	}()
+	go s.read(input)
 	started, served := make(chan error, 1), make(chan struct{})
 	go func() { started <- s.cluster.Start() }()
 	var overdue <-chan time.Time
@@ -102,9 +123,10 @@ func (s *session) run(ctx context.Context, input io.Reader) error {
 				return err
 			}
 			started = nil
+			script := closed == nil
 			go func() {
 				defer close(served)
-				s.serve()
+				s.serve(script)
 			}()
 		case <-closed:
 			if started != nil && len(s.requests) == 0 {
@@ -126,13 +148,19 @@ func (s *session) run(ctx context.Context, input io.Reader) error {
 }
 
 // serve prints the addresses, and answers requests until there are no more or nobody reads the answers.
-func (s *session) serve() {
+func (s *session) serve(script bool) {
 	brokers := s.cluster.Addrs()
 	if s.write(response{"bootstrap": strings.Join(brokers, ","), "brokers": brokers, "registry": s.cluster.RegistryURL()}) != nil {
 		return
 	}
-	for line := range s.requests {
-		answer, err := carryOut(line, s.cluster, &s.warnings)
+	for r := range s.requests {
+		if script {
+			r.wait = context.Background()
+		}
+		answer, err := carryOut(r.wait, r.line, s.cluster, &s.warnings)
+		if err != nil && r.wait.Err() != nil {
+			err = fmt.Errorf("%w (a request for the warnings has ended the wait)", err)
+		}
 		if err != nil {
 			answer = response{"error": err.Error()}
 		}

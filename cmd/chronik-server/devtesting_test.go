@@ -163,6 +163,9 @@ func TestATestClusterReplacesItsLeader(t *testing.T) {
 	c.onNode("restart", killed)
 	c.onNode("partition", killed)
 	c.want(healNetwork, "{}")
+	if warnings := c.want(askWarnings, "restarts nodes"); !strings.Contains(warnings, "cuts nodes off") || !strings.Contains(warnings, "heals") {
+		t.Errorf("a fault is missing: %s", warnings)
+	}
 	c.onNode("kill", killed%3+1) // the majority now needs the restarted node
 	c.wantOffset(2)
 	c.end()
@@ -209,13 +212,14 @@ func TestATestClusterGoesOnAfterBadRequests(t *testing.T) {
 		`null`: "unknown op", `{"op":"stop"}`: "unknown op",
 		`{"op":"kill"}`: "exactly the fields", `{"op":"kill","node":1}`: "exactly the fields", `{"op":"heal","nodes":[1]}`: "exactly the fields",
 		`{"op":"kill","nodes":1}`: "list of integers", `{"op":"partition","nodes":[]}`: "at least one node",
+		`{"op":"kill","nodes":[[1]]}`: "value of nodes/0", `{"op":"leader","topic":"a","partition":-1}`: "no partition -1",
 		`{"op":"kill","nodes":[1,2]}`: "there is no node 2", `{"op":"restart","nodes":[1,1]}`: "named twice",
 		`{"op":"create-topic","topic":"a b\u202e","partitions":1}`: "INVALID_TOPIC",
 		`{"op":"create-topic","topic":"a","partitions":0}`:         "INVALID_PARTITIONS",
 		strings.Repeat(" ", 3*requestBytesMax) + healNetwork:       "at most 4096 bytes",
 	} {
 		var answer map[string]string
-		if err := json.Unmarshal([]byte(c.want(request, cause)), &answer); err != nil || answer["error"] == "" {
+		if err := json.Unmarshal([]byte(c.want(request, cause)), &answer); err != nil || answer["error"] == "" || strings.Contains(answer["error"], "Go ") {
 			t.Errorf("%.80s: %v, %v", request, answer, err)
 		}
 	}
@@ -248,7 +252,7 @@ func TestATestClusterEndsWhileARequestWaits(t *testing.T) {
 	if runtime.GOOS != "linux" {
 		delete(ends, "output") // only the next answer shows it
 	}
-	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP} {
+	for _, s := range []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGHUP, syscall.SIGQUIT} {
 		if !signal.Ignored(s) {
 			ends[s.String()] = func(c *testCluster) error { return c.process.Process.Signal(s) }
 		}
@@ -266,23 +270,52 @@ func TestATestClusterEndsWhileARequestWaits(t *testing.T) {
 	}
 }
 
+func TestARequestForTheWarningsEndsAWait(t *testing.T) {
+	t.Parallel()
+	const killTwo, killAll = `{"op":"kill","nodes":[1,2]}`, `{"op":"kill","nodes":[1,2,3]}`
+	for name, w := range map[string]struct{ fault, request, cause string }{
+		"topic":     {healNetwork, `{"op":"leader","topic":"typo","partition":0}`, "does not exist"},
+		"partition": {healNetwork, `{"op":"leader","topic":"orders","partition":1}`, "has no partition 1"},
+		"majority":  {killTwo, `{"op":"leader","topic":"typo","partition":0}`, "no majority"},
+		"no node":   {killAll, askLeader, "no majority"},
+		"create":    {killTwo, `{"op":"create-topic","topic":"more","partitions":1}`, "more"},
+		"restart":   {killAll, `{"op":"restart","nodes":[1]}`, "restart enough"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := launchTestCluster(t).ready()
+			c.want(createOrders, "{}")
+			c.want(w.fault, "{}")
+			c.send(w.request)
+			if answer := c.want(askWarnings, w.cause); !strings.Contains(answer, "has ended the wait") {
+				t.Errorf("got %s", answer)
+			}
+			if answer := c.read(); !strings.Contains(answer, "The test") {
+				t.Errorf("the warnings are %s", answer)
+			}
+			c.want(`{"op":"restart","nodes":[1,2,3]}`, "{}")
+			c.end()
+		})
+	}
+}
+
 func TestATestClusterEndsDuringItsStart(t *testing.T) {
 	t.Parallel()
 	launchTestCluster(t, "--on-disk", "--nodes", "9").end()
 }
 
-// The topic is created only after the others have noticed the cut, which takes longer than lastAnswerWait.
+// The topic is created only after the others have noticed the cut, which takes longer than lastAnswerWait and warningsWait.
 func TestATestClusterAnswersAScript(t *testing.T) {
 	t.Parallel()
-	process := exec.CommandContext(t.Context(), "chronik-server", "dev", "--test")
+	process := exec.CommandContext(t.Context(), "chronik-server", "dev", "--test", "-o", "broker.session.timeout.ms=4000")
 	script := filepath.Join(t.TempDir(), "script")
-	require.NoError(t, os.WriteFile(script, []byte(`{"op":"partition","nodes":[1]}`+"\r\n"+createOrders+"\n"+healNetwork), 0o600))
+	require.NoError(t, os.WriteFile(script, []byte(`{"op":"partition","nodes":[1]}`+"\r\n"+createOrders+"\n"+askWarnings), 0o600))
 	input, err := os.Open(script)
 	require.NoError(t, err)
 	defer input.Close()
 	process.Stdin = input
 	out, err := process.Output()
-	if _, answers, _ := strings.Cut(string(out), "\n"); err != nil || answers != "{}\n{}\n{}\n" {
+	if _, answers, _ := strings.Cut(string(out), "\n"); err != nil || !strings.HasPrefix(answers, "{}\n{}\n"+`{"warnings"`) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
@@ -327,6 +360,10 @@ func TestATestClusterSaysWhyItDoesNotStart(t *testing.T) {
 		"-o secret": "takes name=value", "--kafka-port 1": "leave out --kafka-port", "--http-port 1": "leave out --http-port",
 		"--data-dir x": "leave out --data-dir", "--log-format json": "unless --log-level", "--log-level loud": "debug, info",
 		"-o kafka.port=1": "kafka.port cannot be set", "-o log.level=debug": "use --log-level",
+		"-o process.roles=controller": "process.roles cannot be set", "--nodes 1 -o process.roles=controller": "process.roles cannot be set",
+		"--nodes 1 -o process.roles=broker":                            "process.roles cannot be set",
+		"--nodes 1 -o zookeeper.connect=localhost:1,localhost:2":       "zookeeper.connect cannot be set",
+		"--nodes 1 -o controller.quorum.bootstrap.servers=localhost:1": "bootstrap.servers cannot be set",
 		"--test=false": "--on-disk needs --test", "-o admin.addr=" + taken.Addr().String(): taken.Addr().String(),
 	} {
 		c := launchTestCluster(t, append(strings.Fields(flags), "--on-disk")...)

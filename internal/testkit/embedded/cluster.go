@@ -22,7 +22,10 @@ import (
 // waitMax bounds every wait.
 const waitMax = time.Minute
 
-var errStopped = errors.New("the cluster has been stopped")
+var (
+	errStopped    = errors.New("the cluster has been stopped")
+	errNoMajority = errors.New("no majority of the nodes runs and reaches each other; restart nodes, or heal the network")
+)
 
 // Cluster is a cluster of one or more nodes. Its methods are safe for concurrent use.
 type Cluster struct {
@@ -95,8 +98,10 @@ func (c *Cluster) addNode(id int) (err error) {
 		"http.addr": anyLoopbackPort,
 	}
 	maps.Copy(settings, c.options.Settings)
-	n.config, err = inprocess.Configure(id, c.ids(), settings)
-	return err
+	if n.config, err = inprocess.Configure(id, c.ids(), settings); err != nil {
+		return err
+	}
+	return checkMembership(n.config)
 }
 
 // Start starts the nodes, and returns when all serve clients.
@@ -107,10 +112,11 @@ func (c *Cluster) Start() error {
 	if len(c.nodes) > 1 {
 		c.network.OpenTogether(len(c.nodes))
 	}
-	if err := c.Restart(c.ids()...); err != nil {
+	if err := c.start(c.running, c.nodes, c.ids()); err != nil {
 		return err
 	}
-	return c.await("the nodes do not know each other", func() bool { return c.allKnow(c.hasAllNodes) })
+	problem := errors.New("the nodes do not know each other")
+	return c.await(c.running, func() error { return unless(c.allKnow(c.hasAllNodes), problem) })
 }
 
 // Addrs returns host:port of each node, in the order of their ids. A node keeps its address when it restarts.
@@ -152,19 +158,27 @@ func kill(nodes []*node) {
 
 // Restart starts nodes on the files that they had, and kills them first if they are running. It waits until they serve
 // clients, except for those that Partition has cut off from the majority.
-func (c *Cluster) Restart(ids ...int) error {
+func (c *Cluster) Restart(ctx context.Context, ids ...int) error {
 	nodes, err := c.find(ids)
 	if err != nil {
 		return err
 	}
+	c.options.Logger.Warn("The test restarts nodes", "nodes", ids)
+	return c.start(ctx, nodes, ids)
+}
+
+// start launches the nodes, which have these ids, and waits for them.
+func (c *Cluster) start(ctx context.Context, nodes []*node, ids []int) error {
 	outcomes := make(chan error, len(nodes))
 	awaited, err := c.launch(nodes, c.cutOff(), outcomes)
-	for deadline := time.After(waitMax); awaited > 0 && err == nil; awaited-- {
+	ctx, cancel := context.WithTimeout(ctx, waitMax)
+	defer cancel()
+	for began := time.Now(); awaited > 0 && err == nil; awaited-- {
 		select {
 		case err = <-outcomes:
-		case <-deadline:
-			err = fmt.Errorf("after %v, not all of the nodes %v serve clients; they need to reach a majority of the nodes, "+
-				"so restart enough of them together", waitMax, ids)
+		case <-ctx.Done():
+			err = waited(began, fmt.Errorf("not all of the nodes %v serve clients; they need to reach a majority of the nodes, "+
+				"so restart enough of them together", ids))
 		}
 	}
 	return err
@@ -239,6 +253,11 @@ func (c *Cluster) Partition(ids ...int) error {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if len(ids) == 0 {
+		c.options.Logger.Warn("The test heals the network")
+	} else {
+		c.options.Logger.Warn("The test cuts nodes off from the others", "nodes", ids)
+	}
 	for _, n := range c.nodes {
 		n.side = slices.Contains(named, n)
 	}

@@ -4,6 +4,9 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"strings"
+
+	"github.com/chronik/chronik/internal/node/config"
 )
 
 // nodesMax keeps the metadata quorum, in which all nodes vote, at a usual size.
@@ -32,6 +35,18 @@ func (o *Options) check() error {
 	for name := range o.Settings {
 		if slices.Contains(own, name) {
 			return fmt.Errorf("%s cannot be set: a test's cluster chooses ids, listeners and directories itself", name)
+		}
+	}
+	return nil
+}
+
+// checkMembership refuses settings that would make a node something else than a broker of this cluster. The node's own advice,
+// to name the voters, cannot be followed here. Values without effect, such as process.roles=broker,controller, are accepted.
+func checkMembership(c *config.Config) error {
+	for _, name := range []string{"process.roles", "zookeeper.connect", "controller.quorum.bootstrap.servers"} {
+		if name == "process.roles" && c.Cluster != nil && c.Cluster.ControllerOnly ||
+			slices.ContainsFunc(c.Refusals, func(refusal string) bool { return strings.Contains(refusal, name) }) {
+			return fmt.Errorf("%s cannot be set to this value: a test's cluster chooses its members and their roles itself; leave it out", name)
 		}
 	}
 	return nil

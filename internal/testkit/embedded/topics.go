@@ -1,8 +1,10 @@
 package embedded
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -14,15 +16,16 @@ import (
 )
 
 // CreateTopic creates a topic with the default number of replicas, and waits until the nodes of the majority know it.
-func (c *Cluster) CreateTopic(name string, partitions int32) error {
+func (c *Cluster) CreateTopic(ctx context.Context, name string, partitions int32) error {
 	// Until the others have noticed a cut, the request could go to a controller behind it, and a leader could be placed there.
 	var seeds []string
-	err := c.await(fmt.Sprintf("the topic %q cannot be created, since no majority of the nodes runs and reaches each other", name), func() bool {
+	problem := fmt.Errorf("the topic %q cannot be created, since %w", name, errNoMajority)
+	err := c.await(ctx, func() error {
 		seeds = nil
 		for id := range c.connectedImages() {
 			seeds = append(seeds, c.nodes[id-1].port.address)
 		}
-		return len(seeds) > 0 && c.allKnow(c.hasFencedCutOff)
+		return unless(len(seeds) > 0 && c.allKnow(c.hasFencedCutOff), problem)
 	})
 	if err != nil {
 		return err
@@ -32,39 +35,50 @@ func (c *Cluster) CreateTopic(name string, partitions int32) error {
 		return err
 	}
 	defer client.Close()
-	ctx, cancel := context.WithTimeout(c.running, waitMax)
+	request, cancel := context.WithTimeout(ctx, waitMax)
 	defer cancel()
-	created, err := kadm.NewClient(client).CreateTopic(ctx, partitions, -1, nil, name)
+	defer context.AfterFunc(c.running, cancel)()
+	created, err := kadm.NewClient(client).CreateTopic(request, partitions, -1, nil, name)
 	if err != nil {
 		return fmt.Errorf("create the topic %q: %w %s", name, err, created.ErrMessage)
 	}
-	return c.await(fmt.Sprintf("not all nodes know the topic %q", name), func() bool {
-		return c.allKnow(func(image *meta.Image) bool { return image.Topics.ByName(name) != nil })
+	problem = fmt.Errorf("not all nodes know the topic %q", name)
+	return c.await(ctx, func() error {
+		return unless(c.allKnow(func(image *meta.Image) bool { return image.Topics.ByName(name) != nil }), problem)
 	})
 }
 
 // Leader returns the id of the node that leads a partition, and waits while no running node does.
-func (c *Cluster) Leader(topic string, partition int32) (int, error) {
-	leader := model.NoNode
-	err := c.await(fmt.Sprintf("partition %d of the topic %q does not exist, or has no leader", partition, topic), func() bool {
-		images := c.images()
-		var newest *meta.Image
-		for _, image := range images {
-			if newest == nil || image.Index > newest.Index {
-				newest = image
-			}
+func (c *Cluster) Leader(ctx context.Context, topic string, partition int32) (leader int, err error) {
+	if partition < 0 {
+		return 0, fmt.Errorf("there is no partition %d; the first is 0", partition)
+	}
+	err = c.await(ctx, func() (problem error) {
+		if leader, problem = c.leaderNow(topic, partition); problem != nil && 2*len(c.connectedImages()) <= len(c.nodes) {
+			return fmt.Errorf("partition %d of the topic %q has no leader, since %w", partition, topic, errNoMajority)
 		}
-		if newest == nil {
-			return false
-		}
-		t := newest.Topics.ByName(topic)
-		if t == nil || partition < 0 || int(partition) >= len(t.Partitions) {
-			return false
-		}
-		leader = t.Partitions[partition].Leader
-		return images[leader] != nil
+		return problem
 	})
-	return int(leader), err
+	return leader, err
+}
+
+// leaderNow returns the running node that leads a partition in the newest metadata, or why there is none.
+func (c *Cluster) leaderNow(topic string, partition int32) (int, error) {
+	images := c.images()
+	if len(images) == 0 {
+		return 0, errNoMajority
+	}
+	newest := slices.MaxFunc(slices.Collect(maps.Values(images)), func(a, b *meta.Image) int { return cmp.Compare(a.Index, b.Index) })
+	switch t := newest.Topics.ByName(topic); {
+	case t == nil:
+		return 0, fmt.Errorf("the topic %q does not exist", topic)
+	case int(partition) >= len(t.Partitions):
+		return 0, fmt.Errorf("the topic %q has no partition %d; its last is %d", topic, partition, len(t.Partitions)-1)
+	case images[t.Partitions[partition].Leader] == nil:
+		return 0, fmt.Errorf("no running node leads partition %d of the topic %q; restart its replicas", partition, topic)
+	default:
+		return int(t.Partitions[partition].Leader), nil
+	}
 }
 
 // images returns the metadata of each node that serves clients.
@@ -111,15 +125,27 @@ func (c *Cluster) hasFencedCutOff(image *meta.Image) bool {
 	})
 }
 
-// await returns the problem as an error unless holds becomes true.
-func (c *Cluster) await(problem string, holds func() bool) error {
-	for began := time.Now(); !holds(); time.Sleep(time.Millisecond) {
-		if c.running.Err() != nil {
+// await waits until check finds no problem. If ctx or waitMax ends the wait, it returns the last one.
+func (c *Cluster) await(ctx context.Context, check func() (problem error)) error {
+	for began := time.Now(); ; time.Sleep(time.Millisecond) {
+		switch problem := check(); {
+		case problem == nil:
+			return nil
+		case c.running.Err() != nil:
 			return errStopped
-		}
-		if time.Since(began) > waitMax {
-			return fmt.Errorf("after %v, %s", waitMax, problem)
+		case ctx.Err() != nil || time.Since(began) > waitMax:
+			return waited(began, problem)
 		}
 	}
-	return nil
+}
+
+func waited(since time.Time, problem error) error {
+	return fmt.Errorf("after %v, %w", time.Since(since).Round(time.Second), problem)
+}
+
+func unless(holds bool, problem error) error {
+	if holds {
+		return nil
+	}
+	return problem
 }
