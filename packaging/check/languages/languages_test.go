@@ -100,6 +100,19 @@ func TestFailuresShowWhatTheNodesSay(t *testing.T) {
 		for _, want := range []string{`num.partitions: "many" is not a whole number`, "on purpose", "chronik's warnings", "nodes=[2]", "nodes=[3]"} {
 			check.Contains(t, out, want)
 		}
+		if strings.HasPrefix(r.project, "python") {
+			check.Contains(t, out, "does not set up chronik_session")
+		}
+	})
+}
+
+// A test times out while it waits for a leader. That wait would take a minute, after which the runner is killed.
+func TestATimeoutEndsAWait(t *testing.T) {
+	check.Long(t)
+	each(t, func(t *testing.T, r runner) {
+		out, _ := check.Try(in(r.project, "timeout --signal KILL 60 env "+r.scenario, "SCENARIO=waiting")...)
+		check.Contains(t, out, "The test heals the network")
+		check.Contains(t, out, "the next test has node 1")
 	})
 }
 

@@ -8,7 +8,13 @@ const node_fs_1 = require("node:fs");
 const node_path_1 = require("node:path");
 const node_readline_1 = require("node:readline");
 /** Starts a cluster, and returns when all nodes serve clients. */
-async function startCluster({ nodes = 1, settings = {}, onDisk = false } = {}) {
+async function startCluster(options = {}) {
+    if (typeof options !== "object")
+        throw new TypeError("the options are an object, such as { nodes: 3 }");
+    const { nodes = 1, settings = {}, onDisk = false, ...others } = options;
+    const unknown = Object.keys(others).join(", ");
+    if (unknown)
+        throw new TypeError(`unknown options: ${unknown}; use nodes, settings or onDisk`);
     const flags = Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
     const server = new Server([`--nodes=${nodes}`, ...flags, ...(onDisk ? ["--on-disk"] : [])]);
     const cluster = {

@@ -36,4 +36,4 @@ export interface Cluster extends AsyncDisposable {
     close(): Promise<void>;
 }
 /** Starts a cluster, and returns when all nodes serve clients. */
-export declare function startCluster({ nodes, settings, onDisk }?: Options): Promise<Cluster>;
+export declare function startCluster(options?: Options): Promise<Cluster>;

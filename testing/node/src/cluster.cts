@@ -45,7 +45,11 @@ export interface Cluster extends AsyncDisposable {
 }
 
 /** Starts a cluster, and returns when all nodes serve clients. */
-export async function startCluster({ nodes = 1, settings = {}, onDisk = false }: Options = {}): Promise<Cluster> {
+export async function startCluster(options: Options = {}): Promise<Cluster> {
+  if (typeof options !== "object") throw new TypeError("the options are an object, such as { nodes: 3 }");
+  const { nodes = 1, settings = {}, onDisk = false, ...others } = options;
+  const unknown = Object.keys(others).join(", ");
+  if (unknown) throw new TypeError(`unknown options: ${unknown}; use nodes, settings or onDisk`);
   const flags = Object.entries(settings).flatMap(([name, value]) => ["-o", `${name}=${value}`]);
   const server = new Server([`--nodes=${nodes}`, ...flags, ...(onDisk ? ["--on-disk"] : [])]);
   const cluster: Cluster = {

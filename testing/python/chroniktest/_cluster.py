@@ -39,6 +39,8 @@ class Cluster:
         """Starts 1 to 9 nodes with these broker settings. Their data is in memory, or `on_disk`."""
         command = [str(_program()), "dev", "--test", f"--nodes={nodes}"]
         for name, value in (settings or {}).items():
+            if isinstance(value, float) and value.is_integer():
+                value = int(value)  # 1e6 is 1000000.0, which a setting for whole numbers refuses.
             command += ["-o", f"{name}={json.dumps(value) if isinstance(value, bool) else value}"]
         if on_disk:
             command.append("--on-disk")
@@ -48,10 +50,11 @@ class Cluster:
         )
         assert self._process.stdin and self._process.stdout
         self._input, self._output = self._process.stdin, self._process.stdout
-        self._lock = threading.Lock()
-        self._unanswered = 1
+        # Two locks, so that a request for the warnings can end the wait of another thread.
+        self._writing, self._reading = threading.Lock(), threading.Lock()
+        self._unanswered: deque[dict[str, Any]] = deque([{}])
         try:
-            ready = self._answer()
+            ready = self._answer(self._unanswered[0])
         except BaseException:
             self.close()
             raise
@@ -110,29 +113,31 @@ class Cluster:
 
     def _ask(self, **request: object) -> dict[str, Any]:
         line = json.dumps(request).encode() + b"\n"
-        with self._lock:
+        slot: dict[str, Any] = {}
+        with self._writing:
             if self._input.closed:
                 raise ClusterError("the cluster is closed")
-            self._unanswered += 1
+            self._unanswered.append(slot)
             with contextlib.suppress(OSError):  # If the server has ended, its output says why.
                 self._input.write(line)
                 self._input.flush()
-            return self._answer()
+        return self._answer(slot)
 
-    def _answer(self) -> dict[str, Any]:
-        """Reads the answer to the last request, and skips those to requests that a timeout interrupted."""
+    def _answer(self, slot: dict[str, Any]) -> dict[str, Any]:
+        """Reads answers into the slots of their requests until this one has its own. A timeout may have left others."""
         message: deque[str] = deque(maxlen=1000)
-        for line in self._output:
-            if not line.startswith(b'{"') and line.strip() != b"{}":
-                message.append(line.decode(errors="replace"))
-                continue
-            self._unanswered -= 1
-            if self._unanswered == 0:
-                answer: dict[str, Any] = json.loads(line)
-                if "error" in answer:
-                    raise ClusterError(answer["error"])
-                return answer
-        raise ClusterError(f"chronik-server ended with status {self._process.wait()}\n{''.join(message)}".strip())
+        with self._reading:
+            while not slot:
+                if not (line := self._output.readline()):
+                    text = f"chronik-server ended with status {self._process.wait()}\n{''.join(message)}"
+                    raise ClusterError(text.strip())
+                if line.startswith(b'{"') or line.strip() == b"{}":
+                    self._unanswered.popleft().update(json.loads(line), answered=True)
+                else:
+                    message.append(line.decode(errors="replace"))
+        if "error" in slot:
+            raise ClusterError(slot["error"])
+        return slot
 
 
 def report(cluster: Cluster) -> str:

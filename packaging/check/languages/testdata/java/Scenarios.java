@@ -14,10 +14,12 @@ import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.TimeUnit;
+import org.junit.jupiter.api.AfterAll;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Nested;
 import org.junit.jupiter.api.RepeatedTest;
 import org.junit.jupiter.api.Test;
+import org.junit.jupiter.api.Timeout;
 import org.junit.jupiter.api.extension.RegisterExtension;
 import org.junit.jupiter.api.parallel.Execution;
 import org.junit.jupiter.api.parallel.ExecutionMode;
@@ -120,6 +122,24 @@ class FailingTests {
         cluster.kill(2);
         cluster.kill(3);
         fail("on purpose");
+    }
+}
+
+class Waiting {
+    @RegisterExtension
+    static final ChronikCluster cluster = new ChronikCluster();
+
+    @Test
+    @Timeout(1)
+    void timesOut() {
+        cluster.heal();
+        cluster.leader("typo", 0);
+    }
+
+    @AfterAll
+    static void next() {
+        cluster.createTopic("orders", 1);
+        fail("the next test has node " + cluster.leader("orders", 0));
     }
 }
 

@@ -1,4 +1,4 @@
 const { test } = require("node:test");
 const { startCluster } = require("chroniktest/node-test");
 
-for (const [name, run] of require("./scenarios.cjs")(startCluster)) test(name, run);
+for (const [name, run, timeout] of require("./scenarios.cjs")(startCluster)) test(name, { timeout }, run);

@@ -2,4 +2,4 @@ import { startCluster } from "chroniktest/vitest";
 import { test } from "vitest";
 import scenarios from "./scenarios.cjs";
 
-for (const [name, run] of scenarios(startCluster)) test(name, run, 300_000);
+for (const [name, run, timeout] of scenarios(startCluster)) test(name, run, timeout);

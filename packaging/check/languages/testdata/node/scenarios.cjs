@@ -4,7 +4,7 @@ const { writeFileSync } = require("node:fs");
 
 /**
  * @param {typeof import("chroniktest").startCluster} startCluster
- * @returns {[string, () => Promise<void>][]}
+ * @returns {[string, () => Promise<void>, number][]} each test with its timeout
  */
 module.exports = (startCluster) => {
   /** @type {Record<string, Record<string, () => Promise<void>>>} */
@@ -23,6 +23,10 @@ module.exports = (startCluster) => {
         assert.notEqual((await cluster.warnings()).length, 0);
         await cluster[Symbol.asyncDispose]();
         await assert.rejects(cluster.heal(), /closed/);
+      },
+      async "unknown options"() {
+        await assert.rejects(startCluster(JSON.parse('{"node": 3, "on_disk": true}')), /node, on_disk/);
+        await assert.rejects(startCluster(JSON.parse("3")), /an object/);
       },
       async twenty() {
         const clusters = await Promise.all(Array.from({ length: 20 }, () => startCluster({ nodes: 3 })));
@@ -54,6 +58,18 @@ module.exports = (startCluster) => {
         assert.fail("on purpose");
       },
     },
+    waiting: {
+      async "times out"() {
+        const cluster = await startCluster();
+        await cluster.heal();
+        await cluster.leader("typo");
+      },
+      async next() {
+        const cluster = await startCluster();
+        await cluster.createTopic("orders");
+        assert.fail(`the next test has node ${await cluster.leader("orders")}`);
+      },
+    },
     hanging: {
       async hangs() {
         await startCluster({ nodes: 3, onDisk: true });
@@ -62,5 +78,6 @@ module.exports = (startCluster) => {
       },
     },
   };
-  return Object.entries(groups[process.env.SCENARIO ?? ""] ?? {});
+  const tests = Object.entries(groups[process.env.SCENARIO ?? ""] ?? {});
+  return tests.map(([name, run]) => [name, run, name === "times out" ? 5000 : 300_000]);
 };

@@ -18,6 +18,11 @@ def test_fixture(chronik: Cluster) -> None:
     pytest.fail("on purpose")
 
 
+@pytest.mark.chronik(nodes=3)
+def test_marker(chronik_session: Cluster) -> None:
+    pass
+
+
 def test_block() -> None:
     with Cluster(3) as cluster:
         cluster.kill(3)

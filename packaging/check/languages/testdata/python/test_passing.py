@@ -67,6 +67,22 @@ def test_an_interrupted_request_leaves_no_answer_behind(chronik: Cluster) -> Non
     assert chronik.leader("orders") == 1
 
 
+@pytest.mark.chronik(2, settings={"num.partitions": "many", "log.retention.bytes": 1e6})
+class TestMarkers:
+    @pytest.mark.chronik(settings={"num.partitions": 2.0})
+    def test_the_closest_wins(self, chronik: Cluster) -> None:
+        assert len(chronik.brokers) == 2
+        assert "log.retention.bytes=1000000" in str(chronik._process.args)
+
+
+def test_the_warnings_end_the_wait_of_another_thread(chronik: Cluster) -> None:
+    with ThreadPoolExecutor() as pool:
+        waiting = pool.submit(chronik.leader, "typo")
+        while not waiting.done():
+            chronik.warnings()
+        assert "ended the wait" in str(waiting.exception())
+
+
 def test_twenty() -> None:
     with ThreadPoolExecutor(20) as pool:
         clusters = list(pool.map(Cluster, [3] * 20))

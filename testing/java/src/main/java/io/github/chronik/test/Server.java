@@ -5,6 +5,11 @@ import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
+import java.util.concurrent.Future;
+import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.TimeUnit;
 
 /** The process of {@code chronik-server dev --test}, which ends when its input closes. */
@@ -12,6 +17,12 @@ final class Server {
     final Map<String, List<String>> addresses;
     private final Program program = new Program();
     private final Process process;
+    // Reads the answers, since an interrupt, as from @Timeout, does not end a read from a process.
+    private final ExecutorService reader = Executors.newSingleThreadExecutor(task -> {
+        var thread = new Thread(task, "chronik-server's answers");
+        thread.setDaemon(true);
+        return thread;
+    });
 
     Server(List<String> flags) {
         try {
@@ -27,20 +38,32 @@ final class Server {
         }
     }
 
-    synchronized Map<String, List<String>> ask(String request) {
+    Map<String, List<String>> ask(String request) {
+        try {
+            return send(request).get();
+        } catch (ExecutionException e) {
+            throw new IllegalStateException(e.getCause().getMessage(), e.getCause());
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+            throw new IllegalStateException("interrupted while waiting for " + request, e);
+        }
+    }
+
+    private synchronized Future<Map<String, List<String>>> send(String request) {
         try {
             if (process.isAlive()) { // If it is not, its output says why.
                 process.getOutputStream().write((request + "\n").getBytes(StandardCharsets.UTF_8));
                 process.getOutputStream().flush();
             }
-            return answer();
-        } catch (IOException e) {
+            return reader.submit(this::answer);
+        } catch (IOException | RejectedExecutionException e) {
             throw new IllegalStateException("chronik-server has ended: " + e, e);
         }
     }
 
     /** Stops the cluster, and waits until its data is removed. */
     void close() {
+        reader.shutdown();
         try {
             process.getOutputStream().close();
             process.waitFor(1, TimeUnit.MINUTES);
