@@ -29,7 +29,7 @@ func TestReleasedLoggersStay(t *testing.T) {
 func TestLoggersAreThePackagesThatLog(t *testing.T) {
 	const repository = "../../.."
 	others := []string{"internal/tools/bench/", "internal/testkit/brokertest/", "internal/tools/localcluster/",
-		"internal/testkit/sim/"} // not part of a node
+		"internal/testkit/sim/", "internal/testkit/embedded/"} // not part of a node
 	used := map[string]bool{Root: true}
 	err := fs.WalkDir(os.DirFS(repository), "internal", func(file string, _ fs.DirEntry, err error) error {
 		if err != nil || !strings.HasSuffix(file, ".go") || strings.HasSuffix(file, "_test.go") {

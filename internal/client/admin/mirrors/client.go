@@ -99,7 +99,9 @@ func (c Client) controller(ctx context.Context) kmsg.Requestor {
 		return c.Cluster
 	}
 	quorum, nodes, err := client.QuorumWithNodes(ctx, cluster)
-	isDedicated := func(n kmsg.DescribeQuorumResponseNode) bool { return n.NodeID == quorum.LeaderID && len(n.Listeners) == 0 }
+	isDedicated := func(n kmsg.DescribeQuorumResponseNode) bool {
+		return n.NodeID == quorum.LeaderID && len(n.Listeners) == 0
+	}
 	if err == nil && quorum.LeaderID >= 0 && !slices.ContainsFunc(nodes, isDedicated) {
 		return cluster.Broker(quorum.LeaderID)
 	}
