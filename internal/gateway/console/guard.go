@@ -47,7 +47,7 @@ func (c *Console) whyClosed(r *http.Request, admitted bool) string {
 		return "This cluster has security on, and no listener at which the console can log you in. " +
 			"Add a SASL_SSL listener with SCRAM-SHA-512 in sasl.enabled.mechanisms, or one with OAUTHBEARER and set " +
 			"console.oidc.issuer.url."
-	case o.Anonymous == nil && !c.isEncrypted(r) && !isLocal(r):
+	case o.Anonymous == nil && !c.isEncrypted(r) && !login.IsLocal(r):
 		return "A login from here would cross the network without TLS. " +
 			"Set admin.ssl.keystore.location, or run an HTTPS proxy on the node's machine and set console.url to its address."
 	case o.Anonymous == nil:
@@ -55,7 +55,7 @@ func (c *Console) whyClosed(r *http.Request, admitted bool) string {
 		return "This cluster has no logins, so the console asks for what the other admin pages ask for: " +
 			"the token of admin.token.file, or a certificate that admin.ssl.truststore.location accepts. " +
 			"Add a SASL listener to log in with a password."
-	case !o.Anonymous.Remote && !isLocal(r):
+	case !o.Anonymous.Remote && !login.IsLocal(r):
 		return "This cluster has no logins, so the console opens only at localhost on the node's own machine, or through an SSH tunnel. " +
 			"For a container, a proxy or another machine, set console.anonymous.remote.enable=true. " +
 			"Everybody who reaches this port can then read all records."
@@ -70,11 +70,6 @@ func (c *Console) knowsHost(host string) bool {
 	_, err := netip.ParseAddr(host)
 	return err == nil || loopback.Is(host) || host == hostOf(c.options.Self.Advertised) ||
 		c.options.URL != nil && host == hostOf(c.options.URL.Host)
-}
-
-// isLocal reports whether the request comes directly from a browser on this machine, under a loopback host name.
-func isLocal(r *http.Request) bool {
-	return login.PeerOf(r).IsLoopback() && loopback.Is(hostOf(r.Host)) && !login.IsForwarded(r)
 }
 
 // isProxied reports whether a request comes through the proxy of console.url, on this machine.

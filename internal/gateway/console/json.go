@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
+	"github.com/chronik/chronik/internal/gateway/login"
 )
 
 // compressFrom is the size from which a response is worth the compressor's memory.
@@ -35,7 +36,7 @@ func writeJSON(w http.ResponseWriter, r *http.Request, status int, answer any) e
 	if err != nil {
 		return endpoint.Errorf(http.StatusInternalServerError, "The console has a bug: %w", err)
 	}
-	if len(body) >= compressFrom && acceptsGzip(r) && !isLocal(r) {
+	if len(body) >= compressFrom && acceptsGzip(r) && !login.IsLocal(r) {
 		w.Header().Set("Content-Encoding", "gzip")
 		body = compress(body)
 	}

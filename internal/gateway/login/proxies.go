@@ -4,8 +4,11 @@ import (
 	"iter"
 	"net/http"
 	"net/netip"
+	"net/url"
 	"slices"
 	"strings"
+
+	"github.com/chronik/chronik/internal/platform/loopback"
 )
 
 // Proxies are the networks of the reverse proxies whose entries in X-Forwarded-For are believed.
@@ -62,6 +65,12 @@ func IsForwarded(r *http.Request) bool {
 		"Forwarded", "Via", "X-Forwarded-For", "X-Forwarded-Host", "X-Forwarded-Proto", "X-Real-Ip",
 	},
 		func(name string) bool { return len(r.Header[name]) > 0 })
+}
+
+// IsLocal reports whether a request comes directly from this machine, under a loopback host name. That excludes a proxy on
+// this machine, and a web page that has pointed its own name here.
+func IsLocal(r *http.Request) bool {
+	return PeerOf(r).IsLoopback() && loopback.Is(strings.ToLower((&url.URL{Host: r.Host}).Hostname())) && !IsForwarded(r)
 }
 
 // PeerOf returns the address at the other end of a request's connection.

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/gateway/login"
 	"github.com/chronik/chronik/internal/platform/bounded"
 	"github.com/chronik/chronik/internal/platform/plaintext"
 )
@@ -63,7 +65,7 @@ func (s *Server) isAuthorized(r *http.Request) bool {
 	case s.options.TokenFile != "":
 		return s.hasToken(r)
 	}
-	return !s.options.asksForCertificate()
+	return !s.options.asksForCertificate() && (!s.options.Secured || login.IsLocal(r))
 }
 
 // hasToken reports whether a request carries the token. It reads the file each time, so that a replaced token is
@@ -85,11 +87,12 @@ func (s *Server) hasToken(r *http.Request) bool {
 	return subtle.ConstantTimeCompare(got[:], want[:]) == 1
 }
 
-// requireAuthorization lets unauthorized clients reach only the probes, and see only their status code, because the
-// body may name topics and files.
+// requireAuthorization lets unauthorized clients reach only the pages of isProbe and isForMonitoring, so a new page is
+// closed to them. They see only the status code of a probe, because the body may name topics and files.
 func (s *Server) requireAuthorization(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if s.isAuthorized(r) {
+		takesCredentials := s.options.TokenFile != "" || s.options.asksForCertificate()
+		if s.isAuthorized(r) || !takesCredentials && isForMonitoring(r) {
 			pages.ServeHTTP(w, r)
 			return
 		}
@@ -100,13 +103,21 @@ func (s *Server) requireAuthorization(pages http.Handler) http.Handler {
 		case s.options.TokenFile != "":
 			w.Header().Set("WWW-Authenticate", `Bearer realm="chronik"`)
 			text(w, http.StatusUnauthorized, "send the token of admin.token.file in the header Authorization: Bearer\n")
-		default:
+		case takesCredentials:
 			text(w, http.StatusForbidden, "show a certificate that admin.ssl.truststore.location accepts\n")
+		default:
+			text(w, http.StatusForbidden, "security is on, so this page opens only at localhost on the node's machine, without a proxy; "+
+				"to read it from elsewhere, set admin.token.file and send that token\n")
 		}
 	})
 }
 
 func isProbe(r *http.Request) bool { return r.URL.Path == "/healthz" || r.URL.Path == "/readyz" }
+
+// isForMonitoring reports whether a request is for a page that stays open until a token or a certificate is required.
+func isForMonitoring(r *http.Request) bool {
+	return slices.Contains([]string{"/metrics", "/v1/status/ready", "/v1/cluster/health_overview"}, r.URL.Path)
+}
 
 // statusOnly drops the body of a response.
 type statusOnly struct{ http.ResponseWriter }

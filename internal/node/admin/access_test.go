@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"net/http"
+	"net/http/httptest"
 	"runtime"
 	"strings"
 	"testing"
@@ -138,4 +139,44 @@ func TestGoroutinesAreShownWithoutArguments(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestWithSecurityOtherMachinesGetOnlyHealthAndMetrics(t *testing.T) {
+	o := options(t)
+	o.DiskErr = func() error { return errors.New("orders-0 is lost") }
+	get := func(peer, url string, header ...string) *httptest.ResponseRecorder {
+		w, r := httptest.NewRecorder(), httptest.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
+		r.RemoteAddr = peer + ":5000"
+		r.Header.Set("User-Agent", "curl/8")
+		if header != nil {
+			r.Header.Set(header[0], header[1])
+		}
+		newServer(t, o).http.ServeHTTP(w, r)
+		return w
+	}
+	f := func(admitted bool, peer, host string, header ...string) {
+		t.Helper()
+		for _, path := range []string{"/", "/groups", "/debug/partitions", "/debug/raft", "/debug/changes", "/debug/host", "/debug/pprof/heap"} {
+			if w := get(peer, host+path, header...); admitted && w.Code != http.StatusOK || !admitted && w.Code != http.StatusForbidden {
+				t.Errorf("%s %v gets %d at %s", peer, header, w.Code, path)
+			}
+		}
+		for _, path := range []string{"/healthz", "/readyz", "/v1/cluster/health_overview"} {
+			if w := get(peer, host+path, header...); w.Code != http.StatusServiceUnavailable || strings.Contains(w.Body.String(), "orders") != admitted {
+				t.Errorf("%s %v gets %d %q at %s", peer, header, w.Code, w.Body, path)
+			}
+		}
+		if w := get(peer, host+"/metrics", header...); w.Code != http.StatusOK || strings.Contains(w.Body.String(), "User:ann") != admitted {
+			t.Errorf("%s %v gets %d at /metrics, or the wrong series", peer, header, w.Code)
+		}
+	}
+	f(true, "192.0.2.7", "http://node1")
+	o.Secured = true
+	f(true, "127.0.0.1", "http://localhost:19092")
+	f(true, "[::1]", "http://[::1]:19092")
+	f(false, "192.0.2.7", "http://localhost")
+	f(false, "127.0.0.6", "http://node1")
+	f(false, "127.0.0.1", "http://localhost", "X-Forwarded-For", "192.0.2.7")
+	o.TokenFile = certtest.Write(t, t.TempDir(), "token", "sesame")
+	f(true, "192.0.2.7", "http://node1", "Authorization", "Bearer sesame")
 }

@@ -23,6 +23,7 @@ import (
 	"github.com/chronik/chronik/internal/node/change"
 	"github.com/chronik/chronik/internal/node/metrics"
 	"github.com/chronik/chronik/internal/node/server"
+	"github.com/chronik/chronik/internal/node/telemetry"
 	"github.com/chronik/chronik/internal/platform/host"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -106,6 +107,9 @@ func options(t testing.TB) Options {
 		Groups:    func() group.Stats { return group.Stats{} },
 		Shares:    func() share.Stats { return share.Stats{} },
 		Commits:   func() storage.CommitStats { return storage.CommitStats{} },
+		Clients: func(time.Time) telemetry.Stats {
+			return telemetry.Stats{Clients: 1, Pushers: []telemetry.Pusher{{Client: telemetry.Client{User: "User:ann"}}}}
+		},
 		Disk:      metrics.Disk{Err: o.DiskErr, Usage: func() (vfs.Usage, error) { return vfs.Usage{}, nil }},
 		Elections: metrics.NewElections(), Replication: &metrics.Replication{}, Transactions: metrics.NewTransactions(),
 	})

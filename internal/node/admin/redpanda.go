@@ -35,7 +35,7 @@ type healthOverview struct {
 }
 
 // redpandaHealth calls a cluster healthy if this node is ready, no node is down, and all partitions have a leader and their replicas in sync.
-func (s *Server) redpandaHealth(w http.ResponseWriter, _ *http.Request) {
+func (s *Server) redpandaHealth(w http.ResponseWriter, r *http.Request) {
 	h := healthOverview{Reasons: append([]string{}, s.readiness().Missing...), Controller: s.options.Quorum().Leader,
 		Nodes: []model.NodeID{}, Down: []model.NodeID{}}
 	if image := s.options.Image(); image != nil {
@@ -59,6 +59,9 @@ func (s *Server) redpandaHealth(w http.ResponseWriter, _ *http.Request) {
 	h.Healthy = len(h.Reasons)+len(h.Down)+h.Leaderless+h.UnderReplicated == 0
 	if !h.Healthy {
 		code = http.StatusServiceUnavailable
+	}
+	if !s.isAuthorized(r) { // the reasons may name topics and files
+		h.Reasons = []string{}
 	}
 	writeCompactJSON(w, code, h)
 }

@@ -69,6 +69,7 @@ func (s *Server) metrics(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, err.Error(), http.StatusBadRequest)
 		return
 	}
+	dialect.WithoutClients = !s.isAuthorized(r)
 	w.Header().Set("Content-Type", metrics.ContentType)
 	_ = s.options.Metrics.Write(w, dialect) // an error means that the client has gone
 }

@@ -70,6 +70,9 @@ type Options struct {
 	// TokenFile, if not empty, has a bearer token that the pages require. If a certificate is accepted too, either will
 	// do.
 	TokenFile string
+	// Secured says that the cluster has logins or ACLs. If neither a token nor a certificate is required, other machines
+	// then get only health and metrics.
+	Secured bool
 	// ProxyProtocol may be the zero value.
 	ProxyProtocol httpserver.ProxyProtocol
 	// Hosts are further names, in lower case, under which browsers may read the pages on loopback; * stands for all.

@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"net"
 	"net/netip"
-	"slices"
 
 	"github.com/chronik/chronik/internal/gateway/login"
 	"github.com/chronik/chronik/internal/gateway/memory"
@@ -34,11 +33,15 @@ func (b *Broker) buildHTTP(ctx context.Context) (err error) {
 		}
 		secured = store.Config()
 	}
-	for _, binds := range append([][]string{c.Binds}, c.Further...) {
-		opened, err := bindEach(ctx, binds, listenTCP(net.ListenConfig{}), "the HTTP listener", "--http-addr (http.addr)")
+	var ports []httpapi.Port
+	for _, address := range c.Addresses {
+		opened, err := bindEach(ctx, address.Binds, listenTCP(net.ListenConfig{}), "the HTTP listener", "--http-addr (http.addr)")
 		b.httpListeners = append(b.httpListeners, opened...)
 		if err != nil {
 			return err
+		}
+		for _, l := range opened {
+			ports = append(ports, httpapi.Port{Listener: l, Only: address.Only})
 		}
 	}
 	gateway := records.Options{
@@ -49,7 +52,7 @@ func (b *Broker) buildHTTP(ctx context.Context) (err error) {
 		gateway.Tickets = &b.browsers.tickets
 	}
 	o := httpapi.Options{
-		Access: c.Access, Listeners: slices.Clone(b.httpListeners), TLS: secured, ConnectionsMax: b.files.http(),
+		Access: c.Access, Ports: ports, TLS: secured, ConnectionsMax: b.files.http(),
 		ProxyProtocol: b.proxyProtocol("http", c.ProxyProtocol),
 		Registry:      b.registryFor, Records: records.New(gateway), Audit: b.audit, Logger: b.logger, Memory: b.httpMemory(), Brake: &b.brake,
 	}
@@ -83,7 +86,7 @@ func (b *Broker) registryFor(principal model.Principal, claim acl.Claim, from ne
 	}
 }
 
-// HTTPURL returns the URL of the Schema Registry and of records, or "" without http.addr. It is valid once Ready is closed.
+// HTTPURL returns the URL of the first address of http.addr, or "" without one. It is valid once Ready is closed.
 func (b *Broker) HTTPURL() string {
 	if b.http == nil {
 		return ""

@@ -104,6 +104,7 @@ func (b *Broker) buildAdmin() error {
 		Changes:        b.handler.Changes,
 		Console:        console,
 		Host:           b.hostPage,
+		Secured:        b.config.ClosesDebugPages(),
 		ProxyProtocol:  b.proxyProtocol("admin", b.config.Admin.ProxyProtocol),
 		TLS:            secured, TokenFile: b.config.Admin.TokenFile, Hosts: b.adminHosts(),
 	})

@@ -37,6 +37,10 @@ type Admin struct {
 	ProxyProtocol proxy.Trusted
 }
 
+// ClosesDebugPages reports whether the admin listener gives strangers only health and metrics. A dedicated controller
+// has no listener that would tell whether its cluster has logins, so it assumes that.
+func (c *Config) ClosesDebugPages() bool { return c.HasSecurity() || len(c.Listeners) == 0 }
+
 // decideAdmin chooses the admin listener's address. It warns if the default port had to be moved.
 func decideAdmin(g given, bound []endpoint, c *Cluster) (decided Admin, warnings []string, err error) {
 	v, ok := g.get(adminSetting)

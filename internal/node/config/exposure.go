@@ -59,8 +59,12 @@ func adminWarning(_ given, c *Config) string {
 	switch a := c.Admin; {
 	case a.Addr == "" || !isReachable(a.Addr, a.ProxyProtocol):
 	case a.TokenFile == "" && (a.TLS == nil || !a.TLS.Trust.Given()):
-		return fmt.Sprintf("metrics and debug pages at %s are open to other machines: set admin.token.file or "+
-			"admin.ssl.truststore.location, or have admin.addr on localhost", a.Addr)
+		open := "metrics and debug pages"
+		if c.ClosesDebugPages() {
+			open = "metrics"
+		}
+		return fmt.Sprintf("%s at %s are open to other machines: set admin.token.file or "+
+			"admin.ssl.truststore.location, or have admin.addr on localhost", open, a.Addr)
 	case a.TLS == nil:
 		return fmt.Sprintf("the token of admin.token.file crosses the network without TLS at %s: set admin.ssl.keystore.location", a.Addr)
 	}

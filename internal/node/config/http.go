@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/tls"
 	"fmt"
 	"slices"
@@ -23,10 +24,8 @@ const (
 // HTTP configures the listener for the Schema Registry and for records.
 type HTTP struct {
 	httpapi.Access
-	// Binds is as for a Listener.
-	Binds []string
-	// Further has the Binds of each further address.
-	Further [][]string
+	// Addresses is not empty.
+	Addresses []HTTPAddress
 	// ProxyProtocol has the proxies from which it takes the PROXY protocol.
 	ProxyProtocol proxy.Trusted
 	// TLS is nil for plain HTTP.
@@ -36,38 +35,60 @@ type HTTP struct {
 	TakesLogins bool
 }
 
+// HTTPAddress is one item of http.addr.
+type HTTPAddress struct {
+	// Binds is as for a Listener.
+	Binds []string
+	// Only is httpapi.Schemas or httpapi.Records, or "" if the address serves both.
+	Only string
+}
+
+// parseHTTPAddresses parses the items of http.addr, each [schemas:// or records://]host:port.
+func (c *Config) parseHTTPAddresses(items []string) (all []HTTPAddress, _ error) {
+	var earlier []endpoint
+	for _, item := range items {
+		only, address, _ := strings.Cut(item, "://")
+		if only != httpapi.Schemas && only != httpapi.Records {
+			only, address = "", item
+		}
+		e, err := parseAddress(item, address, "host:port, schemas://host:port or records://host:port")
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w, nor is it none", httpSetting, err)
+		}
+		other := c.ownerOf(e)
+		if slices.ContainsFunc(earlier, e.collides) {
+			other = "another of its addresses"
+		}
+		if other != "" {
+			return nil, fmt.Errorf("%s and %s share port %d; give each a port of its own", httpSetting, other, e.port)
+		}
+		all, earlier = append(all, HTTPAddress{Binds: e.binds(), Only: only}), append(earlier, e)
+	}
+	return all, nil
+}
+
 // decideHTTP returns nil unless http.addr is set.
 func (s *security) decideHTTP(c *Config) (_ *HTTP, err error) {
 	g := s.given
 	v, ok := g.get(httpSetting)
-	text := strings.TrimSpace(v.Text)
-	if !ok || strings.EqualFold(text, "none") {
+	items := settings.SplitList(v.Text)
+	if !ok || len(items) == 0 || strings.EqualFold(g.text(httpSetting), "none") {
 		return nil, nil
 	}
 	if len(c.Listeners) == 0 {
 		s.ignored = append(s.ignored, Ignored{Reason: "a dedicated controller serves no clients", Names: []string{httpSetting}})
 		return nil, nil
 	}
-	var binds [][]string
-	for _, address := range settings.SplitList(text) {
-		e, err := parseAddress(address, address, "host:port")
-		if err != nil {
-			return nil, fmt.Errorf("%s: %s: %w, nor is it none", v.Origin, httpSetting, err)
-		}
-		if other := c.ownerOf(e); other != "" {
-			return nil, fmt.Errorf("%s: %s and %s share port %d; give each a port of its own", v.Origin, httpSetting, other, e.port)
-		}
-		if binds != nil && hostOf(e.binds()[0]) != hostOf(binds[0][0]) { // what is safe on loopback is decided by the first
-			return nil, fmt.Errorf("%s: %s has addresses with different hosts; they may differ only in their ports", v.Origin, httpSetting)
-		}
-		binds = append(binds, e.binds())
+	addresses, err := c.parseHTTPAddresses(items)
+	if err != nil {
+		return nil, fmt.Errorf("%s: %w", v.Origin, err)
 	}
 	l, err := chooseHTTPListener(g, c)
 	if err != nil {
 		return nil, err
 	}
 	// A password alone must not do where Kafka's clients need a certificate too.
-	h := &HTTP{Binds: binds[0], Further: binds[1:], TakesLogins: l.SASL != nil && !requiresCertificate(l)}
+	h := &HTTP{Addresses: addresses, TakesLogins: l.SASL != nil && !requiresCertificate(l)}
 	h.Listener = login.Listener{Name: l.Name, Protocol: string(l.Protocol), Trust: s.consoleTrust(l, c.Cluster)}
 	if h.TLS, err = s.httpsOptions("http"); err != nil {
 		return nil, err
@@ -166,12 +187,26 @@ func chooseHTTPListener(g given, c *Config) (*Listener, error) {
 
 // httpWarning warns if other machines can use http.addr without a login, or cannot log in safely.
 func httpWarning(_ given, c *Config) string {
-	switch h := c.HTTP; {
-	case h == nil || !isReachable(h.Binds[0], h.ProxyProtocol):
+	h := c.HTTP
+	if h == nil {
+		return ""
+	}
+	var binds, served []string
+	for _, a := range h.Addresses {
+		if isReachable(a.Binds[0], h.ProxyProtocol) {
+			binds, served = append(binds, a.Binds[0]), append(served, a.Only)
+		}
+	}
+	switch at := strings.Join(binds, ", "); {
+	case binds == nil:
 	case h.Anonymous && c.Authorizer == nil:
-		return fmt.Sprintf("whoever reaches %s at %s may read and write all records and schemas, without a login", httpSetting, h.Binds[0])
+		what := "records and schemas"
+		if len(slices.Compact(served)) == 1 {
+			what = cmp.Or(served[0], what)
+		}
+		return fmt.Sprintf("whoever reaches %s at %s may read and write all %s, without a login", httpSetting, at, what)
 	case h.TakesLogins && h.TLS == nil && h.PlaintextLogins:
-		return fmt.Sprintf("passwords and tokens reach %s at %s without TLS (%s)", httpSetting, h.Binds[0], httpPlaintext)
+		return fmt.Sprintf("passwords and tokens reach %s at %s without TLS (%s)", httpSetting, at, httpPlaintext)
 	case h.TakesLogins && h.TLS == nil:
 		return fmt.Sprintf("other machines cannot log in at %s, which has no TLS: set http.ssl.keystore.location", httpSetting)
 	}

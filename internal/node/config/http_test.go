@@ -1,6 +1,7 @@
 package config
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 )
@@ -63,10 +64,25 @@ func TestTheAdminListenersHosts(t *testing.T) {
 	}
 }
 
-func TestHTTPTakesSeveralPortsOfOneHost(t *testing.T) {
-	if h := mustLoad(t, user{file: "http.addr=:8081, :18081\n"}).HTTP; h.Binds[0] != ":8081" || h.Further[0][0] != ":18081" {
-		t.Errorf("%+v", h)
+func TestHTTPAddressesHaveTheirOwnHostsAndServices(t *testing.T) {
+	f := func(u user, want string) {
+		t.Helper()
+		if got := fmt.Sprint(mustLoad(t, u).HTTP.Addresses); got != want {
+			t.Errorf("%s, want %s", got, want)
+		}
 	}
-	wantError(t, user{file: "http.addr=localhost:8081,:8082\n"},
-		"server.properties:1: http.addr has addresses with different hosts; they may differ only in their ports")
+	f(user{file: "http.addr=:8081, :18081\n"}, "[{[:8081] } {[:18081] }]")
+	f(user{file: "http.addr=schemas://:8081,records://127.0.0.1:8082\n"}, "[{[:8081] schemas} {[127.0.0.1:8082] records}]")
+	redpanda := func(flags string) user {
+		return user{environ: []string{"CHRONIK_IN_IMAGE=true", redpandaVariable + "=redpanda start " + flags}}
+	}
+	f(redpanda(""), "[{[:8081] schemas}]")
+	f(redpanda("--pandaproxy-addr 127.0.0.1 --schema-registry-addr 0.0.0.0:8081"), "[{[0.0.0.0:8081] schemas} {[127.0.0.1:8082] records}]")
+	f(redpanda("--schema-registry-addr a://0.0.0.0:8081,b://127.0.0.1:18081"), "[{[0.0.0.0:8081] schemas} {[127.0.0.1:18081] schemas}]")
+	warns(t, user{file: "http.addr=localhost:8081,:8082\n"}, "at :8082 may read and write all records and schemas,")
+	warns(t, user{file: "http.addr=records://localhost:8082,schemas://:8081\n"}, "at :8081 may read and write all schemas,")
+	wantError(t, user{file: "http.addr=schemas://:8081,records://localhost:8081\n"},
+		"server.properties:1: http.addr and another of its addresses share port 8081; give each a port of its own")
+	wantError(t, user{file: "http.addr=schema://:8081\n"}, `server.properties:1: http.addr: "schema://:8081" is not of the form `+
+		"host:port, schemas://host:port or records://host:port, nor is it none")
 }

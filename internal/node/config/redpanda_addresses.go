@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"github.com/chronik/chronik/internal/node/httpapi"
 )
 
 // translateAddresses sets the listeners and the cluster from Redpanda's flags.
@@ -34,8 +36,16 @@ func (o redpandaOptions) translateAddresses(l layer, s Surroundings) (err error)
 	}
 	advertised := endpoints("--advertise-kafka-addr", "9092")
 	bound := endpoints("--kafka-addr", "9092", endpoint{name: append(advertised, endpoint{name: "PLAINTEXT"})[0].name, port: 9092})
-	registry := endpoints("--schema-registry-addr", "8081", endpoint{port: 8081})
-	registry = append(registry, endpoints("--pandaproxy-addr", "8082")...)
+	var addresses []string
+	serve := func(only string, at []endpoint) {
+		for _, e := range at {
+			if e.name = only; !slices.Contains(addresses, e.String()) {
+				addresses = append(addresses, e.String())
+			}
+		}
+	}
+	serve(httpapi.Schemas, endpoints("--schema-registry-addr", "8081", endpoint{port: 8081}))
+	serve(httpapi.Records, endpoints("--pandaproxy-addr", "8082"))
 	rpc := endpoints("--rpc-addr", "33145", endpoint{port: 33145})[0]
 	own, seeds := endpoints("--advertise-rpc-addr", "33145", rpc)[0], endpoints("--seeds", "33145")
 	if err != nil {
@@ -56,12 +66,6 @@ func (o redpandaOptions) translateAddresses(l layer, s Surroundings) (err error)
 	l.setFor("--kafka-addr", "listeners", joinEndpoints(bound))
 	l.setFor("--kafka-addr", protocolMapSetting, strings.Join(protocols, ","))
 	l.setFor("--advertise-kafka-addr", "advertised.listeners", joinEndpoints(advertised))
-	var addresses []string
-	for _, e := range registry {
-		if address := (endpoint{host: registry[0].host, port: e.port}).address(); !slices.Contains(addresses, address) {
-			addresses = append(addresses, address)
-		}
-	}
 	l.setFor("--schema-registry-addr", httpSetting, strings.Join(addresses, ","))
 	if i := slices.IndexFunc(seeds, func(e endpoint) bool { return slices.Contains(hosts, e.host) }); i >= 0 && isUnshared(own) {
 		own = seeds[i]

@@ -28,3 +28,16 @@ func refuseForeignHost(r *http.Request) error {
 	return rest.Errorf(rest.Forbidden, "http.addr is on loopback, so it does not answer for the host %.100q without a login. "+
 		"Use localhost, or have the proxy send that as Host.", host)
 }
+
+// refuseOthers refuses a service that the port does not have.
+func (p Port) refuseOthers(service int) error {
+	asked := Schemas
+	if service == forRecords {
+		asked = Records
+	}
+	if p.Only == "" || p.Only == asked {
+		return nil
+	}
+	return rest.Errorf(http.StatusNotFound, "This port serves only %s. For %[2]s, use an address of http.addr that serves them, "+
+		"or add one as %[2]s://host:port.", p.Only, asked)
+}

@@ -67,11 +67,24 @@ func (a *Access) addressOf(r *http.Request) netip.AddrPort {
 	return netip.AddrPortFrom(client, peer.Port())
 }
 
+// The services to which a Port can be limited.
+const (
+	Schemas = "schemas"
+	Records = "records"
+)
+
+// Port is a bound listener.
+type Port struct {
+	net.Listener
+	// Only is Schemas or Records, or "" if the port serves both.
+	Only string
+}
+
 // Options is what a Server needs.
 type Options struct {
 	Access
-	// Listeners are bound; Run closes them.
-	Listeners []net.Listener
+	// Ports are closed by Run.
+	Ports []Port
 	// TLS is nil for plain HTTP.
 	TLS *tls.Config
 	// ProxyProtocol may be the zero value.
@@ -99,8 +112,6 @@ type Server struct {
 	// registryCalls bounds the requests that are at the registry.
 	registryCalls memory.Turns
 	logins        *logins
-	// local says that only this machine can connect, or a proxy on it.
-	local    bool
 	requests [len(services)]counters
 }
 
@@ -108,9 +119,12 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{options: o, registryCalls: memory.NewTurns(o.Memory.Count(registryCallBytes))}
 	s.logins = newLogins(&s.options)
-	s.local = httpserver.IsOnLoopback(o.Listeners[0])
+	var listeners []net.Listener
+	for _, port := range o.Ports {
+		listeners = append(listeners, port)
+	}
 	s.http = httpserver.New(httpserver.Options{
-		Name: "http.addr", Listeners: o.Listeners, TLS: o.TLS, Handler: http.HandlerFunc(s.serve), Logger: o.Logger,
+		Name: "http.addr", Listeners: listeners, TLS: o.TLS, Handler: http.HandlerFunc(s.serve), Logger: o.Logger,
 		ConnectionsMax: s.connectionsMin(), HeaderBytesMax: headerBytesMax,
 		ReadTimeout: readTimeout, WriteTimeout: writeTimeout, Grace: grace, Brake: o.Brake, ProxyProtocol: o.ProxyProtocol,
 	})
@@ -168,7 +182,8 @@ func (s *Server) serve(to http.ResponseWriter, r *http.Request) {
 
 // dispatch answers a request, unless it returns an error.
 func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, service int) error {
-	if err := refuseWebPages(r); err != nil {
+	port := httpserver.ListenerOf(r).(Port)
+	if err := cmp.Or(refuseWebPages(r), port.refuseOthers(service)); err != nil {
 		return err
 	}
 	from := s.options.addressOf(r)
@@ -176,7 +191,7 @@ func (s *Server) dispatch(w http.ResponseWriter, r *http.Request, service int) e
 	if err != nil {
 		return err
 	}
-	if s.local && login.PeerOf(r).IsLoopback() && r.TLS == nil && who.Principal == model.AnonymousPrincipal() {
+	if who.Principal == model.AnonymousPrincipal() && r.TLS == nil && login.PeerOf(r).IsLoopback() && httpserver.IsOnLoopback(port) {
 		if err := refuseForeignHost(r); err != nil {
 			return err
 		}

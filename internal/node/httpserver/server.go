@@ -74,6 +74,12 @@ func (s *Server) FitConnections(m headroom.Memory, least, most int) {
 // connKey finds the connection in a request's context.
 type connKey struct{}
 
+// listenerKey finds the listener in a request's context.
+type listenerKey struct{}
+
+// ListenerOf returns the one of Options.Listeners at which a request has arrived.
+func ListenerOf(r *http.Request) net.Listener { return r.Context().Value(listenerKey{}).(listener).Listener }
+
 // Attribute says whose request it is. If a request must make room for a new connection, it is one of the user who has the most.
 func (s *Server) Attribute(r *http.Request, user string) {
 	conn, _ := r.Context().Value(connKey{}).(net.Conn)
@@ -98,7 +104,8 @@ func (s *Server) Run(ctx context.Context) error {
 	requests, endRequests := context.WithCancel(context.WithoutCancel(ctx))
 	defer endRequests()
 	server := http.Server{
-		Handler: s, ConnState: s.connections.changed, BaseContext: func(net.Listener) context.Context { return requests },
+		Handler: s, ConnState: s.connections.changed,
+		BaseContext:       func(l net.Listener) context.Context { return context.WithValue(requests, listenerKey{}, l) },
 		ConnContext:       func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) },
 		ReadHeaderTimeout: headerTimeout, ReadTimeout: o.ReadTimeout, WriteTimeout: o.WriteTimeout, IdleTimeout: idleTimeout,
 		MaxHeaderBytes: o.HeaderBytesMax, MaxHeaderValueCount: headerLinesMax,

@@ -14,6 +14,8 @@ type Dialect struct {
 	// withoutExporter leaves out the metrics of kafka_exporter. Sums would count them twice
 	// where a real one runs too.
 	withoutExporter bool
+	// WithoutClients leaves out the series of single clients, which name their users and addresses.
+	WithoutClients bool
 }
 
 // naming is a way to make a metric's name of an MBean.

@@ -146,6 +146,9 @@ func (m *Metrics) Write(w io.Writer, d Dialect) error {
 	now := time.Now()
 	m.scraped.Store(now.UnixNano())
 	s := m.gather(now)
+	if d.WithoutClients {
+		s.clients.Pushers = nil
+	}
 	buffered := bufio.NewWriterSize(w, writeBytes)
 	out := &output{w: buffered}
 	all := m.families[d.naming]()

@@ -3,7 +3,9 @@ package doctor
 
 import (
 	"context"
+	"errors"
 	"net"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -98,7 +100,11 @@ func (f *flags) examine(ctx context.Context, env *cli.Env, local bool) (none doc
 	}
 	hosts := func(ctx context.Context, n *doctor.Node, into *host.Page) error {
 		name, _, _ := net.SplitHostPort(n.Address) // valid, since the node was reached at this address
-		return env.AdminOf(ctx, cli.KnownNode{ID: n.ID, Host: name, Settings: n.Settings, SettingsErr: n.SettingsErr}, host.Path, into)
+		err := env.AdminOf(ctx, cli.KnownNode{ID: n.ID, Host: name, Settings: n.Settings, SettingsErr: n.SettingsErr}, host.Path, into)
+		if status, ok := errors.AsType[*cli.StatusError](err); ok && status.Code == http.StatusForbidden {
+			return doctor.ErrHostWithheld
+		}
+		return err
 	}
 	report := gather.Examine(ctx, gather.Options{Client: options, Skip: f.skip, Hosts: hosts})
 	for _, c := range report.Checks {

@@ -28,7 +28,7 @@ type Options struct {
 	// Client.Timeout bounds each request.
 	Client client.Options
 	Skip   []string
-	// Hosts, if nil, asks each node over Kafka's protocol.
+	// Hosts may be nil, or return doctor.ErrHostWithheld. The node is then asked over Kafka's protocol.
 	Hosts Hosts
 	// Begins, if not nil, is told of each step.
 	Begins func(Step)
@@ -58,16 +58,13 @@ func Examine(ctx context.Context, o Options) doctor.Report {
 	}
 	defer d.Close()
 	v, f := &collector{d, o.Hosts}, doctor.FactsOf(d.State, now)
-	if v.hosts == nil {
-		v.hosts = v.askHost
-	}
 	begin("Reading partitions, settings and hosts")
 	v.collect(ctx, f)
 	begin("Reading groups, transactions and mirrors")
 	consumers(ctx, o.Client, f, o.Skip)
 	if !doctor.Skips(o.Skip, doctor.WritesName) {
 		begin("Watching the disks")
-		watch(ctx, f, v.hosts)
+		watch(ctx, f, v.askHost)
 	}
 	return doctor.Examine(f, o.Skip)
 }

@@ -39,7 +39,7 @@ func (v *collector) node(ctx context.Context, n *doctor.Node) {
 		}
 	}
 	n.Asked = time.Now()
-	n.HostErr = v.hosts.read(ctx, n, v.State.ID, &n.Host)
+	n.HostErr = Hosts(v.askHost).read(ctx, n, v.State.ID, &n.Host)
 	n.Answered = time.Now()
 }
 
@@ -59,8 +59,13 @@ func (v *collector) identify(ctx context.Context, d *client.Direct, n *doctor.No
 	}
 }
 
-// askHost implements Hosts over Kafka's protocol.
+// askHost implements Hosts by Options.Hosts, or else over Kafka's protocol.
 func (v *collector) askHost(ctx context.Context, n *doctor.Node, into *host.Page) error {
+	if v.hosts != nil {
+		if err := v.hosts(ctx, n, into); !errors.Is(err, doctor.ErrHostWithheld) {
+			return err
+		}
+	}
 	answer, err := nodeinfo.Request{Host: true}.Send(ctx, v.To[n.ID])
 	if err != nil {
 		return err
