@@ -64,12 +64,6 @@ func TLSOf(values map[string]string) (*tls.Config, error) {
 	return c, err
 }
 
-// WiderTrust says which CAs of the settings' truststore Java would not trust, or returns nil.
-func WiderTrust(values map[string]string) error {
-	trust, _ := settings(values).inJavasNames().truststore().Trust() // its user reports an error
-	return trust.Wider
-}
-
 // ReadSettings reads a Java properties file, or kcat's configuration file.
 func ReadSettings(path string) (map[string]string, error) {
 	text, err := readFile(path)
@@ -139,9 +133,6 @@ func (s settings) tlsConfig() (_ *tls.Config, dropped []error, _ error) {
 	if s.get(truststoreFile) != "" && s.get(truststoreText) != "" {
 		return nil, nil, fmt.Errorf("%s and %s both name the trusted CAs; leave one of them out", truststoreFile, truststoreText)
 	}
-	if text := strings.ToLower(s.get(certificate.StrictSetting)); text != "" && text != "true" && text != "false" {
-		return nil, nil, fmt.Errorf("%s is %.40q; write true or false", certificate.StrictSetting, text)
-	}
 	if trust := s.truststore(); trust.Given() {
 		trusted, err := trust.Trust()
 		if err != nil {
@@ -154,12 +145,11 @@ func (s settings) tlsConfig() (_ *tls.Config, dropped []error, _ error) {
 
 // truststore returns the source of the trusted CAs, which is empty if they are the system's.
 func (s settings) truststore() certificate.Source {
-	strict := strings.EqualFold(s.get(certificate.StrictSetting), "true")
 	if file := s.get(truststoreFile); file != "" {
-		return certificate.Source{Setting: truststoreFile, File: file, StorePassword: s.get(truststorePassword), Strict: strict}
+		return certificate.Source{Setting: truststoreFile, File: file, StorePassword: s.get(truststorePassword)}
 	}
 	if file := s.get(kcatCAFile); file != "" && s.get(truststoreText) == "" && !meansSystemCAs(file) {
-		return certificate.Source{Setting: kcatCAFile, File: file, Strict: strict}
+		return certificate.Source{Setting: kcatCAFile, File: file}
 	}
 	return certificate.Source{Setting: truststoreText, Text: s.get(truststoreText)}
 }

@@ -93,12 +93,6 @@ type Definition struct {
 	// PerMechanism marks a setting that can be overridden for one SASL mechanism of a listener, as
 	// listener.name.<listener>.<mechanism>.<Name>, both in lower case.
 	PerMechanism bool
-	// Lenient marks a setting that an earlier release ignored, whatever its value. An invalid value only causes a
-	// warning, so that a configuration that started with that release still starts. In a configuration that needs a
-	// release with SASL it is an error.
-	Lenient bool
-	// AlwaysLenient marks a lenient setting that a release with SASL ignored too, so an invalid value is never an error.
-	AlwaysLenient bool
 	// Doc says in a sentence or two what the setting does.
 	Doc string
 	// Fallbacks are the broker settings that give the value if Name itself is not set, in order of precedence.
@@ -158,9 +152,6 @@ func LookupListener(name string) (*Definition, bool) {
 	}
 	d := *of
 	d.Name = name
-	if of.Name == "max.connections" { // earlier releases ignored a listener's own limit
-		d.Lenient, d.AlwaysLenient = true, true
-	}
 	return &d, true
 }
 

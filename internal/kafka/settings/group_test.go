@@ -54,9 +54,6 @@ func TestGroupSettingsHaveKafkasTypesDefaultsAndRanges(t *testing.T) {
 		if got := d.Type.String() + "|" + standard + "|" + takes; got != want {
 			t.Errorf("%s is %s, want %s", name, got, want)
 		}
-		if scope == "broker" && !d.Lenient {
-			t.Errorf("%s can stop a node whose file an earlier release has taken", name)
-		}
 	}
 }
 

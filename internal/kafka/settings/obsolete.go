@@ -32,6 +32,7 @@ var obsoleteTable = []reasonGroup{
 		"port", "quota.consumer.default", "quota.producer.default", "replica.lag.max.messages", "reserved.broker.max.id",
 	}},
 	{"it is misspelt in the files of Bitnami's charts, and does nothing in Kafka either", []string{"log.retention.check.intervals.ms"}},
+	{"a PKCS#12 truststore always trusts just what it does in Java", []string{"ssl.truststore.pkcs12.strict"}},
 }
 
 // successors maps settings of older brokers to their replacements.

@@ -199,9 +199,5 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "The region of the S3 bucket. If unset, AWS_REGION, or else the store is asked."},
 	{Name: "secret.files.check.enable", Type: Boolean, Default: "true",
 		Doc: "Whether startup fails if other users can read a file with keys or passwords. Unless this is set, it is only a warning " +
-			"in the container image, and in a configuration that " +
-			"has no SASL, Java keystores, cipher suites, mapping rules, audit log or protected admin listener."},
-	{Name: "ssl.truststore.pkcs12.strict", Type: Boolean, Default: "false",
-		Doc: "Whether all PKCS#12 truststores of the node trust only what they do in Java. If false, a keystore that serves as a " +
-			"truststore also trusts CAs without the mark of keytool -importcert, and the node warns of them."},
+			"in the container image."},
 })

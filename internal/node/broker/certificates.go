@@ -83,16 +83,6 @@ func (c *certificates) inUse() (all []host.Certificate) {
 	return all
 }
 
-// widerTrust says which CAs the ports trust now that Java would not.
-func (c *certificates) widerTrust() (all []string) {
-	for _, p := range c.ports {
-		if wider := p.store.WiderTrust(); wider != nil {
-			all = append(all, p.use+": "+wider.Error())
-		}
-	}
-	return all
-}
-
 // warnOfExpiry logs each certificate that is not valid or expires soon: when its validity changes, and daily.
 func (c *certificates) warnOfExpiry(ctx context.Context) error {
 	type warning struct {

@@ -105,20 +105,19 @@ func (b *Broker) newRelay() *relay.Relay {
 	}
 }
 
-// chooseConfig checks the configuration against the data directory, before anything is written. The directory of
-// a standalone node stays standalone.
+// chooseConfig checks the configuration against the data directory, before anything is written.
 func (b *Broker) chooseConfig() error {
 	if err := b.openAdoption(); err != nil {
 		return err
 	}
-	if b.config.Alone != nil {
+	if b.config.IfAlone != nil {
 		standalone, err := bootstrap.IsStandalone(b.fs, b.config.DataDir, b.config.NodeID)
 		if err != nil {
 			return err
 		}
 		if standalone {
-			b.config = b.config.Alone
+			return b.config.IfAlone
 		}
 	}
-	return bootstrap.CheckRefusals(b.fs, b.config.DataDir, b.config.Refusals, b.logger)
+	return b.config.Refused()
 }

@@ -91,7 +91,7 @@ func (b *clustered) bootstrapOptions(security *peer.TLS) bootstrap.Options {
 		Node: b.config.NodeID, Incarnation: b.incarnation, ClusterID: b.config.ClusterID,
 		Peers: peers, Bootstrap: c.Bootstrap, Agreement: c.Agreement, AutoJoin: c.AutoJoin, Adopted: b.adoption != nil,
 		Syntax: bootstrap.Syntax{
-			Flags: c.Command, Peers: c.Option("peers"), QuorumVoters: c.PeersSetting != "peers", OneVoter: b.config.Alone != nil,
+			Flags: c.Command, Peers: c.Option("peers"), QuorumVoters: c.PeersSetting != "peers", OneVoter: b.config.IfAlone != nil,
 		},
 		FS: b.fs, Dir: b.dir, TLS: security, Dial: b.dial, Store: b.ownStore,
 		Address:      func() string { return b.address },

@@ -27,7 +27,7 @@ func (b *Broker) hostPage() host.Page {
 	}
 	p.Files.OpenMax, p.Files.Logs, p.Files.LogsMax = int64(b.files), int64(b.openLogs()), int64(b.replicasMax())
 	p.Files.LogFilesMax, p.Files.Reopened = int64(b.logFilesMax()), b.disk.WriteFiles().Reopened()
-	p.Unapplied, p.WiderTrust = b.dynamic.unapplied(), b.certificates.widerTrust()
+	p.Unapplied = b.dynamic.unapplied()
 	p.Memory.LimitBytes = b.config.Memory.AvailableBytes
 	producers := b.producers.Stats()
 	p.Memory.ProducerBytes, p.Memory.ProducerUserLimitBytes = producers.Bytes, producers.UserBytesMax

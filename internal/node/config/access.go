@@ -34,8 +34,8 @@ func (s *security) authorizer() (*acl.Config, error) {
 			SuperUsers: users, AllowIfNoACL: boolean(s.given, everyoneSetting), ReadsClaims: slices.ContainsFunc(s.given.names(), namesClaim),
 		}, err
 	default:
-		return nil, s.fault(fmt.Errorf("%s set to %s, and chronik runs no Java classes; write %s to have ACLs enforced",
-			namedAt(s.given, []string{authorizerSetting}), class, settings.StandardAuthorizer), "every client may do everything")
+		return nil, fmt.Errorf("%s set to %s, and chronik runs no Java classes; write %s to have ACLs enforced",
+			namedAt(s.given, []string{authorizerSetting}), class, settings.StandardAuthorizer)
 	}
 }
 
@@ -48,10 +48,7 @@ func (s *security) superUsers() ([]model.Principal, error) {
 		switch {
 		case !ok && kind == "":
 		case !ok:
-			wrong := fmt.Errorf("%s: %s: %q is not of the form User:NAME", v.Origin, superUsersSetting, kind)
-			if err := s.fault(wrong, "it is ignored"); err != nil {
-				return nil, err
-			}
+			return nil, fmt.Errorf("%s: %s: %q is not of the form User:NAME", v.Origin, superUsersSetting, kind)
 		default:
 			if kind != "User" && kind != "Group" || strings.Contains(name, "User:") || strings.Contains(name, acl.GroupPrefix) {
 				s.warn("%s: %s: no client is called %q; write User:alice;User:bob", v.Origin, superUsersSetting, kind+":"+name)

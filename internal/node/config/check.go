@@ -8,11 +8,22 @@ import (
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
-// Check finds what Load accepts and a new node does not: refusals, and certificates that cannot be used. It also
+// Refused returns the Refusals as one error, or nil if there are none.
+func (c *Config) Refused() error {
+	switch len(c.Refusals) {
+	case 0:
+		return nil
+	case 1:
+		return errors.New(c.Refusals[0])
+	}
+	return errors.New("the configuration asks for things that are not provided:\n  - " + strings.Join(c.Refusals, "\n  - "))
+}
+
+// Check finds what Load accepts and a node does not: refusals, and certificates that cannot be used. It also
 // verifies the certificate of the cluster port, as the other nodes will.
 func (c *Config) Check(log *slog.Logger) error {
-	if len(c.Refusals) > 0 {
-		return errors.New(strings.Join(c.Refusals, "; "))
+	if err := c.Refused(); err != nil {
+		return err
 	}
 	for _, o := range c.ports() {
 		if _, err := certificate.Open(o, log); err != nil {

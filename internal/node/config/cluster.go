@@ -62,7 +62,6 @@ type Balancer struct {
 type ClusterTLS struct {
 	CertificateFile, KeyFile, CAFile       string
 	StorePassword, KeyPassword, CAPassword string
-	StrictTrust                            bool // see certificate.Source
 	// Optional also allows plaintext connections from and to other nodes.
 	Optional bool
 	// AnyHost takes the certificate of a dialed node for whatever host it is, as an empty ssl.endpoint.identification.algorithm asks.
@@ -85,8 +84,7 @@ type clusterDecision struct {
 	ignored  []Ignored
 	warnings []string
 	refusals []string
-	// alone, if not nil, applies instead if the data directory belongs to a single-node cluster (Config.Alone).
-	alone *clusterDecision
+	ifAlone  error // see Config.IfAlone
 }
 
 // decideCluster determines the other nodes and the cluster port. The node is part of a cluster if the command line
@@ -103,7 +101,7 @@ func decideCluster(g given, asked bool, l listenerDecision) (clusterDecision, er
 	case !asked && from.Origin == "":
 		return clusterDecision{ignored: clusterOnlyIgnored(g, l), refusals: unnamedPeers(g, l)}, nil
 	case !asked && len(nodes) == 1 && !g.hasAny("peers") && len(l.bound) > 0:
-		return joinVoter(g, nodes, from, l), nil
+		return joinVoter(g, nodes, from, l)
 	}
 	return formClusterWithID(g, nodes, from, l, asked)
 }
@@ -122,20 +120,13 @@ func soleController(g given, l listenerDecision) (clusterDecision, error) {
 	return decided, err
 }
 
-// joinVoter handles a node whose controller.quorum.voters names only one other node. Earlier releases ran such a node
-// as a cluster of its own, and it stays one if it has data from then.
-func joinVoter(g given, nodes []nodeAddress, from value, l listenerDecision) clusterDecision {
-	alone := clusterDecision{ignored: clusterOnlyIgnored(g, l)}
+// joinVoter handles a node whose controller.quorum.voters names only one other node.
+func joinVoter(g given, nodes []nodeAddress, from value, l listenerDecision) (clusterDecision, error) {
 	c, err := formClusterWithID(g, nodes, from, l, false)
-	if err != nil {
-		alone.refusals = []string{err.Error()}
-		return alone
-	}
-	alone.refusals = []string{fmt.Sprintf("%s: %s names node %s, but the data directory belongs to a single-node cluster that the voter "+
+	c.ifAlone = fmt.Errorf("%s: %s names node %s, but the data directory belongs to a single-node cluster that the voter "+
 		"does not know: to join, use an empty data directory; to stay a single node, leave %s out",
-		from.Origin, votersSetting, nodes[0], votersSetting)}
-	c.alone = &alone
-	return c
+		from.Origin, votersSetting, nodes[0], votersSetting)
+	return c, err
 }
 
 // formClusterWithID is formCluster for a node that must have an explicit id.

@@ -2,7 +2,6 @@ package config
 
 import (
 	"log/slog"
-	"maps"
 	"time"
 
 	"github.com/chronik/chronik/internal/coordinator/transaction"
@@ -46,8 +45,8 @@ type Config struct {
 	Listeners []Listener
 	// Cluster is nil for a single node, which has no cluster port.
 	Cluster *Cluster
-	// Alone, if not nil, replaces this configuration if the data directory belongs to a single-node cluster.
-	Alone *Config
+	// IfAlone, if not nil, stops the node if the data directory belongs to a single-node cluster.
+	IfAlone error
 	// WithVoters, if not nil, returns the configuration for a directory of a Kafka cluster with several brokers. voters
 	// are those of its dynamic quorum, as in controller.quorum.voters.
 	WithVoters func(voters string) (*Config, error)
@@ -102,8 +101,8 @@ type Config struct {
 	// Warnings are messages about risks and surprises, such as missing access control or a port that is open to everybody.
 	Warnings []string
 	// Refusals are messages about things that the configuration asks for and chronik does not provide, such as a
-	// protection. Each says how to fix it. They stop a node with a new data directory from starting; a node with data
-	// only logs them. The broker decides which applies.
+	// protection. Each says how to fix it, and stops the node: see Refused. Load does not fail for them, since the voters in an
+	// adopted data directory can settle them.
 	Refusals []string
 	// FirstUsers are stored if the cluster has never had a user.
 	FirstUsers []FirstUser
@@ -112,13 +111,6 @@ type Config struct {
 
 	startup   *startup // for dynamic settings
 	soleVoter bool     // see Joined
-}
-
-// asAlone returns the same configuration for a single-node cluster.
-func (c *Config) asAlone(decided *clusterDecision) *Config {
-	alone := *c
-	alone.Cluster, alone.Refusals, alone.Static = nil, decided.refusals, maps.Clone(c.Static)
-	return &alone
 }
 
 // Listener is one address that clients reach the broker at.

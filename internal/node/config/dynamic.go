@@ -28,7 +28,6 @@ const (
 // startup is what Load has read.
 type startup struct {
 	given     given
-	strict    bool
 	providers properties.Providers
 }
 
@@ -124,7 +123,7 @@ func (c *Config) with(d Dynamic) (*security, error) {
 		}
 		above[name] = value{Text: text, Origin: dynamicOrigin, Rank: fromMetadata}
 	}
-	return &security{given: merge(start.given.values, above), strict: start.strict, used: make(map[string]bool)}, nil
+	return newSecurity(merge(start.given.values, above), false), nil
 }
 
 // dynamicText checks a dynamic value, and fills in its placeholders. A client has chosen it, so it gets no provided text

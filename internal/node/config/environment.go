@@ -133,7 +133,8 @@ func (v *variables) addKafka(variable, text string) {
 // nodes use plaintext.
 func hasKafkaVariable(name string) bool {
 	_, ours := settings.LookupProcess(name)
-	return !ours || name == loginFileSetting || isOwnSecuritySetting(name) && !strings.HasPrefix(name, "cluster.")
+	return !ours || name == loginFileSetting || slices.ContainsFunc([]string{"admin.ssl.", "admin.token.", "audit.", "secret."},
+		func(prefix string) bool { return strings.HasPrefix(name, prefix) })
 }
 
 // settingOf returns the setting that a variable names, by the rules of Apache Kafka's image: _ is a dot, __ an

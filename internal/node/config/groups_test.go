@@ -6,19 +6,16 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 )
 
-// Kafka refuses these files, but an earlier release ignored these settings and started.
-func TestWrongSettingsOfGroupsAreWarnedOf(t *testing.T) {
+func TestWrongSettingsOfGroupsAreReported(t *testing.T) {
 	warns(t, user{file: "group.consumer.heartbeat.interval.ms=500\ngroup.consumer.min.heartbeat.interval.ms=500\n"})
 	warns(t, user{file: "group.consumer.heartbeat.interval.ms=500\n"},
 		"500 is below the broker's group.consumer.min.heartbeat.interval.ms, which is 5000")
 	warns(t, user{file: "group.streams.max.warmup.replicas=1\n"}, "group.streams.num.warmup.replicas: 2 is above")
 	warns(t, user{file: "group.share.session.timeout.ms=5000\ngroup.share.min.session.timeout.ms=5000\n"}, "a third of the timeout")
-	warns(t, user{file: "group.coordinator.rebalance.protocols=consumer\n"}, "classic cannot be left out")
-	warns(t, user{file: "group.consumer.migration.policy=both\n"}, "not one of bidirectional")
-	warns(t, user{file: "group.consumer.assignors=com.example.Own\n"}, "runs no Java classes")
-	if c := warns(t, user{file: "share.coordinator.state.topic.num.partitions=0\n"}, "it is ignored"); c.ShareState.Partitions != 1 {
-		t.Errorf("%+v", c.ShareState)
-	}
+	stops(t, user{file: "group.coordinator.rebalance.protocols=consumer\n"}, "classic cannot be left out")
+	stops(t, user{file: "group.consumer.migration.policy=both\n"}, "not one of bidirectional")
+	stops(t, user{file: "group.consumer.assignors=com.example.Own\n"}, "runs no Java classes")
+	stops(t, user{file: "share.coordinator.state.topic.num.partitions=0\n"}, "0 is below")
 }
 
 func TestGroupsNeedNoLeastSessionAndNoDelay(t *testing.T) {

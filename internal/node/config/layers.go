@@ -99,14 +99,14 @@ func lookup(name string) (*settings.Definition, bool) {
 	return settings.LookupProcess(name)
 }
 
-// check returns the first invalid value, and adds every unknown name to u. Lenient settings are left to security.checkLenient.
+// check returns the first invalid value, and adds every unknown name to u.
 func (l layer) check(u *unknownNames) error {
 	var wrong error
 	for _, name := range slices.Sorted(maps.Keys(l)) {
 		v := l[name]
 		if d, ok := lookup(name); !ok {
 			u.add(name, v)
-		} else if wrong == nil && !d.Lenient {
+		} else if wrong == nil {
 			wrong = checkValue(d, v)
 		}
 	}
@@ -119,6 +119,9 @@ func checkValue(d *settings.Definition, v value) error {
 	}
 	if strings.TrimSpace(v.Text) == "" && (d.Null || d.Default == "" || d.Type == settings.String) {
 		return nil
+	}
+	if !d.Sensitive && joinsSecret(v.Text) {
+		return joinedError(d.Name, v)
 	}
 	if err := d.Validate(v.Text); err != nil {
 		if assignsSecret(v.Text) {

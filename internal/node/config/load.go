@@ -66,10 +66,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	if err != nil {
 		return nil, err
 	}
-	security := newSecurity(g, listening.listeners, s.inImage())
-	if err := security.checkLenient(); err != nil {
-		return nil, err
-	}
+	security := newSecurity(g, s.inImage())
 	clustering, err := decideCluster(g, flags.cluster, listening)
 	if err != nil {
 		return nil, err
@@ -93,7 +90,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	if err := security.decide(c, from); err != nil {
 		return nil, err
 	}
-	c.startup = &startup{given: g, strict: security.strict, providers: from.providers}
+	c.startup = &startup{given: g, providers: from.providers}
 	if c.FirstUsers, err = firstUsers(g); err != nil {
 		return nil, err
 	}
@@ -108,9 +105,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	c.Refusals = slices.Concat(refusals(g, listening), clustering.refusals, unprotectedNodes(g, c.Cluster))
 	c.Log.NoColor = lookupEnvironment(s.Environ, "NO_COLOR") != ""
 	maps.Copy(c.Static, listening.static)
-	if clustering.alone != nil {
-		c.Alone = c.asAlone(clustering.alone)
-	}
+	c.IfAlone = clustering.ifAlone
 	if c.Cluster == nil {
 		c.WithVoters = withVoters(g, from, flags, s)
 		c.soleVoter = len(listening.controllers) > 0 && g.hasAny(votersSetting) && len(clustering.refusals) == 0

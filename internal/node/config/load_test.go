@@ -125,16 +125,6 @@ func TestKafkasOwnFileIsTakenAsItIs(t *testing.T) {
 	}
 }
 
-func TestWhatSomebodyMayRelyOnIsWarnedOf(t *testing.T) {
-	c := mustLoad(t, user{file: "authorizer.class.name=a.b.C\ncontroller.quorum.bootstrap.servers=a:1,b:1\n"})
-	if c.Cluster != nil {
-		t.Errorf("servers without ids make a cluster: %+v", c.Cluster)
-	}
-	if len(c.Warnings) != 1 || !strings.HasPrefix(c.Warnings[0], "server.properties:1: ") {
-		t.Errorf("warnings %q", c.Warnings)
-	}
-}
-
 func TestOlderNameOfTheNodeIDCountsWhereTheNewerIsMissing(t *testing.T) {
 	if c := mustLoad(t, user{file: "broker.id=0\n"}); c.NodeID != 0 {
 		t.Errorf("broker.id=0 alone: node %d", c.NodeID)

@@ -42,8 +42,7 @@ func (n *NodeStores) Admit(leaf *x509.Certificate) error {
 }
 
 // protectNodes gives the cluster port a listener's stores, if the configuration asks for protection between nodes and
-// has no cluster.ssl.* files. A configuration that an older release could start with gets none, since the other nodes
-// still use plaintext during a rolling upgrade.
+// has no cluster.ssl.* files.
 func (s *security) protectNodes(c *Config) error {
 	switch {
 	case c.Cluster == nil:
@@ -57,7 +56,7 @@ func (s *security) protectNodes(c *Config) error {
 	open := s.inImage && leavesControllersOpen(s.given)
 	var err error
 	// A dedicated controller of such a file has no certificate, so a broker that may have joined one cannot require it.
-	if s.newListeners && !(open && (c.Cluster.Derived || len(c.Listeners) == 0)) {
+	if !open || !c.Cluster.Derived && len(c.Listeners) > 0 {
 		err = s.requireStores(c)
 	}
 	algorithm, given := s.given.values["ssl.endpoint.identification.algorithm"]
@@ -74,7 +73,7 @@ func (s *security) leaveOpen(c *Config, anyHost bool) error {
 	if len(c.Listeners) > 0 {
 		between := c.Listeners[interBrokerListener(s.given, c.Listeners)]
 		of := s.of(between.Name)
-		if between.TLS != nil && (!s.newListeners || !of.hasStores()) {
+		if between.TLS != nil && !of.hasStores() {
 			return nil // unprotectedNodes reports this
 		}
 		if between.TLS != nil {
@@ -195,6 +194,6 @@ func (c *ClusterTLS) Options() certificate.Options {
 
 // Trust returns the source of CAFile. It skips unparsable certificates, as released versions do.
 func (c *ClusterTLS) Trust() certificate.Source {
-	return certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile, SkipDamaged: true, Strict: c.StrictTrust,
+	return certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile, SkipDamaged: true,
 		PasswordSetting: "cluster.ssl.truststore.password", StorePassword: c.CAPassword}
 }

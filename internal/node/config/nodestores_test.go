@@ -60,11 +60,3 @@ func TestTheClusterPortsOwnFilesComeFirst(t *testing.T) {
 		t.Errorf("%+v, want %+v", got, want)
 	}
 }
-
-// A node that began to speak TLS by an upgrade would lose the others.
-func TestAnUpgradeLeavesTheClusterPortAsItWas(t *testing.T) {
-	file := saslBetweenNodes(t, certtest.NewAuthority(t, "shop")) + "listener.security.protocol.map=PLAINTEXT:SSL,CONTROLLER:SSL\n"
-	if c := mustLoad(t, user{file: file}); c.Cluster.TLS != nil || len(c.Refusals) != 1 {
-		t.Errorf("TLS %+v, refusals %q", c.Cluster.TLS, c.Refusals)
-	}
-}

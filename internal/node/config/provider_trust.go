@@ -5,7 +5,6 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/security/certificate"
 	"github.com/chronik/chronik/internal/security/sasl/jaas"
 )
@@ -26,7 +25,7 @@ func (s listenerSettings) providerTrust(modules []jaas.Module) certificate.Sourc
 			maps.Copy(options, m.Options)
 		}
 	}
-	own := certificate.Source{Setting: providerTrustSetting, File: s.text(providerTrustSetting), Strict: strictTrust(s.given)}
+	own := certificate.Source{Setting: providerTrustSetting, File: s.text(providerTrustSetting)}
 	var unused []string
 	for _, name := range slices.Sorted(maps.Keys(options)) {
 		if strings.HasPrefix(name, "ssl.") && (own.Given() || !slices.Contains([]string{location, password, text, format}, name)) {
@@ -39,17 +38,11 @@ func (s listenerSettings) providerTrust(modules []jaas.Module) certificate.Sourc
 	}
 	trust := certificate.Source{
 		Setting: location + line, File: options[location], StorePassword: options[password], PasswordSetting: password + line,
-		Strict: own.Strict,
 	}
 	if trust.File == "" {
 		trust = certificate.Source{Setting: text + line, Text: options[text]}
 	}
 	if own.Given() || !trust.Given() {
-		return own
-	}
-	// A store that a stricter rule refuses must not give way to the system's CAs.
-	if _, err := trust.Trust(); err != nil && !trust.Strict && !fips.Only() {
-		s.warn("%v (the system's CAs are used)", err) // release 0.3 starts with such a line
 		return own
 	}
 	return trust

@@ -14,8 +14,7 @@ func TestTheProvidersAuthoritiesComeFromTheJAASLine(t *testing.T) {
 	const named = `ssl.truststore.location="` + store + `" ssl.truststore.type="PKCS12" `
 	f(named+`ssl.truststore.password="store-secret"`, "", store)
 	f(named+`ssl.truststore.password="store-secret" ssl.protocol="TLS"`, "", store, "ssl.protocol in the JAAS line")
-	f(named, "", "", "set ssl.truststore.password in the JAAS line")
-	f(`ssl.truststore.certificates="none"`, "", "", "ssl.truststore.certificates in the JAAS line of OAUTHBEARER holds no PEM")
+	f(named, "", store)
 	f(named, providerTrustSetting+"=/t", "/t", "ssl.truststore.location, ssl.truststore.type in the JAAS line")
 }
 

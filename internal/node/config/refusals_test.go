@@ -103,8 +103,7 @@ func TestNodesThatMayHaveOthersAreNotAlone(t *testing.T) {
 	}
 }
 
-// A node whose only voter is another node joins that one. If an older build ran it as a cluster of its own and left
-// data, it continues alone with a warning.
+// A node whose only voter is another node joins that one. With the data of a single node, it does not start.
 func TestOneOtherVoterIsJoined(t *testing.T) {
 	c := mustLoad(t,
 		user{file: "node.id=2\ncontroller.quorum.voters=1@127.0.0.1:7\ncontroller.listener.names=CONTROLLER\n" +
@@ -113,15 +112,10 @@ func TestOneOtherVoterIsJoined(t *testing.T) {
 		c.Cluster.Agreement || c.Cluster.Bind[0] != "127.0.0.1:9100" {
 		t.Errorf("%+v", c.Cluster)
 	}
-	if c.Alone == nil || c.Alone.Cluster != nil || len(c.Alone.Refusals) != 1 ||
-		c.Alone.Topics.DefaultReplicationFactor != 1 || c.Topics.DefaultReplicationFactor != 3 {
-		t.Errorf("alone: %+v", c.Alone)
+	if c.IfAlone == nil || c.Topics.DefaultReplicationFactor != 3 {
+		t.Errorf("if alone: %v; %+v", c.IfAlone, c.Topics)
 	}
-	// It cannot be reached there: only who has data starts.
-	c = mustLoad(t, user{file: "node.id=2\ncontroller.quorum.voters=1@a.example:7\n"})
-	if c.Cluster != nil || len(c.Refusals) != 1 || !strings.Contains(c.Refusals[0], "set raft.addr") {
-		t.Errorf("%+v, refusals %q", c.Cluster, c.Refusals)
-	}
+	stops(t, user{file: "node.id=2\ncontroller.quorum.voters=1@a.example:7\n"}, "set raft.addr")
 }
 
 func TestTheOnlyVoterMayNameItselfByAWildcard(t *testing.T) {

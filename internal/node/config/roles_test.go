@@ -34,7 +34,7 @@ func TestTheClusterPortOfABrokerLiesBesideTheListenerBetweenBrokers(t *testing.T
 
 func TestAVoterAtTheNodesOwnAddressIsRefused(t *testing.T) {
 	const file = "controller.listener.names=C\nlisteners=PLAINTEXT://:9092,C://:9093\nnode.id=0\ncontroller.quorum.voters=1@kafka:9093\n"
-	refused(t, file+"advertised.listeners=PLAINTEXT://kafka:9092\n", "make the two ids the same")
+	stops(t, user{file: file + "advertised.listeners=PLAINTEXT://kafka:9092\n"}, "make the two ids the same")
 	refused(t, file+"advertised.listeners=PLAINTEXT://kafka0:9092\n")
 }
 

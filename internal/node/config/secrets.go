@@ -46,10 +46,7 @@ func (s *security) checkSecretFiles() error {
 	if open == nil {
 		return nil
 	}
-	if err := s.unlessMounted(fmt.Errorf("%s; or set %s=false", strings.Join(open, "; "), secretFilesSetting)); err != nil {
-		return s.fault(err, "the node starts anyway")
-	}
-	return nil
+	return s.unlessMounted(fmt.Errorf("%s; or set %s=false", strings.Join(open, "; "), secretFilesSetting))
 }
 
 // unlessMounted returns the error about an open secret file. In the image it only warns, unless the check is asked for: a mounted

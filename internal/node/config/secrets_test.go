@@ -17,14 +17,13 @@ func TestSecretsThatOthersMayReadStopASecuredNode(t *testing.T) {
 		stops(t, user{file: file + open}, "chmod")
 		warns(t, user{file: file + open, environ: []string{"KAFKA_SECRET_FILES_CHECK_ENABLE=false"}})
 	}
-	// An older release has started with these.
-	warns(t, user{file: ssl + open}, "chmod")
-	warns(t, user{file: nodes + open}, "chmod")
+	stops(t, user{file: ssl + open}, "chmod")
+	stops(t, user{file: nodes + open}, "chmod")
 
 	readable := func(text string) user { return user{args: []string{"--config", tempFile(t, text, 0o644)}} }
 	stops(t, readable(byPlain+"sasl.jaas.config="+plainLine+"user_a=b;"), "chmod")
 	stops(t, readable(byScram+"delegation.token.secret.key=a"), "chmod")
-	warns(t, readable("delegation.token.secret.key=a"), "chmod")
+	stops(t, readable("delegation.token.secret.key=a"), "chmod")
 	warns(t, readable(byScram+"ssl.key.password=\nssl.truststore.password=a\n"+
 		"sasl.jaas.config="+kafkaSecurity+"scram.ScramLoginModule required;"))
 }

@@ -17,11 +17,6 @@ const kafkaSecurity = "org.apache.kafka.common.security."
 // security derives a node's security configuration, and collects the warnings about it.
 type security struct {
 	given given
-	// newListeners is set if a listener uses SASL, or a TLS feature that was introduced together with SASL.
-	newListeners bool
-	// strict is set if no release before SASL could start with this configuration, so that a fault may stop startup.
-	// Other configurations may have run with their faults before, and only get warnings.
-	strict bool
 	// inImage is set in the container image.
 	inImage bool
 
@@ -32,31 +27,8 @@ type security struct {
 	ignored     []Ignored
 }
 
-func newSecurity(g given, listeners []Listener, inImage bool) *security {
-	s := &security{given: g, inImage: inImage, used: make(map[string]bool)}
-	s.newListeners = slices.ContainsFunc(listeners, func(l Listener) bool {
-		return l.Protocol.HasSASL() || l.Protocol.HasTLS() && s.of(l.Name).hasNewTLS()
-	})
-	s.strict = s.newListeners || slices.ContainsFunc(g.sorted, func(name string) bool {
-		return isOwnSecuritySetting(name) && g.hasAny(name)
-	})
-	clear(s.used) // the check above does not count as use
-	return s
-}
-
-// hasNewTLS reports whether a listener has a TLS setting that releases before SASL reject.
-func (s listenerSettings) hasNewTLS() bool {
-	return slices.ContainsFunc([]string{"ssl.cipher.suites", "ssl.keystore.password", "ssl.keystore.type",
-		"ssl.principal.mapping.rules", "ssl.truststore.password"},
-		func(setting string) bool { return !strings.EqualFold(s.text(setting), definition(setting).Default) })
-}
-
-// isOwnSecuritySetting reports whether a name is one of chronik's own security settings that were introduced together
-// with SASL.
-func isOwnSecuritySetting(name string) bool {
-	_, ours := settings.LookupProcess(name)
-	return slices.Contains(tlsDetails[:], name) || ours && slices.ContainsFunc([]string{"admin.ssl.", "admin.token.", "audit.", "secret."},
-		func(prefix string) bool { return strings.HasPrefix(name, prefix) })
+func newSecurity(g given, inImage bool) *security {
+	return &security{given: g, inImage: inImage, used: make(map[string]bool)}
 }
 
 // warn adds a warning, once.
@@ -64,43 +36,6 @@ func (s *security) warn(format string, args ...any) {
 	if w := fmt.Sprintf(format, args...); !slices.Contains(s.warnings, w) {
 		s.warnings = append(s.warnings, w)
 	}
-}
-
-// fault returns err if the configuration is strict. Otherwise it warns of err, and says what applies instead.
-func (s *security) fault(err error, meanwhile string) error {
-	if s.strict {
-		return err
-	}
-	s.warn("%v (%s)", err, meanwhile)
-	return nil
-}
-
-// checkLenient checks the values of lenient settings, and the spelling of per-listener names. An invalid value that
-// does not stop startup is removed.
-func (s *security) checkLenient() error {
-	for _, name := range s.given.sorted {
-		var wrong error
-		v := s.given.values[name]
-		d, ok := lookup(name)
-		if !ok {
-			if meant := settings.MisspeltForListener(name); meant != "" {
-				wrong = fmt.Errorf("unknown setting %s in %s; did you mean %s?", name, v.Origin, meant)
-			}
-		} else if (s.strict || d.Lenient) && !d.Sensitive && joinsSecret(v.Text) {
-			wrong = joinedError(name, v)
-		} else if d.Lenient {
-			wrong = checkValue(d, v)
-		}
-		if wrong == nil {
-			continue
-		}
-		if s.strict && (!ok || !d.AlwaysLenient) {
-			return wrong
-		}
-		s.warn("%v (it is ignored)", wrong)
-		delete(s.given.values, name)
-	}
-	return nil
 }
 
 // decide adds the security configuration to the listeners, the cluster port, the HTTP listeners and the console of c.
@@ -132,7 +67,6 @@ func (s *security) decide(c *Config, from sources) (err error) {
 		return err
 	}
 	c.Limits.Admission = s.admission(c.Listeners)
-	s.decideTrust(c)
 	s.listUnused(c.Listeners)
 	return cmp.Or(checkKeySizes(s.given), s.checkSecretFiles())
 }
@@ -145,9 +79,7 @@ func (s listenerSettings) protect(l *Listener) (err error) {
 	const builder = "principal.builder.class"
 	if err := s.checkClass(builder, "ssl.principal.mapping.rules make users of certificates",
 		"authenticator.DefaultKafkaPrincipalBuilder"); err != nil {
-		if err := s.fault(err, "a user is the subject of its certificate"); err != nil {
-			return err
-		}
+		return err
 	}
 	if l.Protocol.HasTLS() {
 		l.Succession = certificate.Succession{

@@ -35,7 +35,7 @@ func stops(t *testing.T, u user, want string) {
 	}
 }
 
-// warns checks that even a new node would start, with one warning for each text in want.
+// warns checks that a node would start, with one warning for each text in want.
 func warns(t *testing.T, u user, want ...string) *Config {
 	t.Helper()
 	c := mustLoad(t, u)
@@ -79,8 +79,7 @@ func TestKafkasAuthorizersHaveACLsEnforced(t *testing.T) {
 	}
 }
 
-// A fault that an older release accepted is a warning, unless the file also enables security features.
-func TestFaultsStopOnlyWhatHasNeverStarted(t *testing.T) {
+func TestFaultsStopEveryNode(t *testing.T) {
 	for file, want := range map[string]string{
 		"authorizer.class.name=a.B\n":                                    "write " + settings.StandardAuthorizer,
 		authorized + "super.users=User:a;bob\n":                          `"bob" is not of the form User:NAME`,
@@ -92,24 +91,7 @@ func TestFaultsStopOnlyWhatHasNeverStarted(t *testing.T) {
 			"listener.name.a.oauthbearer.sasl.oauthbearer.required.scope?",
 		"listeners=SSL://:1\nssl.keystore.location=/k\nprincipal.builder.class=a.B\n": "principal.builder.class is a.B",
 	} {
-		if c := warns(t, user{file: file}, want); c.Tokens.Enabled() || c.Quotas.Windows != 11 {
-			t.Errorf("%q: a wrong value counts", file)
-		}
-		stops(t, user{file: file + byScram}, want)
-		stops(t, user{file: file + "audit.log.destination=file\n"}, want)
-	}
-}
-
-func TestNoValueOfALenientSettingStopsAnOpenNode(t *testing.T) {
-	for _, d := range settings.Broker() {
-		if !d.Lenient {
-			continue
-		}
-		for _, text := range []string{"", "-1", "no such thing"} {
-			if c := mustLoad(t, user{args: []string{"-o", d.Name + "=" + text}}); len(c.Refusals) > 0 {
-				t.Errorf("%s=%s: %q", d.Name, text, c.Refusals)
-			}
-		}
+		stops(t, user{file: file}, want)
 	}
 }
 

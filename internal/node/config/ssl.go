@@ -97,10 +97,7 @@ func (s listenerSettings) password(setting string) (certificate.Source, error) {
 		}
 		v.Text = string(text)
 	}
-	if s.strict || v.InFile { // Kafka trims spaces; an earlier release kept them
-		v.Text = strings.TrimSpace(v.Text)
-	}
-	return certificate.Source{Setting: name, Text: v.Text}, nil
+	return certificate.Source{Setting: name, Text: strings.TrimSpace(v.Text)}, nil
 }
 
 func (s listenerSettings) keyAndChain() (certificate.Identity, error) {
@@ -161,7 +158,7 @@ func (s listenerSettings) store(store string) (certificate.Source, error) {
 	}
 	file, name, _ := s.get(store + ".location")
 	password, err := s.password(store + ".password")
-	return certificate.Source{Setting: name, File: strings.TrimSpace(file.Text), StorePassword: password.Text, Strict: strictTrust(s.given)}, err
+	return certificate.Source{Setting: name, File: strings.TrimSpace(file.Text), StorePassword: password.Text}, err
 }
 
 // checkType checks the store type of certificates that are given as text, which must be PEM.

@@ -26,7 +26,9 @@ type mistake struct{ name, origin, hint string }
 func (u *unknownNames) add(name string, v value) {
 	e, successor := settings.UnknownBroker(name), settings.Successor(name)
 	const atRunTime = "it is set while the cluster runs, with chronik cluster config set"
-	switch {
+	switch meant := settings.MisspeltForListener(name); {
+	case meant != "":
+		u.mistakes = append(u.mistakes, mistake{name, v.Origin, "did you mean " + meant + "?"})
 	case successor == name && v.Rank == fromFlags: // a topic setting whose default is stored in the metadata
 		u.mistakes = append(u.mistakes, mistake{name, v.Origin, atRunTime})
 	case successor == name:

@@ -19,7 +19,6 @@ func warnings(g given, c *Config) []string {
 			all = append(all, w)
 		}
 	}
-	// Kafka refuses to start with these, but an earlier release of chronik started with them.
 	return append(all, settings.GroupContradictions(c.Static)...)
 }
 

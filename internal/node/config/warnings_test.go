@@ -3,7 +3,6 @@ package config
 import (
 	"slices"
 	"testing"
-	"time"
 
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -50,16 +49,6 @@ func TestPortsThatAreOpenToOtherMachinesAreWarnedOf(t *testing.T) {
 	f("SSL (:1)", user{file: ssl + "requested\n"})
 	f("", user{file: ssl + "required\n"})
 	f("", user{file: "listeners=SASL_SSL://:1\nssl.keystore.location=/k.pem\nsasl.enabled.mechanisms=SCRAM-SHA-256\n"})
-}
-
-// Release 0.3 ignored this setting, also with SASL.
-func TestAWrongIntervalOfProducerExpirationIsWarnedOf(t *testing.T) {
-	for _, company := range []string{"", byScram} {
-		c := warns(t, user{file: company + "producer.id.expiration.check.interval.ms=0\n"}, "it is ignored")
-		if c.Storage.ProducerCheckInterval != 10*time.Minute {
-			t.Errorf("the interval is %v", c.Storage.ProducerCheckInterval)
-		}
-	}
 }
 
 func TestWaysAroundTheProtectionAreWarnedOf(t *testing.T) {

@@ -30,8 +30,6 @@ type Page struct {
 	Unapplied []string `json:"unapplied,omitempty"`
 	// KeytabErrors say why listeners with GSSAPI cannot use their keytabs now.
 	KeytabErrors []string `json:"keytab_errors,omitempty"`
-	// WiderTrust says which CAs of the ports' PKCS#12 truststores Java would not trust.
-	WiderTrust []string `json:"wider_trust,omitempty"`
 	// Dropouts and Controllers are the latest that this run has seen: nodes that were fenced, and
 	// nodes that were elected to lead the metadata quorum.
 	Dropouts    []Event `json:"dropouts,omitempty"`

@@ -87,13 +87,11 @@ func (i Identity) keyOfPKCS12(content []byte) (keyEntry, error) {
 	if err != nil {
 		return keyEntry{}, err
 	}
-	chain, _ := cutChain(key, slices.Concat(store.others, store.trusted))
-	return keyEntry{key, chain}, nil
+	return keyEntry{key, chainOf(key, slices.Concat(store.others, store.trusted))}, nil
 }
 
-// cutChain assembles the chain of a key by the certificates' names, and returns the certificates that are left.
-func cutChain(key crypto.PrivateKey, all [][]byte) (chain []*x509.Certificate, left [][]byte) {
-	left = slices.Clone(all)
+// chainOf assembles the chain of a key by the certificates' names. It overwrites left.
+func chainOf(key crypto.PrivateKey, left [][]byte) (chain []*x509.Certificate) {
 	follows := func(c *x509.Certificate) bool { return certifies(c, key) }
 	for i := 0; i < len(left); i++ {
 		c, err := x509.ParseCertificate(left[i])
@@ -106,7 +104,7 @@ func cutChain(key crypto.PrivateKey, all [][]byte) (chain []*x509.Certificate, l
 		}
 		i, follows = -1, func(issuer *x509.Certificate) bool { return isIssuer(issuer, c) }
 	}
-	return chain, left
+	return chain
 }
 
 // isIssuer compares names, and key ids if there are any, since a CA may have kept its name with a new key.

@@ -20,39 +20,27 @@ func namesOf(t *testing.T, trust Trust) []string {
 }
 
 // java.txt has what the JDK trusts in each store.
-func TestAStrictStoreTrustsWhatJavaDoesAndAnotherReportsTheRest(t *testing.T) {
+func TestAStoreTrustsWhatJavaDoes(t *testing.T) {
 	for line := range strings.Lines(contentOf(t, "java.txt")) {
 		file, javas := strings.Fields(line)[0], strings.Fields(line)[1:]
-		s := stored(file, storeSecret)
-		lenient, _ := s.Trust()
-		s.Strict = true
-		strict, err := s.Trust()
-		if got := namesOf(t, strict); !slices.Equal(got, javas) || strict.Wider != nil || (err == nil) != (len(javas) > 0) {
-			t.Errorf("%s: strictly trusts %v, and Java %v: %v", file, got, javas, err)
-		}
-		if got := namesOf(t, lenient); slices.Equal(got, javas) != (lenient.Wider == nil) {
-			t.Errorf("%s: trusts %v, Java %v, and the report is %v", file, got, javas, lenient.Wider)
+		trust, err := stored(file, storeSecret).Trust()
+		if got := namesOf(t, trust); !slices.Equal(got, javas) || (err == nil) != (len(javas) > 0) {
+			t.Errorf("%s: trusts %v, and Java %v: %v", file, got, javas, err)
 		}
 	}
 }
 
-func TestAPortTrustsAnUnmarkedCAUnlessItIsStrict(t *testing.T) {
-	f := func(strict bool, logged string, want ...string) {
-		t.Helper()
-		var log strings.Builder
-		both := stored("foreign-ca.p12", storeSecret)
-		both.Strict = strict
-		s, err := Open(Options{Identity: identityOf(both, ""), ClientAuth: tls.RequireAndVerifyClientCert, Trust: both},
-			slog.New(slog.NewTextHandler(&log, nil)))
-		require.NoError(t, err)
-		_, trusted := s.Certificates()
-		if got := namesOf(t, Trust{Certificates: trusted}); !slices.Equal(got, want) || !strings.Contains(log.String(), logged) ||
-			(s.WiderTrust() == nil) != strict {
-			t.Errorf("trusts %v, reports %v, and logs %s", got, s.WiderTrust(), &log)
-		}
+func TestAPortDoesNotTrustAnUnmarkedCA(t *testing.T) {
+	var log strings.Builder
+	both := stored("foreign-ca.p12", storeSecret)
+	s, err := Open(Options{Identity: identityOf(both, ""), ClientAuth: tls.RequireAndVerifyClientCert, Trust: both},
+		slog.New(slog.NewTextHandler(&log, nil)))
+	require.NoError(t, err)
+	_, trusted := s.Certificates()
+	got := namesOf(t, Trust{Certificates: trusted})
+	if !slices.Equal(got, []string{"broker"}) || !strings.Contains(log.String(), "not marked as trusted") {
+		t.Errorf("trusts %v, and logs %s", got, &log)
 	}
-	f(false, `CN=other\" is trusted, although Java would not trust that; set `+StrictSetting, "broker", "other")
-	f(true, "1 certificates that are not marked as trusted", "broker")
 }
 
 func TestTheRarerSchemesOfJavaOpen(t *testing.T) {

@@ -2,40 +2,28 @@ package certificate
 
 import (
 	"bytes"
-	"crypto/x509"
 	"fmt"
 	"slices"
-	"strings"
 )
 
-// StrictSetting names the setting of Source.Strict, for nodes and for clients.
-const StrictSetting = "ssl.truststore.pkcs12.strict"
-
-// trustedOfPKCS12 returns the certificates of a truststore: those that Java trusts, and unless s is strict, those of
-// the lenient rule.
+// trustedOfPKCS12 returns the certificates of a truststore that Java trusts.
 func (s Source) trustedOfPKCS12(content []byte) (all [][]byte, notes Trust, err error) {
 	store, err := s.openPKCS12(content)
 	if err != nil {
 		return nil, notes, err
 	}
 	all = store.trustedByJava()
-	lenient, unmarked := store.trustedLeniently(s.StorePassword)
-	switch more := without(lenient, all); {
-	case s.Strict:
-		unmarked = append(unmarked, more...)
-	case len(more) > 0:
-		all = append(all, more...)
-		notes.Wider = fmt.Errorf("%s: %s trusted, although Java would not trust that; set %s=true for Java's rule, "+
-			"and import the CAs that you need with `keytool -importcert`", s.where(), subjectsOf(more), StrictSetting)
-	}
-	if unmarked = without(unmarked, all); len(unmarked) == 0 {
+	unmarked := slices.DeleteFunc(store.others, func(der []byte) bool {
+		return slices.ContainsFunc(all, func(trusted []byte) bool { return bytes.Equal(der, trusted) })
+	})
+	if len(unmarked) == 0 {
 		return all, notes, nil
 	}
 	err = fmt.Errorf("%s has %d certificates that are not marked as trusted; import them with `keytool -importcert`", s.where(), len(unmarked))
 	if len(all) == 0 {
 		return nil, notes, err
 	}
-	return all, Trust{Dropped: []error{err}, Wider: notes.Wider}, nil
+	return all, Trust{Dropped: []error{err}}, nil
 }
 
 // trustedByJava returns the certificates with Java's mark, and that of each encrypted key. Java finds a key's by its
@@ -62,48 +50,4 @@ func (p *pkcs12Store) trustedByJava() (all [][]byte) {
 	}
 	slices.Reverse(all)
 	return all
-}
-
-// trustedLeniently returns the certificates with Java's mark, and that of each key. In a store with one key, it also
-// trusts all that lie outside the key's chain; otherwise it returns those as left.
-func (p *pkcs12Store) trustedLeniently(password string) (trusted, left [][]byte) {
-	trusted, left = slices.Clone(p.trusted), p.others
-	for _, bag := range p.keys {
-		der, _ := keyOf(&bag, password) // a key that does not open has no chain
-		key, _ := x509.ParsePKCS8PrivateKey(der)
-		if chain, rest := cutChain(key, left); len(chain) > 0 {
-			trusted, left = append(trusted, chain[0].Raw), rest
-		}
-	}
-	if len(p.keys) == 1 && len(left) < len(p.others) {
-		return append(trusted, left...), nil
-	}
-	return trusted, left
-}
-
-func without(certificates, others [][]byte) [][]byte {
-	return slices.DeleteFunc(slices.Clone(certificates), func(der []byte) bool {
-		return slices.ContainsFunc(others, func(other []byte) bool { return bytes.Equal(der, other) })
-	})
-}
-
-// subjectsOf names a few certificates, as the subject of a sentence with its verb.
-func subjectsOf(certificates [][]byte) string {
-	const shownMax = 5
-	var names []string
-	for _, der := range certificates[:min(len(certificates), shownMax)] {
-		name := "an unreadable certificate"
-		if c, err := x509.ParseCertificate(der); err == nil {
-			name = fmt.Sprintf("%.200q", c.Subject)
-		}
-		names = append(names, name)
-	}
-	switch text := strings.Join(names, ", "); {
-	case len(certificates) == 1:
-		return text + " is"
-	case len(certificates) > shownMax:
-		return fmt.Sprintf("%s and %d more are", text, len(certificates)-shownMax)
-	default:
-		return text + " are"
-	}
 }

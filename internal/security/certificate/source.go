@@ -28,8 +28,6 @@ type Source struct {
 	PasswordSetting string
 	// SkipDamaged drops damaged CA certificates, as long as a good one remains.
 	SkipDamaged bool
-	// Strict makes a PKCS#12 store trust only what it does in Java.
-	Strict bool
 }
 
 // String leaves out the text and the password, which may be secrets.

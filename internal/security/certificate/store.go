@@ -119,12 +119,6 @@ func (s *Store) Certificates() (chain, trusted []*x509.Certificate) {
 	return chain, now.trust.Certificates
 }
 
-// WiderTrust says which of the CAs that a handshake would trust now Java would not, or returns nil.
-func (s *Store) WiderTrust() error {
-	s.maybeRenew()
-	return s.current.Load().trust.Wider
-}
-
 // load makes a configuration from the files.
 func (o *Options) load(log *slog.Logger) (*loaded, error) {
 	identity, err := o.Identity.Load()
@@ -147,7 +141,7 @@ func (o *Options) load(log *slog.Logger) (*loaded, error) {
 	if err != nil {
 		return nil, err
 	}
-	trust.Log(log)
+	trust.LogDropped(log)
 	c.ClientCAs = trust.Pool()
 	return &loaded{c, trust}, nil
 }

@@ -12,8 +12,6 @@ type Trust struct {
 	Certificates []*x509.Certificate
 	// Dropped says what else the store has, and why that is not trusted.
 	Dropped []error
-	// Wider, if not nil, says which of the certificates Java would not trust.
-	Wider error
 }
 
 // Pool returns the certificates for crypto/tls.
@@ -29,14 +27,6 @@ func (t Trust) Pool() *x509.CertPool {
 func (t Trust) LogDropped(log *slog.Logger) {
 	for _, why := range t.Dropped {
 		log.Warn("An entry of a truststore is not trusted", "reason", why)
-	}
-}
-
-// Log warns of each entry that is not trusted, and of those that Java would not trust.
-func (t Trust) Log(log *slog.Logger) {
-	t.LogDropped(log)
-	if t.Wider != nil {
-		log.Warn("A truststore trusts more than it would in Java", "reason", t.Wider)
 	}
 }
 

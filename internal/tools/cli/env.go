@@ -26,12 +26,11 @@ type Env struct {
 	In       io.Reader
 	Out, Err io.Writer
 
-	flags        flags
-	interrupted  <-chan struct{}
-	printed      bool
-	destructive  bool // see MarkDestructive
-	trustWarning sync.Once
-	needs        map[*cobra.Command][]Need
+	flags       flags
+	interrupted <-chan struct{}
+	printed     bool
+	destructive bool // see MarkDestructive
+	needs       map[*cobra.Command][]Need
 
 	found struct {
 		sync.Once
@@ -74,15 +73,7 @@ func (e *Env) options() (client.Options, error) {
 	if err != nil {
 		return client.Options{}, err
 	}
-	e.trustWarning.Do(func() { e.WarnOfWiderTrust(t.settingsOrigin, t.Settings) })
 	return e.optionsOf(t)
-}
-
-// WarnOfWiderTrust warns if the truststore of client settings trusts more than it would in Java.
-func (e *Env) WarnOfWiderTrust(origin string, settings map[string]string) {
-	if wider := client.WiderTrust(settings); wider != nil {
-		e.Notef("Warning: %s: %v.", origin, wider)
-	}
 }
 
 func (e *Env) optionsOf(t target) (client.Options, error) {

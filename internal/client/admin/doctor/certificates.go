@@ -6,18 +6,13 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/platform/host"
-	"github.com/chronik/chronik/internal/security/certificate"
 )
 
 // checkCertificates checks the certificates on each node's host page, or else those from its TLS handshakes. It also
-// checks the truststores and the keytabs.
+// checks the keytabs.
 func checkCertificates(f *Facts, out *findings) {
 	eachHost(f, out, func(n *Node, out *findings) {
 		checkValidity(f.Now, n.Host.Certificates, out)
-		for _, which := range n.Host.WiderTrust {
-			out.add(settingTo(certificate.StrictSetting, "true", Finding{Status: Warning, What: which,
-				Meaning: "Whoever has a certificate from such a CA is let in here, and would not be by Kafka."}))
-		}
 		for _, why := range n.Host.KeytabErrors {
 			out.add(Finding{Status: Critical, What: why, Meaning: "Nobody can log in there by Kerberos.",
 				Remedy: "Restore the keytab, or write it anew with kadmin's ktadd. The node needs no restart."})

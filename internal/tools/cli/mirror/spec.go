@@ -94,9 +94,6 @@ func (f *specFlags) parse() (s model.MirrorSpec, login mirrorjob.Login, err erro
 	if err != nil {
 		return s, nil, fmt.Errorf("--source-config: %w", err)
 	}
-	if values, err := client.ReadSettings(f.file); err == nil {
-		f.env.WarnOfWiderTrust(f.file, values)
-	}
 	if len(s.Source) == 0 {
 		s.Source = servers
 	}

@@ -78,7 +78,6 @@ func (c *call) connection() (to connection, err error) {
 	if to.Options, err = client.OptionsOf(to.settings); err != nil {
 		return to, err
 	}
-	c.env.WarnOfWiderTrust("--command-config", to.settings)
 	to.Origin, to.ID, to.Timeout, c.wait = "--bootstrap-server", to.settings["client.id"], requestTimeout, defaultWait
 	to.Servers = client.SplitServers(c.value("bootstrap-server"))
 	if !c.has("bootstrap-server") {
