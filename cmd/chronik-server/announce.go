@@ -8,7 +8,6 @@ import (
 	"net"
 	"time"
 
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/config"
 )
 
@@ -44,7 +43,7 @@ func announce(stopping context.Context, n node, cfg *config.Config, stderr io.Wr
 			case <-ready:
 				ready, waiting = nil, nil
 				if cfg.InImage {
-					log.Info("in Kafka's words", "lines", kafkaReadyLines(cfg.NodeID))
+					log.Info("in Kafka's words", "lines", readyLines(cfg))
 				}
 				tell("READY=1\nSTATUS=Serving clients")
 			case <-stopping.Done():
@@ -58,10 +57,14 @@ func announce(stopping context.Context, n node, cfg *config.Config, stderr io.Wr
 	}
 }
 
-// kafkaReadyLines returns what Kafka logs when it is ready, with and without ZooKeeper. Each module of Testcontainers,
-// and many a script, waits for one of these.
-func kafkaReadyLines(node model.NodeID) string {
-	return fmt.Sprintf("Transitioning from RECOVERY to RUNNING; Kafka Server started; [KafkaServer id=%d] started", node)
+// readyLines returns what Kafka logs when it is ready, with and without ZooKeeper, and what Redpanda logs if its command has started
+// the node. Each module of Testcontainers, and many a script, waits for one of these.
+func readyLines(cfg *config.Config) string {
+	lines := fmt.Sprintf("Transitioning from RECOVERY to RUNNING; Kafka Server started; [KafkaServer id=%d] started", cfg.NodeID)
+	if cfg.AsRedpanda {
+		lines += "; Started Kafka API server; Successfully started Redpanda!"
+	}
+	return lines
 }
 
 // notify sends a state as sd_notify(3) does, if there is a socket.

@@ -276,17 +276,11 @@ func TestControllersReturnToARecoveredBroker(t *testing.T) {
 func TestTwoBrokersOfOneZooKeeperDoNotBecomeTwoClusters(t *testing.T) {
 	t.Parallel()
 	binary, root := brokertest.Build(t), t.TempDir()
-	launch := func(id, zooKeeper string) *brokertest.Process {
-		return brokertest.Launch(t, "env", "CHRONIK_IN_IMAGE=true", "KAFKA_BROKER_ID="+id,
-			fmt.Sprint("KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181/", zooKeeper, os.Getpid()), "KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:"+brokertest.FreePort(t),
+	launch := func(id string) *brokertest.Process {
+		return brokertest.Launch(t, "env", "CHRONIK_IN_IMAGE=true", "KAFKA_BROKER_ID="+id, "KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181",
+			"KAFKA_LISTENERS=PLAINTEXT://127.0.0.1:"+brokertest.FreePort(t),
 			binary, "--data-dir", filepath.Join(root, id), "--admin-addr", "none", "--log-format", "text")
 	}
-	launch("0", "one").AwaitReady()
-	expectRefusal(t, launch("1", "one"), "the two would be separate clusters")
-	other := launch("1", "two")
-	other.AwaitReady()
-	other.Kill()
-	withData := launch("1", "one")
-	withData.Await("the two would be separate clusters")
-	withData.AwaitReady()
+	expectRefusal(t, launch("0"), "add KAFKA_CONTROLLER_QUORUM_VOTERS=0@localhost:9192")
+	launch("1").AwaitReady()
 }

@@ -27,6 +27,7 @@ type Directories struct {
 	Logs []*Directory // in the order of log.dirs
 
 	node   model.NodeID
+	wanted string // Options.ClusterID
 	logger *slog.Logger
 	lost   int // number of log directories that an operator has marked as lost
 }
@@ -42,8 +43,8 @@ type Options struct {
 	Data string
 	Logs []string // as log.dirs lists them; the data directory may be one of them
 	Node model.NodeID
-	// Clustered is set if the node learns its cluster id from other nodes (Joined). A single node gives a new
-	// directory ClusterID, or else a random id.
+	// Clustered is set if the node learns its cluster id from other nodes (Joined), where it must be ClusterID if that is
+	// set. A single node gives a new directory ClusterID, or else a random id.
 	Clustered bool
 	ClusterID string
 	Logger    *slog.Logger
@@ -52,7 +53,7 @@ type Options struct {
 // Open locks a node's directories, and creates those that do not exist. It fails if one belongs to somebody else, or
 // if one that the node has used is missing.
 func Open(o Options) (d *Directories, err error) {
-	d = &Directories{node: o.Node, logger: o.Logger}
+	d = &Directories{node: o.Node, wanted: o.ClusterID, logger: o.Logger}
 	defer func() {
 		if err != nil {
 			err = errors.Join(err, d.Close())
@@ -375,6 +376,9 @@ func (d *Directories) Joined(cluster string) error {
 	case known != "":
 		return fmt.Errorf("data directory %s belongs to cluster %s, and the other nodes are of cluster %s: "+
 			"choose another --data-dir, or correct --peers", d.Data.Path, known, cluster)
+	case d.wanted != "" && d.wanted != cluster:
+		return fmt.Errorf("this node's variables name cluster %s, and the other nodes are of cluster %s: "+
+			"give it that id, as in CLUSTER_ID=%[2]s, or correct the addresses of the other nodes", d.wanted, cluster)
 	}
 	if err := d.Data.write(func(i *identity) { i.cluster = cluster }); err != nil {
 		return err

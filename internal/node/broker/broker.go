@@ -199,11 +199,6 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 	if err := b.chooseConfig(); err != nil {
 		return err
 	}
-	release, err := b.checkZooKeeperEra(ctx)
-	defer release()
-	if err != nil {
-		return err
-	}
 	secured, err := b.loadListenerTLS()
 	if err != nil {
 		return err

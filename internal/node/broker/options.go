@@ -48,7 +48,7 @@ func (b *Broker) partitionOptions() partition.Options {
 
 func (b *Broker) quorumOptions() quorum.Options {
 	o := quorum.Options{
-		Node: b.config.NodeID, ClusterID: bootstrap.InitialClusterID(b.dir, b.config.ClusterID, b.logger),
+		Node: b.config.NodeID, ClusterID: bootstrap.InitialClusterID(b.dir, b.config.ClusterID),
 		FS: b.fs, Dir: b.dir.Path, Disk: b.disk,
 		Logger: b.logger, CleanShutdown: b.dir.Clean, Publish: b.apply, Env: b.controllerEnv, Snapshots: b.snapshots,
 	}

@@ -26,6 +26,8 @@ type Config struct {
 	ClusterID string
 	// InImage is set if the node runs in chronik's container image.
 	InImage bool
+	// AsRedpanda is set if Redpanda's command has started the node there.
+	AsRedpanda bool
 	// StartedBy is what has started the node. It only chooses the advice of health checks.
 	StartedBy nodeinfo.Starter
 	// NotifySocket is systemd's socket for the readiness notification, or "".
@@ -50,8 +52,6 @@ type Config struct {
 	// WithVoters, if not nil, returns the configuration for a directory of a Kafka cluster with several brokers. voters
 	// are those of its dynamic quorum, as in controller.quorum.voters.
 	WithVoters func(voters string) (*Config, error)
-	// ZooKeeperEra, if not nil, says that Cluster is a conclusion from a file with ZooKeeper, which the start has to check.
-	ZooKeeperEra *ZooKeeperEra
 
 	Admin Admin
 	// HTTP is nil unless http.addr is set.

@@ -3,18 +3,14 @@ package config
 import (
 	"cmp"
 	"fmt"
-	"io/fs"
 	"net"
-	"path"
 	"slices"
 	"strings"
-
-	"github.com/chronik/chronik/internal/platform/properties"
 )
 
-// adaptDebezium adds the settings that Debezium's image derives from its variables, unless a layer has them, and returns
-// warnings. all has every layer, including l.
-func (l layer) adaptDebezium(s Surroundings, all ...layer) []string {
+// adaptDebezium adds the settings that Debezium's image derives from its variables, unless a layer has them.
+// all has every layer, including l.
+func (l layer) adaptDebezium(s Surroundings, all ...layer) error {
 	g := merge(all...)
 	first := func(variables ...string) value {
 		for _, variable := range variables {
@@ -48,12 +44,12 @@ func (l layer) adaptDebezium(s Surroundings, all ...layer) []string {
 	if g.hasAny("log.dir", "log.dirs") {
 		dir = dataDir(g)
 	}
-	if owner := s.dataOwner(dir); owner != "" && id.Text != "" && owner != id.Text && !strings.HasPrefix(dir, debeziumData) {
-		return []string{fmt.Sprintf("%s and the other variables of Debezium's image are ignored, since %s has the data of node %s: "+
-			"to have them apply, start with an empty volume", id.Origin, dir, owner)} // an earlier release did not read them
+	if owner := s.storedIn(dir, "node.id"); owner != "" && id.Text != "" && owner != id.Text && !g.hasAny("node.id", "broker.id") {
+		return fmt.Errorf("%s is %s, and %s has the data of node %s: to keep that data, set %[1]s=%[4]s; for another node, use an empty volume",
+			id.Origin, id.Text, dir, owner)
 	}
-	if s.isMounted(debeziumData) && !strings.HasPrefix(dir, debeziumData) && s.dataOwner(dir) == "" {
-		delete(l, "log.dirs") // that image overrides it
+	if connect.Text != "" && !g.hasAny(zooKeeperSetting) {
+		id.Text = cmp.Or(id.Text, "1") // that image gives no broker an id by itself
 	}
 	set("node.id", id.Text, id, "broker.id")
 	set("process.roles", strings.Replace(role.Text, "combined", "broker,controller", 1), role)
@@ -83,19 +79,6 @@ func (l layer) adaptDebezium(s Surroundings, all ...layer) []string {
 	delete(l, "advertised.host.name")
 	delete(l, "advertised.port")
 	return nil
-}
-
-// dataOwner returns the id of the node whose data a directory has, or "".
-func (s Surroundings) dataOwner(dir string) string {
-	if s.Root == nil {
-		return ""
-	}
-	text, _ := fs.ReadFile(s.Root, strings.TrimPrefix(path.Join(dir, dataMark), "/")) // the node reports a file that is unusable
-	all, _ := properties.Parse(text)
-	if i := slices.IndexFunc(all, func(p properties.Property) bool { return p.Name == "node.id" }); i >= 0 {
-		return all[i].Value
-	}
-	return ""
 }
 
 // unlessWildcard returns a host, or another one in place of an address that nobody can connect to.

@@ -36,31 +36,68 @@ func TestImageHasDefaultsOnlyForWhatNobodySays(t *testing.T) {
 	f(in+"KAFKA_LOG_DIRS=/d KAFKA_LISTENERS=PLAINTEXT://:7", "tmp", ":7 box:7 [/d] INFO")
 }
 
-func TestAVolumeOfAnotherImageIsUsedOrNamed(t *testing.T) {
-	f := func(environ, mount, file, want string) {
+func TestAVolumeIsUsedOrStopsANewNode(t *testing.T) {
+	f := func(environ, volumes, file, want string) {
 		t.Helper()
-		root := fstest.MapFS{"proc/self/mountinfo": {Data: []byte("1 0 0:1 / / rw - overlay o rw\n2 1 8:1 /v " + mount + " rw - ext4 d rw\n")},
-			"bitnami/kafka/data": {Mode: fs.ModeDir}, file: {}}
-		c, err := Load(NewFlags(pflag.NewFlagSet("", pflag.ContinueOnError)),
-			Surroundings{Environ: strings.Fields("CHRONIK_IN_IMAGE=true " + environ), Root: root})
-		require.NoError(t, err)
-		named := slices.ContainsFunc(c.Warnings, func(w string) bool { return strings.HasPrefix(w, "the volume at "+mount+" ") })
-		if got := fmt.Sprint(c.DataDir, " ", named); got != want {
-			t.Errorf("%s, want %s; warnings: %q", got, want, c.Warnings)
+		mountinfo := "1 0 0:1 / / rw - overlay o rw\n2 1 8:1 /" + strings.Repeat("a", 64) + "/_data " + imageData + " rw - ext4 d rw\n"
+		root := fstest.MapFS{file: {Data: []byte("cluster.id=ours")}}
+		for mount := range strings.FieldsSeq(volumes) {
+			mountinfo += "3 1 8:1 /v " + mount + " rw - ext4 d rw\n"
+			root[mount[1:]+"/lost+found"] = &fstest.MapFile{Mode: fs.ModeDir}
+		}
+		root["proc/self/mountinfo"] = &fstest.MapFile{Data: []byte(mountinfo)}
+		c := mustLoad(t, user{environ: strings.Fields("CHRONIK_IN_IMAGE=true " + environ), root: root})
+		got := c.DataDir
+		if len(c.Refusals) > 0 {
+			_, remedy, _ := strings.Cut(c.Refusals[0], ": set ")
+			got, _, _ = strings.Cut(remedy, ",")
+			if again := mustLoad(t, user{environ: []string{"CHRONIK_IN_IMAGE=true", got}, root: root}); len(again.Refusals) > 0 && !strings.Contains(volumes, " ") {
+				t.Errorf("with %s: %q", got, again.Refusals)
+			}
+		} else if slices.ContainsFunc(c.Warnings, func(w string) bool { return strings.HasPrefix(w, "the volume at ") }) {
+			got += " with a warning"
+		}
+		if got != want {
+			t.Errorf("%s with %s: %s, want %s", environ, volumes, got, want)
 		}
 	}
+	const earlier = "var/lib/kafka/data/meta.properties"
 	for _, mount := range []string{"/bitnami", "/bitnami/kafka", "/bitnami/kafka/data"} {
-		f("", mount, "x", "/bitnami/kafka/data false")
-		f("KAFKA_CFG_LOG_DIRS=/bitnami/kafka/data/1", mount, "x", "/bitnami/kafka/data/1 false")
-		f("KAFKA_CFG_LOG_DIRS=/d", mount, "x", "/d true")
-		f("", mount, "var/lib/kafka/data/meta.properties", "/var/lib/kafka/data true")
+		f("", mount, "x", bitnamiData)
+		f("KAFKA_CFG_LOG_DIRS=/bitnami/kafka/data/1", mount, "x", "/bitnami/kafka/data/1")
+		f("KAFKA_CFG_LOG_DIRS=/d", mount, "x", "KAFKA_LOG_DIRS="+bitnamiData)
+		f("", mount, earlier, imageData+" with a warning")
 	}
-	f("", "/bitnami/kafka/config", "x", "/var/lib/kafka/data false")
-	f("", "/kafka", "x", "/kafka/kafka-logs false")
-	f("", "/kafka", "var/lib/kafka/data/meta.properties", "/var/lib/kafka/data true")
-	f("", "/bit", "x", "/var/lib/kafka/data false")
-	f("", "/tmp/kafka-logs", "x", "/tmp/kafka-logs false")
-	f("", "/tmp/kafka-logs", "var/lib/kafka/data/meta.properties", "/var/lib/kafka/data true")
+	f("KAFKA_LOG_DIRS=/d", imageData, "x", "KAFKA_LOG_DIRS="+imageData)
+	f("KAFKA_LOG_DIRS=/d", imageData+" /d", "x", "KAFKA_LOG_DIRS="+imageData)
+	f("KAFKA_LOG_DIRS=/d", imageData, "d/meta.properties", "/d with a warning")
+	f("KAFKA_LOG_DIRS=/d", "", "x", "/d")
+	f("KAFKA_LOG_DIRS=/d", "/bitnami/kafka /d", "bitnami/kafka/config/client.properties", "/d")
+	f("", "/var/lib/kafka", "x", "KAFKA_LOG_DIRS=/var/lib/kafka/kafka-logs")
+	f("", "/data", "x", "KAFKA_LOG_DIRS=/data/kafka-logs")
+	f("", "/data", "data/orders.csv", imageData)
+	f("", "/data "+imageData, "x", imageData)
+	f("", "/bitnami/kafka/config /var/log/kafka /bit", "x", imageData)
+	f("", "/kafka", "x", "/kafka/kafka-logs")
+	f("", "/kafka", earlier, imageData+" with a warning")
+	f("", "/tmp/kafka-logs", "x", "/tmp/kafka-logs")
+	f("", "/tmp/kafka-logs", earlier, imageData+" with a warning")
+}
+
+func TestDataIsNotLeftBehindNorTakenForAnotherClusters(t *testing.T) {
+	const ours, theirs = "AAECAwQFBgcICQoLDA0ODw", "MkU3OEVBNTcwNTJENDM2Qk"
+	for environ, want := range map[string]string{
+		"KAFKA_LOG_DIRS=/d":                "there is data in " + imageData,
+		"KAFKA_LOG_DIRS=" + imageData:      "node 1 in " + imageData,
+		"CHRONIK_LOG_DIRS=/d":              "node 1 in /d",
+		"CLUSTER_ID=" + theirs:             "to keep that data, set CLUSTER_ID=" + ours,
+		"CLUSTER_ID=" + ours:               "node 1 in",
+		"KAFKA_KRAFT_CLUSTER_ID=" + theirs: "node 1 in",
+	} {
+		if got := inImage(t, []string{environ}, "/x", "var/lib/kafka/data/meta.properties=cluster.id="+ours); !strings.Contains(got, want) {
+			t.Errorf("%s:\n%s\nlacks %s", environ, got, want)
+		}
+	}
 }
 
 func TestClusterIDCountsInKafkasFormOnly(t *testing.T) {

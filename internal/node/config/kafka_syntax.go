@@ -1,55 +1,37 @@
 package config
 
 import (
-	"fmt"
-	"maps"
+	"errors"
 	"regexp"
+	"runtime"
 	"slices"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/platform/properties"
-	"github.com/chronik/chronik/internal/security/sasl/jaas"
 )
 
 const protocolMapSetting = "listener.security.protocol.map"
 
-// continuedLine matches the end of a line that the next one continues.
-var continuedLine = regexp.MustCompile(`\\\r?\n`)
+// escapes matches the backslashes that have a purpose in a properties file or a JAAS line.
+var escapes = regexp.MustCompile(`\\([\\tnrfu"=:#!\s]|$)`)
 
-// unescape reads KAFKA_ variables as values in a properties file, to which Kafka's images write them. Earlier releases
-// took them as they are. So a value that is valid as it is, such as a password with a backslash, stays and gets a warning.
-func (l layer) unescape() (warnings []string) {
-	for _, name := range slices.Sorted(maps.Keys(l)) {
-		v := l[name]
-		d, known := lookup(name)
-		read, err := properties.Parse([]byte("name=" + v.Text))
-		switch {
-		case !known || err != nil || len(read) != 1: // Kafka would fail, or cut the value short
-		case continuedLine.MatchString(v.Text) || !isValidAsWritten(d, v.Text):
-			v.Text = read[0].Value
-			l[name] = v
-		case strings.Contains(v.Text, `\`):
-			warnings = append(warnings, fmt.Sprintf("%s is taken as it is written. Kafka's images would read its backslashes as "+
-				"those of a properties file: if they are meant so, write the value without that escaping", v.Origin))
-		}
+// unescape reads a KAFKA_ variable as a value in a properties file, to which Kafka's images write it. Kafka drops any other
+// backslash than those of escapes. It is refused here, since whoever writes \w or \. in a rule wants to keep it.
+func unescape(text string) (string, error) {
+	if runtime.GOOS == "windows" { // it has no such image, and backslashes in its paths
+		return text, nil
 	}
-	return warnings
-}
-
-// isValidAsWritten reports whether a setting can have a text as its value.
-func isValidAsWritten(d *settings.Definition, text string) bool {
+	read, err := properties.Parse([]byte("name=" + text))
+	isOneValue := err == nil && len(read) == 1
 	switch {
-	case strings.HasSuffix(d.Name, loginSetting):
-		module, err := jaas.Parse(text)
-		return err == nil && !slices.ContainsFunc(slices.Collect(maps.Keys(module.Options)), func(option string) bool {
-			return strings.HasSuffix(option, `\`) // from an escaped =
-		})
-	case slices.Contains([]string{"listeners", "advertised.listeners", protocolMapSetting, votersSetting}, d.Name),
-		strings.HasPrefix(strings.TrimSpace(text), "-----BEGIN "):
-		return !strings.Contains(text, `\`)
+	case isOneValue && !strings.Contains(escapes.ReplaceAllString(text, ""), `\`):
+		return read[0].Value, nil
+	case !strings.Contains(text, `\`): // several lines, of which Kafka would keep the first
+		return text, nil
 	}
-	return d.Validate(text) == nil
+	return "", errors.New(`has a backslash that Kafka's images would lose, since they write the value into a properties file: ` +
+		`write \\ for each backslash that is meant, and end each line but the last with \`)
 }
 
 var (

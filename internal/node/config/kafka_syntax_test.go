@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"encoding/json"
 	"os"
 	"slices"
@@ -12,13 +13,11 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// readVariable returns what one variable gives its setting, and the warnings.
-func readVariable(t *testing.T, variable, text string) (string, []string) {
-	t.Helper()
+// readVariable returns what one variable gives its setting.
+func readVariable(variable, text string) (string, error) {
 	from, err := readSources(NewFlags(pflag.NewFlagSet("", pflag.ContinueOnError)), Surroundings{Environ: []string{variable + "=" + text}})
-	require.NoError(t, err)
 	_, name, _ := strings.Cut(variable, "_")
-	return merge(from.layers...).text(settingOf(name)), from.warnings
+	return merge(from.layers...).text(settingOf(name)), err
 }
 
 // testdata/RecordVariables.java has recorded the table.
@@ -32,22 +31,29 @@ func TestVariablesAreReadAsKafkaReadsThem(t *testing.T) {
 		"1@CONTROLLER://a:9093,2@CONTROLLER://b:9093":  "1@a:9093,2@b:9093",
 		"127.0.0.1:5, 10.0.0.1 : 7,":                   "127.0.0.1:5,10.0.0.1:7",
 	}
-	// Earlier releases took these as they are written.
-	kept := []string{`User:CN=a\\, b,O=c`, `/a\ b`, `a\tb`, `a\\b`, `a\b`, kafkaSecurity + plainModule + ` required user_a="o\\\\ne";`}
+	refused := []string{`a\b`, `a\u12`} // Kafka drops the first backslash, and fails at the second
 	table, err := os.ReadFile("testdata/kafka-4.4-variables.jsonl")
 	require.NoError(t, err)
 	for line := range strings.Lines(string(table)) {
 		var row [3]string // the variable, its text, and Kafka's value or null
 		require.NoError(t, json.Unmarshal([]byte(line), &row))
-		want, isKept := row[2], slices.Contains(kept, row[1])
-		if isKept {
-			want = row[1]
-		} else if parsed, ok := later[want]; ok {
-			want = parsed
+		want := cmp.Or(later[row[2]], row[2])
+		got, err := readVariable(row[0], row[1])
+		if (err != nil) != slices.Contains(refused, row[1]) || err == nil && want != "" && strings.TrimPrefix(got, "+") != want {
+			t.Errorf("%s=%q gives %q and %v, want %q", row[0], row[1], got, err, want)
 		}
-		got, warnings := readVariable(t, row[0], row[1])
-		if want != "" && (strings.TrimPrefix(got, "+") != want || (len(warnings) > 0) != isKept) {
-			t.Errorf("%s=%q gives %q, want %q; warnings %q", row[0], row[1], got, want, warnings)
+	}
+}
+
+// A rule that matches nobody would give a client another name than the one that its ACLs deny.
+func TestABackslashIsKeptOrRefused(t *testing.T) {
+	const variable = "KAFKA_SSL_PRINCIPAL_MAPPING_RULES"
+	if got, err := readVariable(variable, `RULE:^CN=(\\w+)\\.shop$/$1/`); got != `RULE:^CN=(\w+)\.shop$/$1/` {
+		t.Errorf("%s, %v", got, err)
+	}
+	for _, text := range []string{`RULE:^CN=(\w+)$/$1/`, `RULE:^CN=(.*)\.shop$/$1/`, "RULE:^CN=(\\\\w+)$/$1/,\nDEFAULT"} {
+		if _, err := readVariable(variable, text); err == nil || !strings.HasPrefix(err.Error(), variable+" has a backslash") {
+			t.Errorf("%s: %v", text, err)
 		}
 	}
 }
@@ -55,15 +61,13 @@ func TestVariablesAreReadAsKafkaReadsThem(t *testing.T) {
 func TestValuesThatKafka4RefusesOrThatAreNotForKafka(t *testing.T) {
 	f := func(variable, text, want string) {
 		t.Helper()
-		if got, _ := readVariable(t, variable, text); got != want {
+		if got, _ := readVariable(variable, text); got != want {
 			t.Errorf("%s=%q gives %q, want %q", variable, text, got, want)
 		}
 	}
 	f("KAFKA_ADVERTISED_LISTENERS", ",A://a:1, ,B://b:2,", "A://a:1,B://b:2") // as in Kafka 3.9
 	f("KAFKA_LISTENERS", "A://:1,\nB://:2", "A://:1,B://:2")
 	f("KAFKA_CONTROLLER_QUORUM_VOTERS", ",", ",")
-	f("KAFKA_SSL_KEY_PASSWORD", `a\u12`, `a\u12`)
-	f("KAFKA_LOG_DIRS", `C:\new\`, `C:\new\`)
 	f("CHRONIK_SSL_KEY_PASSWORD", "a\\\nb", "a\\\nb")
 }
 

@@ -73,7 +73,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	}
 	unknown.dropRefusedZooKeeper(g, clustering.refusals)
 	c := build(g, readMemory(s))
-	c.ZooKeeperEra = from.zooKeeperEra
+	c.AsRedpanda = s.inImage() && s.variable(redpandaVariable).Text != ""
 	c.ClusterID, c.InImage, c.NotifySocket = from.clusterID, s.inImage(), s.NotifySocket()
 	if c.StartedBy, err = s.startedBy(); err != nil {
 		return nil, err
@@ -101,8 +101,9 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	c.FirstTopics, malformed = s.firstTopics()
 	c.Ignored = addIgnored(addIgnored(addIgnored(from.ignored, unknown.ignored()), security.ignored), clustering.ignored)
 	c.Warnings = slices.Concat(unknown.warnings(), from.warnings, security.warnings, warnings(g, c), clustering.warnings, moved,
-		s.unusedVolumes(c), malformed)
+		malformed)
 	c.Refusals = slices.Concat(refusals(g, listening), clustering.refusals, unprotectedNodes(g, c.Cluster))
+	s.checkVolumes(c)
 	c.Log.NoColor = lookupEnvironment(s.Environ, "NO_COLOR") != ""
 	maps.Copy(c.Static, listening.static)
 	c.IfAlone = clustering.ifAlone

@@ -1,10 +1,7 @@
 package config
 
 import (
-	"fmt"
 	"maps"
-	"os"
-	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -102,34 +99,4 @@ func (l layer) overriddenBy(kafka layer) []Ignored {
 		return nil
 	}
 	return []Ignored{{Reason: fileReason, Names: names}}
-}
-
-// dataMark is a file in every data directory that chronik has initialised.
-const dataMark = "meta.properties"
-
-// keepExistingData ignores the data directories in KAFKA_ variables, with a warning, if they are empty and the
-// directory that applies without them has data. A node that was first started by a release that ignored those
-// variables thus keeps its data.
-func (l layer) keepExistingData(file layer, nearer ...layer) []string {
-	v, ok := l["log.dirs"]
-	if !ok {
-		if v, ok = l["log.dir"]; !ok {
-			return nil
-		}
-	}
-	with := merge(append([]layer{file, l}, nearer...)...)
-	without := merge(append([]layer{file}, nearer...)...)
-	if hasData(dataDir(with)) || !hasData(dataDir(without)) {
-		return nil
-	}
-	delete(l, "log.dirs")
-	delete(l, "log.dir")
-	return []string{fmt.Sprintf("%s=%s is ignored, since it has no data yet, and there is data in %s: move that, "+
-		"or name it in CHRONIK_LOG_DIRS",
-		v.Origin, v.Text, dataDir(without))}
-}
-
-func hasData(dir string) bool {
-	_, err := os.Stat(filepath.Join(dir, dataMark))
-	return err == nil
 }

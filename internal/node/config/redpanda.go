@@ -2,16 +2,22 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
 	"regexp"
 	"slices"
 	"strings"
+
+	"go.yaml.in/yaml/v3"
 )
 
 // redpandaVariable has the command line `redpanda start FLAGS`, if that has started the node. The image's rpk sets it.
 const redpandaVariable = environmentPrefix + "REDPANDA_COMMAND"
+
+// redpandaDefault is the origin of the settings in which Redpanda differs from Kafka by default.
+const redpandaDefault = "redpanda start"
 
 // redpandaOptions holds the values of flags by their names with dashes, and those of properties by their names.
 type redpandaOptions map[string]string
@@ -19,33 +25,51 @@ type redpandaOptions map[string]string
 var (
 	// redpandaFlag matches the start of a flag. All up to the next one is its value, as a --set may have spaces.
 	redpandaFlag = regexp.MustCompile(`\s--?[a-z]`)
-	// redpandaProperty matches a property in a bootstrap file, with the indented lines that follow it.
-	redpandaProperty = regexp.MustCompile(`(?m)^["']?(\w+)["']?\s*:(.*(?:\n[ \t-].*)*)`)
 	// redpandaSecurity matches the options that keep clients out, or encrypt.
-	redpandaSecurity = regexp.MustCompile(`(?i)sasl|tls|ssl|auth|kerberos|oidc|audit|fips|cert|acl`)
+	redpandaSecurity = regexp.MustCompile(`(?i)sasl|tls|ssl|auth|kerberos|oidc|audit|fips|cert|acl|superuser|bootstrap_user|` +
+		`nodelete|noproduce|rbac`)
 	// redpandaAddresses matches the properties that say what the flags for addresses say.
-	redpandaAddresses = regexp.MustCompile(`kafka_api|rpc_api|rpc_server|seed_servers|^redpanda$`)
+	redpandaAddresses = regexp.MustCompile(
+		`kafka_api|rpc_api|rpc_server|seed_servers|(proxy|registry)_api|^(redpanda|pandaproxy|schema_registry|node_id)$|^admin($|[.[])`)
 )
 
+// redpandaRemedies has the properties that are about membership or data unless they have Redpanda's default, and what to do instead.
+var redpandaRemedies = [...]struct{ name, harmless, instead string }{
+	{"cloud_storage_enabled", "false", "name the bucket in CHRONIK_REMOTE_STORAGE_URL"},
+	{"cluster_id", "null", "set CLUSTER_ID"},
+	{"delete_topic_enable", "true", "set CHRONIK_DELETE_TOPIC_ENABLE=false"},
+}
+
 // readRedpandaOptions reads the bootstrap file, the variables and the command line of Redpanda, each of which overrides the former.
-func (s Surroundings) readRedpandaOptions(command string) redpandaOptions {
+func (s Surroundings) readRedpandaOptions(command string) (redpandaOptions, error) {
 	o := make(redpandaOptions)
 	unquote := func(text string) string { return strings.Trim(text, "\"' \t\r\n") }
-	if s.Root != nil {
-		text, _ := fs.ReadFile(s.Root, redpandaBootstrap[1:]) // fromRedpanda has checked it
-		for _, m := range redpandaProperty.FindAllStringSubmatch(string(text), -1) {
-			text, _, _ := strings.Cut(m[2], " #")
-			o[m[1]] = unquote(text)
+	if s.has(redpandaBootstrap) {
+		text, err := fs.ReadFile(s.Root, redpandaBootstrap[1:])
+		if err != nil {
+			return nil, openError(redpandaBootstrap, err)
+		}
+		var all map[string]any
+		if yaml.Unmarshal(text, &all) != nil { // the error may quote a secret
+			return nil, fmt.Errorf("%s is not a YAML mapping: write each property once, as NAME: VALUE", redpandaBootstrap)
+		}
+		for name, value := range all {
+			o[name] = fmt.Sprint(value)
+			if value == nil {
+				o[name] = "null"
+			}
 		}
 	}
 	flags := make(map[string][]string)
+	cut := func(text string) (string, string) {
+		end := strings.IndexAny(text+" ", "= \t\r\n")
+		return text[:end], unquote(strings.TrimPrefix(text[end:], "="))
+	}
 	for _, flag := range strings.Split(redpandaFlag.ReplaceAllString(command, "\x00$0"), "\x00")[1:] {
-		flag = strings.TrimSpace(flag)
-		end := strings.IndexAny(flag+" ", "= \t\r\n")
-		name, text := flag[:end], unquote(strings.TrimPrefix(flag[end:], "="))
+		name, text := cut(strings.TrimSpace(flag))
 		if name == "--set" {
-			name, text, _ = strings.Cut(text, "=")
-			o[strings.TrimPrefix(name, "redpanda.")] = unquote(text)
+			name, text = cut(text)
+			o[strings.TrimPrefix(name, "redpanda.")] = text
 			continue
 		}
 		if name == "-s" {
@@ -59,10 +83,13 @@ func (s Surroundings) readRedpandaOptions(command string) redpandaOptions {
 			o["--"+flag] = text
 		}
 	}
+	if v := s.variable("RP_BOOTSTRAP_USER"); v.Text != "" {
+		o[v.Origin] = v.Text
+	}
 	for name, texts := range flags {
 		o[name] = strings.Join(texts, ",")
 	}
-	return o
+	return o, nil
 }
 
 // take returns an option's value, and removes the option.
@@ -84,12 +111,10 @@ func (s Surroundings) fromRedpanda() (layer, []Ignored, error) {
 	if command == "" {
 		return nil, nil, nil
 	}
-	if s.has(redpandaBootstrap) {
-		if _, err := fs.ReadFile(s.Root, redpandaBootstrap[1:]); err != nil {
-			return nil, nil, openError(redpandaBootstrap, err)
-		}
+	o, err := s.readRedpandaOptions(command)
+	if err != nil {
+		return nil, nil, err
 	}
-	o := s.readRedpandaOptions(command)
 	if file := cmp.Or(o.take("--config"), redpandaFile); s.has(file) {
 		return nil, nil, fmt.Errorf("chronik does not read Redpanda's %s: take the file away, and give its addresses as flags "+
 			"such as --kafka-addr, and its other settings as CHRONIK_ variables", file)
@@ -98,9 +123,9 @@ func (s Surroundings) fromRedpanda() (layer, []Ignored, error) {
 		return nil, nil, err
 	}
 	l := make(layer)
-	l.setFor("redpanda start", adminSetting, ":9644")
-	l.setFor("redpanda start", "default.replication.factor", "1")
-	l.setFor("redpanda start", "group.initial.rebalance.delay.ms", "0")
+	l.setFor(redpandaDefault, adminSetting, ":9644")
+	l.setFor(redpandaDefault, "default.replication.factor", "1")
+	l.setFor(redpandaDefault, "group.initial.rebalance.delay.ms", "0")
 	l.setFor("--default-log-level", "log.level", levelOfLog4j(o.take("--default-log-level")))
 	for property, name := range map[string]string{
 		"auto_create_topics_enabled": "auto.create.topics.enable", "default_topic_partitions": "num.partitions",
@@ -114,6 +139,10 @@ func (s Surroundings) fromRedpanda() (layer, []Ignored, error) {
 	}
 	if err := o.translateAddresses(l, s); err != nil {
 		return nil, nil, err
+	}
+	if id := o["--node-id"]; id != "" {
+		return nil, nil, fmt.Errorf("--node-id is %s, and in a cluster chronik takes a node's id from the end of its host name, which gives %s: "+
+			"leave --node-id out", id, l["node.id"].Text)
 	}
 	if len(o) == 0 {
 		return l, nil, nil
@@ -133,21 +162,29 @@ func asksRedpandaForSecurity(option, text string) bool {
 	case strings.HasSuffix(option, "-addr"): // an address may end in |sasl
 		return strings.Contains(strings.ReplaceAll(text, "|none", ""), "|")
 	case redpandaSecurity.MatchString(option):
-		return !strings.HasSuffix(option, "disable_tls") && !slices.Contains([]string{"false", "none", "disabled", "null"}, text)
+		return !strings.HasSuffix(option, "disable_tls") && !slices.Contains([]string{"false", "none", "disabled", "null", "[]"}, text)
 	}
 	return strings.ContainsAny(text, "{[") && redpandaSecurity.MatchString(text)
 }
 
-// refuseUnread refuses the options that ask for security or name addresses, and that chronik does not translate.
+// refuseUnread refuses the options about security, membership or the place of data that chronik does not translate.
 func (o redpandaOptions) refuseUnread() error {
+	for _, r := range redpandaRemedies {
+		if text, ok := o[r.name]; ok && !strings.EqualFold(text, r.harmless) {
+			return fmt.Errorf("chronik does not read Redpanda's property %s: leave it out, and %s", r.name, r.instead)
+		}
+	}
+	if strings.EqualFold(o["empty_seed_starts_cluster"], "false") && o["--seeds"] == "" {
+		return errors.New("empty_seed_starts_cluster is false, and --seeds names no node: give all nodes the same --seeds")
+	}
 	for _, name := range slices.Sorted(maps.Keys(o)) {
 		if asksRedpandaForSecurity(name, strings.ToLower(o[name])) {
 			return fmt.Errorf("%s asks for security, which chronik does not take in Redpanda's form: leave it out, or start the "+
 				"container without a command, and with Kafka's settings for TLS and SASL as KAFKA_ variables", LeadingName(name))
 		}
 		if redpandaAddresses.MatchString(name) {
-			return fmt.Errorf("chronik does not read Redpanda's property %s: give the addresses with --kafka-addr, "+
-				"--advertise-kafka-addr, --rpc-addr, --advertise-rpc-addr and --seeds", LeadingName(name))
+			return fmt.Errorf("chronik does not read Redpanda's property %s: leave it out, and use --kafka-addr, --advertise-kafka-addr, "+
+				"--rpc-addr, --advertise-rpc-addr, --seeds, --node-id, --schema-registry-addr, --pandaproxy-addr or CHRONIK_ADMIN_ADDR", LeadingName(name))
 		}
 	}
 	return nil

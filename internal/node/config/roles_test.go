@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"testing/fstest"
 )
 
 const threeControllers = "controller.listener.names=CONTROLLER\ncontroller.quorum.voters=1@c1:9093,2@c2:9093,3@c3:9093\n"
@@ -103,17 +102,6 @@ func TestAVoterAtAnotherPortThanItsListenerIsWarnedOf(t *testing.T) {
 		c := mustLoad(t, user{file: threeControllers + "process.roles=controller\nnode.id=1\nlisteners=CONTROLLER://:" + port})
 		if strings.Contains(fmt.Sprint(c.Warnings), "they wait for ever") != want {
 			t.Errorf("at port %s: %q", port, c.Warnings)
-		}
-	}
-}
-
-func TestANamedVolumeAtTheImagesOwnPathIsNotLeftEmptySilently(t *testing.T) {
-	for name, want := range map[string]bool{"shop_data": true, strings.Repeat("0f", 32): false} {
-		c := mustLoad(t, user{environ: []string{"CHRONIK_IN_IMAGE=true", "KAFKA_LOG_DIRS=/tmp/logs"}, root: fstest.MapFS{
-			"proc/self/mountinfo": {Data: []byte("9 8 0:1 /volumes/" + name + "/_data " + imageData + " rw - ext4 /dev/a rw\n")},
-		}})
-		if strings.Contains(fmt.Sprint(c.Warnings), imageData+" gets no data") != want {
-			t.Errorf("volume %s: %q", name, c.Warnings)
 		}
 	}
 }

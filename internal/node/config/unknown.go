@@ -54,9 +54,6 @@ func (u *unknownNames) addNonKafka(name string, v value) {
 		more = []string{"config", "data.dir"} // variables that are not named after a setting
 	}
 	meant := settings.Misspelt(name, more...)
-	if v.Rank == fromKafkaVariable && !hasKafkaVariable(meant) {
-		meant = ""
-	}
 	switch {
 	case meant != "" && settings.RisksDataLoss(meant, v.Text):
 		u.mistakes = append(u.mistakes, mistake{name, v.Origin, "leave it out: the setting that it resembles makes data less safe"})

@@ -1,14 +1,10 @@
 package config
 
 import (
-	"os"
-	"path/filepath"
 	"reflect"
 	"slices"
 	"strings"
 	"testing"
-
-	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func TestNamesThatKafkaIgnoresAreListedOnce(t *testing.T) {
@@ -47,23 +43,6 @@ func TestTyposOfVariablesWithoutASettingAreFound(t *testing.T) {
 	wantError(t, u, want)
 }
 
-// TestDataIsNotLeftBehindForAVariableOfKafkas: where a node has been started without
-// KAFKA_LOG_DIRS counting, its data is found again.
-func TestDataIsNotLeftBehindForAVariableOfKafkas(t *testing.T) {
-	used, empty := t.TempDir(), t.TempDir()
-	require.NoError(t, os.WriteFile(filepath.Join(used, dataMark), nil, 0o600))
-	f := func(file, variable, want string, warned bool) {
-		t.Helper()
-		c := mustLoad(t, user{file: "log.dirs=" + file + "\n", environ: []string{"KAFKA_LOG_DIRS=" + variable}})
-		if c.DataDir != want || (len(c.Warnings) == 1) != warned {
-			t.Errorf("%s, %s: data in %s, want %s; warnings %q", file, variable, c.DataDir, want, c.Warnings)
-		}
-	}
-	f(used, empty, used, true)
-	f(empty, used, used, false)
-	f(empty, "/no/such", "/no/such", false)
-}
-
 func TestVariablesOfKafkasImagesCount(t *testing.T) {
 	c := mustLoad(t, user{file: "num.partitions=2\nlog.dir=/file\nbroker.rack=r\n", environ: []string{
 		"KAFKA_NODE_ID=5", "KAFKA_PROCESS_ROLES=broker,controller", "KAFKA_CONTROLLER_LISTENER_NAMES=CONTROLLER",
@@ -72,7 +51,7 @@ func TestVariablesOfKafkasImagesCount(t *testing.T) {
 		"KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:32061,MY_HOST://localhost:32062",
 		"KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:PLAINTEXT,MY_HOST:SSL,CONTROLLER:PLAINTEXT",
 		"KAFKA_LISTENER_NAME_MY__HOST_SSL_KEYSTORE_LOCATION=/k.pem",
-		"KAFKA_NUM_PARTITIONS=4", "KAFKA_CFG_MESSAGE_MAX_BYTES=7000000", "KAFKA_CFG_NODE_ID=6", "KAFKA_RACK=", "KAFKA_BROKER_RACK=",
+		"KAFKA_NUM_PARTITIONS=4", "KAFKA_CFG_MESSAGE_MAX_BYTES=7000000", "KAFKA_CFG_NUM_PARTITIONS=6", "KAFKA_RACK=", "KAFKA_BROKER_RACK=",
 	}})
 	if c.NodeID != 5 || len(c.Listeners) != 2 || c.Listeners[1].AdvertisedPort != 32062 || c.Listeners[1].TLS == nil ||
 		c.Topics.DefaultPartitions != 4 || c.Static["message.max.bytes"] != "7000000" || c.DataDir != "/file" || c.Rack != "r" {
@@ -137,7 +116,7 @@ func TestForeignVariablesAreIgnored(t *testing.T) {
 		"CHRONIK_SERVICE_PORT_KAFKA=9092", "CHRONIK_VERSION=1.2", "CLUSTER_ID=production", "KAFKA_GC_LOG_OPTS=x", "KAFKA_HEAP_OPTS=-Xmx1g",
 		"KAFKA_HOME=/opt/kafka", "KAFKA_JMX_PORT=9999", "KAFKA_JVM_PERFORMANCE_OPTS=x", "KAFKA_KRAFT_CLUSTER_ID=x",
 		"KAFKA_LOG4J_LOGGERS=x", "KAFKA_LOG4J_OPTS=x",
-		"KAFKA_LOG4J_ROOT_LOGLEVEL=INFO", "KAFKA_LOG_LEVEL=nonsense", "KAFKA_OPTS=x", "KAFKA_PEERS=nonsense",
+		"KAFKA_LOG4J_ROOT_LOGLEVEL=INFO", "KAFKA_LOG_LEVEL=nonsense", "KAFKA_OPTS=x",
 		"KAFKA_PORT=tcp://10.0.0.1:9092",
 		"KAFKA_PORT_9092_TCP_ADDR=10.0.0.1", "KAFKA_SERVICE_HOST=10.0.0.1", "KAFKA_TOOLS_LOG4J_LOGLEVEL=x", "KAFKA_VERSION=4.4.0",
 	}

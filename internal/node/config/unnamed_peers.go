@@ -50,9 +50,9 @@ func sharedZooKeeper(g given, connect string) string {
 	if why := remoteZooKeeper(connect); why != "" {
 		return why
 	}
-	id, _ := strconv.Atoi(strings.TrimSpace(g.values["broker.id"].Text)) // it may not have been validated yet
+	id, _ := strconv.Atoi(brokerID(g)) // it may not have been validated yet
 	if id > 0 {
-		return fmt.Sprint("broker.id is ", id)
+		return fmt.Sprint("its id is ", id)
 	}
 	return askedReplicas(g)
 }

@@ -5,10 +5,14 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/chronik/chronik/internal/platform/properties"
 )
 
 // Where other images keep their data. chronik's image has these directories, so that a new volume
@@ -30,10 +34,42 @@ func (s Surroundings) has(path string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// mountedFile returns the configuration file that is mounted for the image of Apache or Bitnami, or "".
+// dataMark is a file in every data directory that chronik has initialised.
+const dataMark = "meta.properties"
+
+// storedIn returns a value of the dataMark in a directory, such as cluster.id, or "".
+func (s Surroundings) storedIn(dir, name string) string {
+	if s.Root == nil {
+		return ""
+	}
+	dir, _ = filepath.Abs(dir)                                                       // it fails only without a working directory
+	text, _ := fs.ReadFile(s.Root, path.Join("./", filepath.ToSlash(dir), dataMark)) // the node reports a file that is unusable
+	all, _ := properties.Parse(text)
+	if i := slices.IndexFunc(all, func(p properties.Property) bool { return p.Name == name }); i >= 0 {
+		return all[i].Value
+	}
+	return ""
+}
+
+// hasData reports whether a directory belongs to a cluster. Until then nothing is stored in it.
+func (s Surroundings) hasData(dir string) bool { return s.storedIn(dir, "cluster.id") != "" }
+
+// refuseLeftData refuses a KAFKA_ variable that names an empty data directory, while the directory that applies without the variable
+// has data. without has the other layers.
+func (s Surroundings) refuseLeftData(g, without given) error {
+	v, dir, left := cmp.Or(g.values["log.dir"], g.values["log.dirs"]), dataDir(g), dataDir(without)
+	if v.Rank != fromKafkaVariable || s.hasData(dir) || !s.hasData(left) {
+		return nil
+	}
+	return fmt.Errorf("%s names %s, which has no data, and there is data in %s: to keep that data, move it or leave %[1]s out; "+
+		"to begin anew, empty %[3]s", v.Origin, dir, left)
+}
+
+// mountedFile returns the configuration file that is mounted for the image of Apache, Bitnami or Debezium, or "".
 func (s Surroundings) mountedFile() string {
-	for _, dir := range [...]string{"/mnt/shared/config", "/bitnami/kafka/config", "/opt/bitnami/kafka/config"} {
-		if file := dir + "/server.properties"; s.has(file) {
+	const name = "server.properties"
+	for _, file := range [...]string{"/mnt/shared/config/" + name, s.bitnamiFile(name), "/kafka/config/" + name} {
+		if file != "" && s.has(file) {
 			return file
 		}
 	}
@@ -62,21 +98,22 @@ func (s Surroundings) volumes(node string) []volume {
 	return all
 }
 
-func (s Surroundings) isMounted(place string) bool { return s.mountSource(place) != "" }
+func (s Surroundings) isMounted(place string) bool { return s.mounts()[place] != "" }
 
-// mountSource returns the directory that is mounted at a place, within its file system, or "".
-func (s Surroundings) mountSource(place string) string {
+// mounts returns, for each mount point, the directory that is mounted there, within its file system.
+func (s Surroundings) mounts() map[string]string {
 	if s.Root == nil {
-		return ""
+		return nil
 	}
 	mountinfo, _ := fs.ReadFile(s.Root, "proc/self/mountinfo") // none: nothing is known to be mounted
 	const placeField = 4
+	all := make(map[string]string)
 	for line := range strings.Lines(string(mountinfo)) {
-		if fields := strings.Fields(line); len(fields) > placeField && fields[placeField] == place {
-			return fields[placeField-1]
+		if fields := strings.Fields(line); len(fields) > placeField {
+			all[fields[placeField]] = fields[placeField-1]
 		}
 	}
-	return ""
+	return all
 }
 
 // defaultData returns the image's log.dirs: a volume of another image, if there is one. A node that has its data in
@@ -105,22 +142,70 @@ func (s Surroundings) refuseRedpandasData(g given) error {
 	return nil
 }
 
-// anonymousVolume matches the directory of a volume that the container engine has made by itself, as it does for imageData.
-var anonymousVolume = regexp.MustCompile(`/[0-9a-f]{64}(/_data)?$`)
+var (
+	// anonymousVolume matches the directory of a volume that the container engine has made by itself, as it does for imageData.
+	anonymousVolume = regexp.MustCompile(`/[0-9a-f]{64}(/_data)?$`)
+	// dataPlace matches the mount points whose names suggest a broker's data.
+	dataPlace = regexp.MustCompile(`(\bdata\d*|(kafka|kraft)[\w-]*logs|^/var/lib/kafka)$`)
+)
 
-// unusedVolumes warns of each volume for data that holds none of the node's directories.
+// unusedVolumes describes each volume for data that holds none of the node's directories. A volume at the data path of an image
+// counts, unless it has other files and the data is on a volume too. An empty one at a dataPlace counts if the data is on none.
 func (s Surroundings) unusedVolumes(c *Config) []string {
-	var all []string
-	volumes := s.volumes(fmt.Sprint(c.NodeID))
-	if source := s.mountSource(imageData); s.inImage() && source != "" && !anonymousVolume.MatchString(source) {
-		volumes = append(volumes, volume{imageData, imageData})
+	if !s.inImage() {
+		return nil
 	}
-	for _, v := range volumes {
-		holds := func(dir string) bool { return strings.HasPrefix(path.Join("/", dir)+"/", v.mount+"/") }
-		if !holds(c.DataDir) && !slices.ContainsFunc(c.LogDirs, holds) {
-			all = append(all, fmt.Sprintf("the volume at %s gets no data, which is in %s: mount a volume there, "+
-				"or move the data to %s and name that in KAFKA_LOG_DIRS", v.mount, c.DataDir, v.data))
+	mounts, places := s.mounts(), map[string]string{imageData: imageData}
+	for _, v := range s.volumes(fmt.Sprint(c.NodeID)) {
+		places[v.mount] = v.data
+	}
+	isVolume := func(mount string) bool { return mount != "/" && !anonymousVolume.MatchString(mounts[mount]) }
+	dirs, lasts := append([]string{c.DataDir}, c.LogDirs...), true
+	for _, dir := range dirs {
+		for dir = path.Join("/", dir); dir != "/" && mounts[dir] == ""; {
+			dir = path.Dir(dir)
 		}
+		lasts = lasts && isVolume(dir)
+	}
+	var all []string
+	for _, mount := range slices.Sorted(maps.Keys(mounts)) {
+		data, known := places[mount]
+		holds := slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path.Join("/", dir)+"/", mount+"/") })
+		switch {
+		case !isVolume(mount):
+			continue
+		case known && !holds && (!lasts || s.isEmpty(mount)):
+		case !known && !lasts && dataPlace.MatchString(mount) && (!holds || mount == path.Dir(imageData)) && s.isEmpty(mount):
+			data = path.Join(mount, "kafka-logs") // the volume that the image has at imageData hides one above it
+		default:
+			continue
+		}
+		all = append(all, fmt.Sprintf("the volume at %s gets no data, which goes to %s: set KAFKA_LOG_DIRS=%s, or mount the volume at %[2]s",
+			mount, c.DataDir, data))
 	}
 	return all
+}
+
+// isEmpty reports whether a path is a directory without any file that the node can see.
+func (s Surroundings) isEmpty(dir string) bool {
+	empty := true
+	_ = fs.WalkDir(s.Root, dir[1:], func(_ string, entry fs.DirEntry, _ error) error { // nobody may read lost+found
+		if empty = entry == nil || entry.IsDir(); !empty {
+			return fs.SkipAll
+		}
+		return nil
+	})
+	return empty
+}
+
+// checkVolumes stops a new node that has an unused volume. A node with data gets warnings: to change its settings one has to
+// replace the container, which would destroy that data unless it is copied out first.
+func (s Surroundings) checkVolumes(c *Config) {
+	for _, unused := range s.unusedVolumes(c) {
+		if s.hasData(c.DataDir) {
+			c.Warnings = append(c.Warnings, unused+"; first stop the node, and copy its data to the volume")
+		} else {
+			c.Refusals = append(c.Refusals, unused)
+		}
+	}
 }

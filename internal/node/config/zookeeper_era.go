@@ -12,64 +12,65 @@ import (
 
 const zooKeeperSetting = "zookeeper.connect"
 
-// ZooKeeperEra is what a node has concluded about its cluster from settings that name only ZooKeeper.
-type ZooKeeperEra struct {
-	// Connect is zookeeper.connect, and Port follows from it.
-	Connect string
-	Port    uint16
-	// Shared is set if ZooKeeper is on another machine, so that other brokers of it may be too.
-	Shared bool
-	// Joins is the broker that is expected to begin the cluster, as id@host:port; "" if this node begins it.
-	Joins string
-	// Remedy says how to name the nodes instead.
-	Remedy string
-}
-
-const zooKeeperRemedy = "give each broker its own KAFKA_NODE_ID, and all the same KAFKA_CONTROLLER_QUORUM_VOTERS with their ids and host names, " +
-	"such as 1@kafka1:9192,2@kafka2:9192; for a single node, leave zookeeper.connect out"
-
 // adaptZooKeeperEra rewrites the settings of a broker that used ZooKeeper, as compose files for Kafka 3 and older have
-// them, in the layer l. It applies in the image only.
-func (s *sources) adaptZooKeeperEra(l layer) {
+// them, in the layer l. It applies in the image only. It refuses a new node that may be one of several, unless they are named.
+func (s *sources) adaptZooKeeperEra(l layer, hasData bool) error {
 	g := merge(s.layers...)
 	connect, ok := g.get(zooKeeperSetting)
 	if !ok {
-		return
+		return nil
 	}
-	text := strings.TrimSpace(connect.Text)
-	// The port follows from ZooKeeper's address, so that a broker of another ZooKeeper does not join.
-	era := &ZooKeeperEra{
-		Connect: text, Port: uint16(numberedPortMin + crc32.ChecksumIEEE([]byte(text))%numberedPorts), Shared: remoteZooKeeper(text) != "",
-		Remedy: zooKeeperRemedy,
-	}
-	explicit := g.hasAny("peers", "raft.addr", "bootstrap")
-	if !explicit && !g.hasAny(votersSetting) {
-		s.zooKeeperEra = era
-	}
-	if sharedZooKeeper(g, text) == "" { // such a single node starts as it is, as in earlier releases
-		return
-	}
-	l.deriveFromHostAndPort(g)
-	if explicit {
-		return
+	if sharedZooKeeper(g, connect.Text) != "" { // otherwise the image's default address fits
+		l.deriveFromHostAndPort(g)
 	}
 	g = merge(s.layers...)
-	const remedy = ": to decide that yourself, " + zooKeeperRemedy
-	outcome := "this node is a cluster of its own" + remedy
-	if g.hasAny(votersSetting) {
-		outcome = votersSetting + " names the cluster"
-	} else if first := l.gatherNumbered(g, connect, era.Port); first != "" {
-		if brokerID(g) != "1" {
-			era.Joins = first
-		}
-		outcome = "brokers with numbered host names form a cluster, whose only voter is " + first + remedy
-	} else if !isFirstOrOnlyBroker(g) {
-		return // unnamedPeers refuses it
+	switch why := whyNotAlone(g); {
+	case g.hasAny("peers", "raft.addr", "bootstrap"):
+		return nil
+	case g.hasAny(votersSetting):
+	case hasData: // the directory says which cluster the node belongs to
+		l.rejoinNumbered(g, connect)
+	case why != "":
+		return fmt.Errorf("%s: ZooKeeper is not used, and this broker may be one of several, since %s. If there are several, give each its "+
+			"own KAFKA_BROKER_ID, and add the same line to all, with the id and host of each, such as "+
+			"%s=1@kafka1:9192,2@kafka2:9192,3@kafka3:9192. If this is the only one, add %[3]s=%s@localhost:9192",
+			connect.Origin, why, kafkaPrefix+"CONTROLLER_QUORUM_VOTERS", cmp.Or(strings.TrimPrefix(brokerID(g), "-1"), "1"))
 	}
 	for _, other := range s.layers {
 		delete(other, zooKeeperSetting)
 	}
-	s.warnings = append(s.warnings, connect.Origin+": ZooKeeper is not used, and "+outcome)
+	s.ignored = append(s.ignored, Ignored{Reason: "chronik does not use ZooKeeper", Names: []string{connect.Origin}})
+	return nil
+}
+
+// whyNotAlone returns why a broker may have others beside it, or "" if it plainly has none. Of the brokers of one ZooKeeper at
+// most one passes, since only one can have the id 1 or, in a file without ids, the address localhost:9092.
+func whyNotAlone(g given) string {
+	advertised := strings.TrimSpace(g.values["advertised.listeners"].Text)
+	if advertised == "" && !g.hasAny("listeners", "advertised.addr", "kafka.port") {
+		advertised = imageAddress
+	}
+	addresses, _ := parseEndpoints("advertised.listeners", items(advertised)) // an invalid one is reported later
+	switch id := brokerID(g); {
+	case id == "" || id == "-1":
+		if !slices.ContainsFunc(addresses, func(e endpoint) bool { return isLocalOnly(e.host) && e.port == 9092 }) {
+			return "it has no id, and does not advertise localhost:9092"
+		}
+	case id != "1":
+		return "its id is " + id
+	}
+	if strings.Contains(g.values[zooKeeperSetting].Text, ",") {
+		return "it names several servers of ZooKeeper"
+	}
+	for _, e := range addresses {
+		// Kafka's default of 3 replicas needs several brokers, so a file for one sets this.
+		isForOne := g.hasAny("offsets.topic.replication.factor")
+		isRouted := strings.ContainsAny(e.host, ".:") && !isLocalOnly(e.host) && !strings.HasSuffix(e.host, ".docker.internal")
+		if _, number := numberedHost(e.host); number != "" || isRouted && !isForOne {
+			return "it advertises " + e.host
+		}
+	}
+	return askedReplicas(g)
 }
 
 // deriveFromHostAndPort sets the listeners from the variables that Kafka had for them until version 3.0. Without any, such a broker
@@ -93,36 +94,41 @@ func (l layer) deriveFromHostAndPort(g given) {
 	l["advertised.listeners"] = value{Text: advertised, Origin: origin, Rank: fromKafkaVariable}
 }
 
-// numberedHost matches a listener at a host such as kafka-2, but not one at an IP address.
-var numberedHost = regexp.MustCompile(`://([A-Za-z][\w-]*?)(\d+)([.:])`)
+var (
+	hostAndNumber = regexp.MustCompile(`^([A-Za-z][\w-]*?)(\d+)(\.|$)`)
+	// containerID matches the host name that a container has by default.
+	containerID = regexp.MustCompile(`^[0-9a-f]{12}$`)
+)
 
-// The cluster port of brokers with numbered host names is in this range, in which compose files rarely have listeners.
-const numberedPortMin, numberedPorts = 11000, 8000
-
-// gatherNumbered makes a broker whose host name ends in its id, such as kafka2, join kafka1, which begins the cluster. It returns
-// that node, or "" if the broker has no such name, or is secured: the cluster port would be a way around that.
-func (l layer) gatherNumbered(g given, connect value, port uint16) (first string) {
-	id := brokerID(g)
-	hosts := numberedHost.FindAllStringSubmatch(g.values["advertised.listeners"].Text, -1)
-	own := slices.IndexFunc(hosts, func(host []string) bool { return host[2] == id && host[3] == ":" })
-	protocols := strings.ToUpper(g.values["listeners"].Text + g.values["listener.security.protocol.map"].Text)
-	if own < 0 || strings.Contains(protocols, "SSL") || strings.Contains(protocols, "SASL") || g.hasAny("authorizer.class.name") {
-		return ""
+// numberedHost splits a host name such as kafka-2 into kafka- and 2. It returns nothing for other hosts.
+func numberedHost(host string) (stem, number string) {
+	if m := hostAndNumber.FindStringSubmatch(host); m != nil && !containerID.MatchString(host) {
+		return m[1], m[2]
 	}
-	node := func(id string) string { return fmt.Sprintf("%s@%s%[1]s:%[3]d", id, hosts[own][1], port) }
-	set := func(name, text string) { l[name] = value{Text: text, Origin: connect.Origin, Rank: fromKafkaVariable} }
-	set("raft.addr", fmt.Sprintf(":%d", port))
-	set("peers", strings.Join(slices.Compact([]string{node("1"), node(id)}), ","))
-	set("bootstrap", strconv.FormatBool(id == "1"))
-	return node("1")
+	return "", ""
 }
 
-// isFirstOrOnlyBroker reports whether nothing in a broker's settings suggests that another broker may start beside it. Of the
-// brokers with numbered host names only the one with id 1 passes, so that they do not become separate clusters.
-func isFirstOrOnlyBroker(g given) bool {
+// rejoinNumbered names the cluster of a node whose data is from release 0.7 or earlier. There, unsecured brokers such as kafka2
+// joined kafka1, at a port that follows from ZooKeeper's address. The cluster's metadata has those addresses.
+func (l layer) rejoinNumbered(g given, connect value) {
 	id := brokerID(g)
-	first := id == "1" || slices.Contains([]string{"", "-1", "0"}, id) && !numberedHost.MatchString(g.values["advertised.listeners"].Text)
-	return first && !strings.Contains(g.values[zooKeeperSetting].Text, ",") && askedReplicas(g) == ""
+	addresses, _ := parseEndpoints("advertised.listeners", items(g.values["advertised.listeners"].Text)) // it is reported later
+	protocols := strings.ToUpper(g.values["listeners"].Text + g.values[protocolMapSetting].Text)
+	if sharedZooKeeper(g, connect.Text) == "" || strings.Contains(protocols, "SSL") || strings.Contains(protocols, "SASL") ||
+		g.hasAny(authorizerSetting) {
+		return
+	}
+	const portMin, ports = 11000, 8000
+	port := portMin + crc32.ChecksumIEEE([]byte(strings.TrimSpace(connect.Text)))%ports
+	for _, e := range addresses {
+		if stem, number := numberedHost(e.host); number != "" && stem+id == e.host {
+			node := func(id string) string { return fmt.Sprintf("%s@%s%[1]s:%[3]d", id, stem, port) }
+			l.setFor(connect.Origin, "raft.addr", fmt.Sprintf(":%d", port))
+			l.setFor(connect.Origin, "peers", strings.Join(slices.Compact([]string{node("1"), node(id)}), ","))
+			l.setFor(connect.Origin, "bootstrap", strconv.FormatBool(id == "1"))
+			return
+		}
+	}
 }
 
 // brokerID returns the node's id as it was given, before it is validated.

@@ -2,7 +2,6 @@ package config
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -11,70 +10,59 @@ func withZooKeeper(environ string) user {
 	return user{environ: strings.Fields(environ + " CHRONIK_IN_IMAGE=true KAFKA_ZOOKEEPER_CONNECT=zookeeper:2181")}
 }
 
-func TestInTheImageOnlyTheFirstBrokerOfAZooKeeperStartsAlone(t *testing.T) {
+func TestInTheImageOnlyAPlainlyLoneBrokerOfAZooKeeperStarts(t *testing.T) {
+	const at, one, forOne = " KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://", "KAFKA_BROKER_ID=1", " KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=1"
+	for environ, why := range map[string]string{
+		one:                                    "",
+		one + at + "kafka:29092":               "",
+		one + at + "host.docker.internal:9092": "",
+		one + at + "e4f0c7b9d2a1:9092":         "", // a container's default host name
+		one + at + "10.0.0.1:9092" + forOne:    "",
+		at + "localhost:9092":                  "",
+		"KAFKA_ADVERTISED_HOST_NAME=127.0.0.1": "",
+
+		"":                         "it has no id",
+		at + "localhost:9093":      "it has no id",
+		at + "kafka:9092" + forOne: "it has no id",
+		"KAFKA_BROKER_ID=-1":       "it has no id",
+		"KAFKA_NODE_ID=2":          "its id is 2",
+		"KAFKA_BROKER_ID=0" + at + "localhost:9092" + forOne: "its id is 0",
+		"KAFKA_BROKER_ID=0 CHRONIK_ZOOKEEPER_CONNECT=[::1]":  "its id is 0",
+		one + at + "10.0.0.1:9092":                           "it advertises 10.0.0.1",
+		one + at + "kafka-1:9092" + forOne:                   "it advertises kafka-1",
+		one + " KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3":    "offsets.topic.replication.factor is 3",
+		one + " CHRONIK_ZOOKEEPER_CONNECT=a:2181,b:2181":     "it names several servers",
+	} {
+		c, err := withZooKeeper(environ).load(t)
+		if why != "" {
+			if err == nil || !strings.Contains(err.Error(), "since "+why) {
+				t.Fatalf("%s: %v, want %q", environ, err, why)
+			}
+			_, line, _ := strings.Cut(err.Error(), "the only one, add ")
+			c, err = withZooKeeper(environ + " " + line).load(t)
+		}
+		if err != nil || c.Cluster != nil || len(c.Refusals) > 0 {
+			t.Errorf("%s: %v, %+v", environ, err, c)
+		}
+	}
+	c := mustLoad(t, withZooKeeper("KAFKA_BROKER_ID=2 KAFKA_CONTROLLER_QUORUM_VOTERS=1@kafka1:9192,2@kafka2:9192"+at+"kafka2:9092"))
+	if c.Cluster == nil || !c.Cluster.Agreement || len(c.Refusals) > 0 {
+		t.Errorf("with voters: %+v, refusals %q", c.Cluster, c.Refusals)
+	}
+}
+
+func TestBrokersOfAZooKeeperThatHaveDataStayInTheirCluster(t *testing.T) {
+	f := func(environ, want string) {
+		t.Helper()
+		got := inImage(t, withZooKeeper(environ).environ, "/x", "var/lib/kafka/data/meta.properties=cluster.id=ours")
+		if !strings.Contains(got, want) || !strings.HasSuffix(got, "[]") {
+			t.Errorf("%s:\n%s\nlacks %s, or is refused", environ, got, want)
+		}
+	}
 	const at = " KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://"
-	for environ, starts := range map[string]bool{
-		"":                                       true,
-		"KAFKA_BROKER_ID=1":                      true,
-		"KAFKA_BROKER_ID=2":                      false,
-		"KAFKA_NODE_ID=2":                        false,
-		"KAFKA_BROKER_ID=1" + at + "kafka0:9092": true,
-		"KAFKA_BROKER_ID=0" + at + "kafka:9092":  true,
-		"KAFKA_BROKER_ID=0" + at + "10.0.0.1:9092":   true,
-		"KAFKA_BROKER_ID=0" + at + "kafka-1:9092":    false,
-		"KAFKA_ADVERTISED_HOST_NAME=kafka2.example":  false,
-		"KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=1":   true,
-		"KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3":   false,
-		"CHRONIK_ZOOKEEPER_CONNECT=one:2181,two:218": false,
-	} {
-		c := mustLoad(t, withZooKeeper(environ))
-		warned := strings.Contains(fmt.Sprint(c.Warnings), "a cluster of its own")
-		if (len(c.Refusals) == 0) != starts || warned != starts {
-			t.Errorf("%s: refusals %q, warnings %q", environ, c.Refusals, c.Warnings)
-		}
-	}
-	for voters, alone := range map[string]bool{"2@b:9093": true, "1@a:9093,2@b:9093": false} {
-		c := mustLoad(t, withZooKeeper("KAFKA_BROKER_ID=2 KAFKA_CONTROLLER_QUORUM_VOTERS="+voters))
-		if (c.Cluster == nil) != alone || len(c.Refusals) > 0 {
-			t.Errorf("with the voters %s: %+v, refusals %q", voters, c.Cluster, c.Refusals)
-		}
-	}
-}
-
-func TestARefusedZooKeeperIsNotSaidToDoNothing(t *testing.T) {
-	c := mustLoad(t, withZooKeeper("KAFKA_BROKER_ID=2 KAFKA_CONFLUENT_LICENSE=a"))
-	if len(c.Refusals) == 0 || !strings.Contains(fmt.Sprintf("%q", c.Warnings), `do nothing: KAFKA_CONFLUENT_LICENSE"`) {
-		t.Errorf("refusals %q, warnings %q", c.Refusals, c.Warnings)
-	}
-}
-
-func TestBrokersWithNumberedHostNamesJoinTheFirst(t *testing.T) {
-	load := func(id, host, more string) *Config {
-		return mustLoad(t, withZooKeeper("KAFKA_BROKER_ID="+id+" KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://"+host+":9092 "+more))
-	}
-	first := load("1", "k8s-kafka-1", "KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3").Cluster
-	if !first.Bootstrap || len(first.Peers) > 0 {
-		t.Errorf("the first: %+v", first)
-	}
-	joins := func(c *Config) bool {
-		return c.Cluster != nil && !c.Cluster.Bootstrap && slices.Equal(c.Cluster.Peers, []Peer{{1, first.Advertised}})
-	}
-	for _, id := range []string{"0", "2", "11"} {
-		if c := load(id, "k8s-kafka-"+id, ""); !joins(c) || len(c.Refusals) > 0 {
-			t.Errorf("node %s: %+v, refusals %q", id, c.Cluster, c.Refusals)
-		}
-	}
-	if joins(load("2", "k8s-kafka-2", "CHRONIK_ZOOKEEPER_CONNECT=other:2181")) {
-		t.Error("the broker of another ZooKeeper joins")
-	}
-	for host, more := range map[string]string{
-		"kafka3": "", "kafka12": "", "kafka2.example": "",
-		"kafka2": "KAFKA_LISTENER_SECURITY_PROTOCOL_MAP=PLAINTEXT:SASL_PLAINTEXT KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256",
-	} {
-		if c := load("2", host, more); c.Cluster != nil || len(c.Refusals) == 0 {
-			t.Errorf("%s: %+v, refusals %q", host, c.Cluster, c.Refusals)
-		}
-	}
+	f("KAFKA_BROKER_ID=0"+at+"kafka:9092", "as kafka:9092. ")
+	f("KAFKA_BROKER_ID=1"+at+"k8s-kafka-1:9092", "at k8s-kafka-1:17107 with [], bootstrap true")
+	f("KAFKA_BROKER_ID=2"+at+"k8s-kafka-2:9092", "at k8s-kafka-2:17107 with [{1 k8s-kafka-1:17107}], bootstrap false")
 }
 
 func TestHostAndPortOfOldBrokersBecomeAListener(t *testing.T) {
@@ -89,14 +77,14 @@ func TestHostAndPortOfOldBrokersBecomeAListener(t *testing.T) {
 		"KAFKA_ADVERTISED_HOST_NAME=kafka KAFKA_LISTENERS=PLAINTEXT://:9092":          ":9092 kafka:9092",
 		"KAFKA_ADVERTISED_HOST_NAME=old KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://new:7": "0.0.0.0:7 new:7",
 	} {
-		l := mustLoad(t, withZooKeeper(environ)).Listeners[0]
+		l := mustLoad(t, withZooKeeper("KAFKA_BROKER_ID=1 "+environ)).Listeners[0]
 		if got := fmt.Sprintf("%s %s:%d", l.Binds[0], l.AdvertisedHost, l.AdvertisedPort); got != want {
 			t.Errorf("%s: %s, want %s", environ, got, want)
 		}
 	}
 }
 
-// Release 0.5 started these as single nodes. The second has a container's random host name.
+// The second has a container's random host name.
 func TestABrokerWithItsOwnZooKeeperStaysAsItWas(t *testing.T) {
 	for environ, want := range map[string]string{
 		"": "localhost", "KAFKA_NODE_ID=1 KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://e4f0c7b9d2a1:9092": "e4f0c7b9d2a1",

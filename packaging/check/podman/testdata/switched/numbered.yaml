@@ -1,25 +1,23 @@
-# Three brokers that found each other through ZooKeeper. The first starts last but one, and the third once that is healthy.
+# Three brokers that found each other through ZooKeeper, with the line that their refusal asks for.
 x-node: &node
   image: chronik:0.7.0
   healthcheck:
     test: [CMD, kafka-broker-api-versions, --bootstrap-server, "localhost:19092"]
 x-settings: &settings
   KAFKA_ZOOKEEPER_CONNECT: zoo1:2181,zoo2:2181,zoo3:2181
+  KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka1:9192,2@kafka2:9192,3@kafka3:9192
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: INNER:PLAINTEXT,OUTER:PLAINTEXT
   KAFKA_INTER_BROKER_LISTENER_NAME: INNER
   KAFKA_CREATE_TOPICS: everywhere:1:3
 services:
   kafka1:
     <<: *node
-    depends_on: [kafka2]
     environment: {<<: *settings, KAFKA_BROKER_ID: 1, KAFKA_ADVERTISED_LISTENERS: "INNER://kafka1:19092,OUTER://127.0.0.1:9092"}
   kafka2:
     <<: *node
     environment: {<<: *settings, KAFKA_BROKER_ID: 2, KAFKA_ADVERTISED_LISTENERS: "INNER://kafka2:19092,OUTER://127.0.0.1:9093"}
   kafka3:
     <<: *node
-    depends_on:
-      kafka1: {condition: service_healthy}
     environment: {<<: *settings, KAFKA_BROKER_ID: 3, KAFKA_ADVERTISED_LISTENERS: "INNER://kafka3:19092,OUTER://127.0.0.1:9094"}
   verify:
     image: chronik:0.7.0

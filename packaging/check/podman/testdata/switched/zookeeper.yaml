@@ -23,6 +23,7 @@ services:
     volumes: ["logs:/kafka"]
     environment:
       KAFKA_VERSION: 2.1.1
+      KAFKA_BROKER_ID: 1
       KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181/wurstmeister
       KAFKA_ADVERTISED_HOST_NAME: wurstmeister
       KAFKA_ADVERTISED_PORT: 9092
@@ -34,7 +35,7 @@ services:
     command: start-kafka.sh
     environment:
       HOSTNAME_COMMAND: echo commands
-      BROKER_ID_COMMAND: echo kafka-0 | cut -d- -f2
+      BROKER_ID_COMMAND: echo kafka-1 | cut -d- -f2
       KAFKA_ZOOKEEPER_CONNECT: zookeeper:2181/commands
       KAFKA_LISTENERS: INSIDE://0.0.0.0:9093,OUTSIDE://0.0.0.0:9092
       KAFKA_ADVERTISED_LISTENERS: INSIDE://_{HOSTNAME_COMMAND}:9093,OUTSIDE://localhost:9092
@@ -50,7 +51,7 @@ services:
       - -exc
       - |
         kafka-broker-api-versions --bootstrap-server confluent:29092 | grep '^confluent:29092 (id: 1 '
-        kafka-broker-api-versions --bootstrap-server commands:9093 | grep '^commands:9093 (id: 0 '
+        kafka-broker-api-versions --bootstrap-server commands:9093 | grep '^commands:9093 (id: 1 '
         kafka-broker-api-versions --bootstrap-server wurstmeister:9092 | grep '^wurstmeister:9092 '
         kafka-topics --bootstrap-server wurstmeister:9092 --describe --topic clicks | grep 'PartitionCount: 3'
         kafka-topics --bootstrap-server wurstmeister:9092 --describe --topic users | grep cleanup.policy=compact
