@@ -50,6 +50,14 @@ func ParseUUID(s string) (UUID, error) {
 	return u, nil
 }
 
+// SameClusterID reports whether two texts are the id of one cluster. The last character of an id has bits to spare, which some
+// releases of Kafka clear when they store it.
+func SameClusterID(a, b string) bool {
+	first, err := ParseUUID(a)
+	second, other := ParseUUID(b)
+	return a == b || err == nil && other == nil && first == second
+}
+
 // TopicPartition names a partition by its topic's name.
 type TopicPartition struct {
 	Topic     string

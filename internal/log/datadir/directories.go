@@ -376,7 +376,7 @@ func (d *Directories) Joined(cluster string) error {
 	case known != "":
 		return fmt.Errorf("data directory %s belongs to cluster %s, and the other nodes are of cluster %s: "+
 			"choose another --data-dir, or correct --peers", d.Data.Path, known, cluster)
-	case d.wanted != "" && d.wanted != cluster:
+	case d.wanted != "" && !model.SameClusterID(d.wanted, cluster):
 		return fmt.Errorf("this node's variables name cluster %s, and the other nodes are of cluster %s: "+
 			"give it that id, as in CLUSTER_ID=%[2]s, or correct the addresses of the other nodes", d.wanted, cluster)
 	}

@@ -95,6 +95,15 @@ func openOne(fs vfs.FS, node model.NodeID, clustered bool) (*Directories, error)
 	})
 }
 
+func TestANewDirectoryJoinsOnlyTheClusterThatItsNodeNames(t *testing.T) {
+	d := openForTest(t, vfs.NewMem())
+	d.wanted = "MkU3OEVBNTcwNTJENDM2Qk"
+	if err := d.Joined("AAECAwQFBgcICQoLDA0ODw"); err == nil || d.Data.ClusterID() != "" {
+		t.Errorf("joined another cluster: %v", err)
+	}
+	require.NoError(t, d.Joined("MkU3OEVBNTcwNTJENDM2Qg")) // the same bytes
+}
+
 func openForTest(t *testing.T, fs vfs.FS) *Directories {
 	t.Helper()
 	d, err := openOne(fs, 1, true)

@@ -3,6 +3,7 @@ package config
 import (
 	"cmp"
 	"fmt"
+	"io/fs"
 	"path"
 	"regexp"
 	"slices"
@@ -68,6 +69,13 @@ func (s Surroundings) bitnamiFile(name string) string {
 // bitnamiDefaults returns the settings that Bitnami's image derives from its own variables and files. g has those that the user
 // has named, which override them.
 func (s Surroundings) bitnamiDefaults(g given) (layer, error) {
+	const scripts = "docker-entrypoint-initdb.d"
+	if s.has(scripts) {
+		if found, _ := fs.Glob(s.Root, scripts+"/*.sh"); len(found) > 0 { // the pattern is valid
+			return nil, fmt.Errorf("/%s may change any setting, and chronik does not run it: take it away, give its settings as "+
+				"KAFKA_ variables, and run its other commands in an init container", found[0])
+		}
+	}
 	var protocols []string
 	l := make(layer)
 	for _, name := range listenerNames(g) {

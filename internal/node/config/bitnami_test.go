@@ -65,3 +65,11 @@ func TestBitnamisListenersRequireCertificatesUnlessToldOtherwise(t *testing.T) {
 		t.Error(got)
 	}
 }
+
+func TestBitnamisInitScriptsStopTheNode(t *testing.T) {
+	for file, want := range map[string]string{"secure.sh": "chronik does not run it", "README": "node 1 in"} {
+		if got := inImage(t, nil, "/x", "docker-entrypoint-initdb.d/"+file+"="); !strings.Contains(got, want) {
+			t.Errorf("%s: %s", file, got)
+		}
+	}
+}

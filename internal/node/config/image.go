@@ -46,7 +46,7 @@ func (s Surroundings) clusterID(dir string) (string, error) {
 	}
 	stored := s.storedIn(dir, "cluster.id")
 	switch {
-	case stored == "" || stored == id.Text:
+	case stored == "" || model.SameClusterID(stored, id.Text):
 		return id.Text, nil
 	case id.Origin == clusterIDVariables[0]:
 		return "", fmt.Errorf("%s is %s, and %s has the data of cluster %s: to keep that data, set %[1]s=%[4]s; "+

@@ -9,7 +9,6 @@ import (
 
 const published = "localhost:9092"
 
-// The second start has a CLUSTER_ID that differs from the data's.
 func TestRunsWithoutSettingsAndKeepsItsData(t *testing.T) {
 	begin(t)
 	const volume = "--volume=chronik:/var/lib/kafka/data"
@@ -22,9 +21,21 @@ func TestRunsWithoutSettingsAndKeepsItsData(t *testing.T) {
 	c.Produce(t, "hello")
 	stop(t, "node")
 
-	start(t, volume, "--env=CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk")
-	check.Contains(t, podman(t, "logs", "node"), "CLUSTER_ID is ignored")
+	for variable, want := range map[string]string{
+		"CLUSTER_ID=MkU3OEVBNTcwNTJENDM2Qk": "to keep that data, set CLUSTER_ID=",
+		"KAFKA_LOG_DIRS=/tmp/logs":          "there is data in /var/lib/kafka/data",
+	} {
+		out, _ := check.Try("podman", "run", "--rm", "--timeout=60", volume, "--env="+variable, image)
+		check.Contains(t, out, want)
+	}
+	start(t, volume)
 	c.Holds(t, "hello")
+}
+
+func TestAVolumeThatWouldStayEmptyStopsANewNode(t *testing.T) {
+	begin(t)
+	out, _ := check.Try("podman", "run", "--rm", "--timeout=60", "--volume=chronik:/var/lib/kafka/data", "--env=KAFKA_LOG_DIRS=/tmp/logs", image)
+	check.Contains(t, out, "set KAFKA_LOG_DIRS=/var/lib/kafka/data")
 }
 
 // OpenShift runs an image like this.
