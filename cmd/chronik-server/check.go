@@ -5,6 +5,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chronik/chronik/internal/cluster/bootstrap"
 	"github.com/chronik/chronik/internal/node/adopt/firststart"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -15,11 +16,11 @@ func newCheckCommand() *cobra.Command {
 		Use:   "check",
 		Short: "Check a node's settings and certificates without starting it",
 		Long: `check tests a node's settings without starting the node. Give it the same flags, environment
-variables and file as the node. It fails if a new node would refuse those settings.
+variables and file as the node. It fails if the node would refuse those settings.
 
-check opens no port and does not touch the data directory, so you can run it beside the running
-node, before a restart. If remote.storage.url is set, check writes, reads and deletes one small
-object in that store.`,
+check opens no port and does not change the data directory, so you can run it beside the running
+node, before a restart or an upgrade. If remote.storage.url is set, check writes, reads and deletes
+one small object in that store.`,
 		Example: "  chronik-server config check --config server.properties",
 		Args:    noArguments,
 	}
@@ -37,6 +38,11 @@ object in that store.`,
 		if adopted, _ := firststart.Open(vfs.OS(), cfg.DataDir, log); adopted != nil { // this user may not be allowed to look
 			if cfg, err = adopted.Config(cfg); err != nil {
 				return err
+			}
+		}
+		if cfg.IfAlone != nil {
+			if alone, _ := bootstrap.IsStandalone(vfs.OS(), cfg.DataDir, cfg.NodeID); alone {
+				return cfg.IfAlone
 			}
 		}
 		logConfigNotes(log, cfg)

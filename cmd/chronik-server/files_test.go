@@ -29,17 +29,11 @@ func TestBrokersStartWithTheFilesThatPeopleBring(t *testing.T) {
 		"ambari.properties":    {node: 1, warnings: []string{"log.cleanup.interval.mins (write log.retention.check.interval.ms)"}},
 		"bitnami-chart.properties": {
 			node: 1, warnings: []string{
-				"log.retention.check.intervals.ms (write log.retention.check.interval.ms)", "every client may do everything",
-				"before they are on the disk",
+				"log.retention.check.intervals.ms (write log.retention.check.interval.ms)", "before they are on the disk",
 			},
 		},
-		"amazon.properties": {node: 1, warnings: []string{"zookeeper.session.timeout.ms", "every client may do everything"}},
-		"tiered.properties": {
-			node: 1, warnings: []string{
-				"client.quota.callback.static.produce, cruise.control.metrics.reporter.bootstrap.servers",
-				"tiered storage is off: remote.storage.url turns it on",
-			},
-		},
+		"amazon.properties": {node: 1, warnings: []string{"zookeeper.session.timeout.ms"}},
+		"tiered.properties": {refusal: "client.quota.callback.class would be ignored"},
 		"apache-image.env":  {node: 5},
 		"bitnami-image.env": {node: 5, warnings: []string{"KAFKA_ENABLE_KRAFT"}},
 		"confluent-image.env": {

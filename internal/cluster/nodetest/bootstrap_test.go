@@ -154,9 +154,8 @@ func TestNodesWithDifferentVotersBeginNone(t *testing.T) {
 	}
 }
 
-// An unsupported setting stops a new node before it writes anything. A node that has data starts anyway, with a
-// warning each time.
-func TestUnsupportedSettingsStopNewNodes(t *testing.T) {
+// An unsupported setting stops a new node before it writes anything, and also a node that has data.
+func TestUnsupportedSettingsStopEveryNode(t *testing.T) {
 	t.Parallel()
 	binary := brokertest.Build(t)
 	for name, test := range map[string]struct{ file, want string }{
@@ -181,13 +180,7 @@ func TestUnsupportedSettingsStopNewNodes(t *testing.T) {
 			}
 			plain := brokertest.StartProcess(t, binary, args("node.id=2\n")...)
 			require.NoError(t, plain.Interrupt(brokertest.Context(t)))
-			for range 2 {
-				again := brokertest.StartProcess(t, binary, args(test.file)...)
-				if !strings.Contains(again.Log(), "WRN") || !strings.Contains(again.Log(), test.want) {
-					t.Errorf("it was not warned:\n%s", again.Log())
-				}
-				require.NoError(t, again.Interrupt(brokertest.Context(t)))
-			}
+			expectRefusedStart(t, binary, args(test.file), test.want)
 		})
 	}
 }

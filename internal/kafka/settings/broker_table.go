@@ -306,6 +306,9 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 	{Name: "max.request.partition.size.limit", Type: Int, Default: "2000", rule: atLeast(1),
 		Doc: "The maximum number of partitions in one DescribeTopicPartitions response."},
 	{Name: "message.max.bytes", Type: Int, Update: ClusterWide, Since: 29, Default: "1048588", rule: atLeast(0)},
+	{Name: "metadata.log.dir", Type: String, Null: true,
+		Doc: "Kafka's name for the data directory, which holds the metadata log, if that is not the first of log.dirs. " +
+			"A node that was adopted from Kafka has its metadata in the first of log.dirs instead."},
 	{Name: "min.insync.replicas", Type: Int, Update: ClusterWide, Since: 29, Null: true, rule: atLeast(1),
 		Doc: "The default of the topic setting of the same name. If unset, a majority of the replication factor."},
 	{Name: "node.id", Type: Int, Default: "1", rule: atLeast(0), Fallbacks: []string{"broker.id"},

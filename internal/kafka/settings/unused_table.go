@@ -76,7 +76,7 @@ var unusedTable = []reasonGroup{
 		"controller.quorum.request.timeout.ms", "controller.quorum.retry.backoff.ms",
 		"controller.socket.timeout.ms", "early.start.listeners", "initial.broker.registration.timeout.ms", "inter.broker.listener.name",
 		"internal.metadata.delete.delay.millis", "internal.metadata.log.segment.bytes", "internal.metadata.max.batch.size.in.bytes",
-		"metadata.log.dir", "metadata.log.max.record.bytes.between.snapshots", "metadata.log.max.snapshot.interval.ms",
+		"metadata.log.max.record.bytes.between.snapshots", "metadata.log.max.snapshot.interval.ms",
 		"metadata.log.segment.bytes", "metadata.log.segment.ms", "metadata.max.idle.interval.ms", "metadata.max.retention.bytes",
 		"metadata.max.retention.ms", "security.inter.broker.protocol",
 	}},

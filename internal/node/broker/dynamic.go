@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -155,6 +156,18 @@ func (d *dynamic) unapplied() []string {
 		return *problems
 	}
 	return nil
+}
+
+// checkApplied stops a starting node that lacks some of its stored settings. Those of its start may have a password or a CA
+// that has been revoked since.
+func (d *dynamic) checkApplied() error {
+	problems := d.unapplied()
+	if len(problems) == 0 || !d.config.FollowsDynamic() {
+		return nil
+	}
+	return fmt.Errorf("settings that were set at run time cannot be applied: %s; correct that, or start with "+
+		"dynamic.listener.config.enable=false, remove them with `chronik cluster config unset`, and restart without it",
+		strings.Join(problems, "; "))
 }
 
 // run applies the settings whenever they change, until ctx ends.

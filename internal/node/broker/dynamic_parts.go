@@ -76,7 +76,7 @@ func (b *Broker) prepareSASL(l *config.Listener, own config.Dynamic) (replacemen
 // has applied its registration, and so all that was stored before, and before any listener accepts a client.
 func (b *Broker) startDynamic(ctx context.Context, running *stages) error {
 	b.dynamic.Refresh(nil)
-	if err := b.certificates.unopened(); err != nil {
+	if err := cmp.Or(b.dynamic.checkApplied(), b.certificates.unopened(), b.checkAccessInForce()); err != nil {
 		return err
 	}
 	running.start("settings", b.dynamic.run)

@@ -51,13 +51,20 @@ func (b *Broker) startSecurity(running *stages) {
 	if b.config.Tokens.Enabled() {
 		running.start("tokens", b.expireTokens)
 	}
-	if inForce := b.quorum.Image().Version; b.config.Authorizer != nil && !inForce.HasSecurity() {
-		b.logger.Warn("authorizer.class.name is set, and ACLs are not in force yet: every client may do everything",
-			"reason", &meta.VersionNeededError{Needed: meta.Version3, InForce: inForce})
-	} else if b.config.Authorizer != nil && b.config.Authorizer.ReadsClaims && !inForce.HasGroupsAndPolicies() {
-		b.logger.Warn("sasl.oauthbearer.groups.claim.name is set, and groups do not count yet: their ACLs allow and deny nothing",
-			"reason", &meta.VersionNeededError{Needed: meta.Version5, InForce: inForce})
+}
+
+// checkAccessInForce stops a node whose rules of access the cluster's metadata.version does not provide for.
+func (b *Broker) checkAccessInForce() error {
+	switch a, inForce := b.config.Authorizer, b.quorum.Image().Version; {
+	case a == nil:
+	case !a.AllowIfNoACL && !inForce.HasSecurity():
+		return fmt.Errorf("authorizer.class.name is set, and every client could do everything: %w; until then, "+
+			"start with allow.everyone.if.no.acl.found=true", &meta.VersionNeededError{Needed: meta.Version3, InForce: inForce})
+	case a.ReadsClaims && !inForce.HasGroupsAndPolicies():
+		return fmt.Errorf("sasl.oauthbearer.groups.claim.name is set, and the ACLs of groups would deny nothing: %w; until then, "+
+			"leave the setting out", &meta.VersionNeededError{Needed: meta.Version5, InForce: inForce})
 	}
+	return nil
 }
 
 // authorizer returns the ACL authorizer, or nil if none is configured.

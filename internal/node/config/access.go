@@ -16,10 +16,11 @@ import (
 )
 
 const (
-	authorizerSetting  = "authorizer.class.name"
-	everyoneSetting    = "allow.everyone.if.no.acl.found"
-	superUsersSetting  = "super.users"
-	groupsClaimSetting = oauthPrefix + "groups.claim.name"
+	authorizerSetting    = "authorizer.class.name"
+	everyoneSetting      = "allow.everyone.if.no.acl.found"
+	superUsersSetting    = "super.users"
+	subjectRightsSetting = "schema.subject.rights"
+	groupsClaimSetting   = oauthPrefix + "groups.claim.name"
 )
 
 // authorizer returns the configuration of ACLs, or nil if they are not enforced.
@@ -47,30 +48,23 @@ func (s *security) superUsers() ([]model.Principal, error) {
 		kind, name, ok := strings.Cut(strings.TrimSpace(item), ":")
 		switch {
 		case !ok && kind == "":
-		case !ok:
-			return nil, fmt.Errorf("%s: %s: %q is not of the form User:NAME", v.Origin, superUsersSetting, kind)
+		case !ok, kind != "User" && kind != "Group", strings.Contains(name, "User:"), strings.Contains(name, acl.GroupPrefix):
+			return nil, fmt.Errorf("%s: %s: no client is called %q; write User:alice;User:bob", v.Origin, superUsersSetting, strings.TrimSpace(item))
 		default:
-			if kind != "User" && kind != "Group" || strings.Contains(name, "User:") || strings.Contains(name, acl.GroupPrefix) {
-				s.warn("%s: %s: no client is called %q; write User:alice;User:bob", v.Origin, superUsersSetting, kind+":"+name)
-			}
 			all = append(all, model.Principal{Type: kind, Name: name})
 		}
 	}
 	return all, nil
 }
 
-// accessWarning warns if access settings are given without an authorizer, or if the authorizer locks everybody out.
+// accessWarning warns if the authorizer locks everybody out.
 func accessWarning(g given, c *Config) string {
 	if a := c.Authorizer; a != nil && len(a.SuperUsers) == 0 && !a.AllowIfNoACL {
 		return fmt.Sprintf("%s set without %s: clients may do only what ACLs allow, "+
 			"and nobody may create the first one; name an administrator there",
 			namedAt(g, []string{authorizerSetting}), superUsersSetting)
 	}
-	if g.hasAny(authorizerSetting) || !g.hasAny(everyoneSetting, superUsersSetting) {
-		return ""
-	}
-	return fmt.Sprintf("%s set without an authorizer: every client may do everything; write %s=%s",
-		namedAt(g, g.among(everyoneSetting, superUsersSetting)), authorizerSetting, settings.StandardAuthorizer)
+	return ""
 }
 
 // among returns those of the names that are set.
@@ -115,15 +109,4 @@ func auditing(g given) audit.Config {
 		c.Kinds = append(c.Kinds, kind)
 	}
 	return c
-}
-
-// auditWarning warns of audit settings that have no effect.
-func auditWarning(g given, c *Config) string {
-	switch {
-	case c.Audit.Destination != audit.File && g.hasAny("audit.log.file"):
-		return namedAt(g, []string{"audit.log.file"}) + " set, and nothing is written to it; write audit.log.destination=file"
-	case c.Audit.Destination == audit.None && g.hasAny("audit.log.events"):
-		return namedAt(g, []string{"audit.log.events"}) + " set, and there is no audit log; set audit.log.destination to file or topic"
-	}
-	return ""
 }

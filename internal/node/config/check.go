@@ -6,17 +6,20 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/security/certificate"
+	"github.com/chronik/chronik/internal/security/sasl/oauth"
 )
 
 // Refused returns the Refusals as one error, or nil if there are none.
-func (c *Config) Refused() error {
-	switch len(c.Refusals) {
+func (c *Config) Refused() error { return refuse(c.Refusals) }
+
+func refuse(refusals []string) error {
+	switch len(refusals) {
 	case 0:
 		return nil
 	case 1:
-		return errors.New(c.Refusals[0])
+		return errors.New(refusals[0])
 	}
-	return errors.New("the configuration asks for things that are not provided:\n  - " + strings.Join(c.Refusals, "\n  - "))
+	return errors.New("the configuration asks for things that are not provided:\n  - " + strings.Join(refusals, "\n  - "))
 }
 
 // Check finds what Load accepts and a node does not: refusals, and certificates that cannot be used. It also
@@ -28,6 +31,13 @@ func (c *Config) Check(log *slog.Logger) error {
 	for _, o := range c.ports() {
 		if _, err := certificate.Open(o, log); err != nil {
 			return err
+		}
+	}
+	for _, l := range c.Listeners {
+		if l.SASL != nil && l.SASL.OAuth != nil {
+			if _, err := oauth.NewValidator(*l.SASL.OAuth, log); err != nil {
+				return err
+			}
 		}
 	}
 	if c.Cluster == nil || c.Cluster.TLS == nil || c.Cluster.TLS.Stores != nil { // Load has verified Stores

@@ -97,6 +97,11 @@ func (c *Config) CheckDynamic(name, text string) error {
 	if owner != "" && !slices.ContainsFunc(c.Listeners, applies) {
 		return fmt.Errorf("%s would do nothing: node %d has no such listener with that protocol", name, c.NodeID)
 	}
+	if name == clientAuthSetting && c.startup != nil {
+		if why := unaskedCertificates(merge(c.startup.given.values, layer{name: {Text: text, Origin: dynamicOrigin}}), c); why != "" {
+			return errors.New(why)
+		}
+	}
 	if setting != loginSetting {
 		return nil
 	}
@@ -106,10 +111,15 @@ func (c *Config) CheckDynamic(name, text string) error {
 	return nil
 }
 
+// FollowsDynamic reports whether the listeners take the settings that were set at run time.
+func (c *Config) FollowsDynamic() bool {
+	return boolean(cmp.Or(c.startup, new(startup)).given, dynamicSwitch)
+}
+
 // with returns the settings of the start with dynamic ones above them.
 func (c *Config) with(d Dynamic) (*security, error) {
 	start := cmp.Or(c.startup, new(startup))
-	if !boolean(start.given, dynamicSwitch) && len(d.OfCleaner()) == 0 {
+	if !c.FollowsDynamic() && len(d.OfCleaner()) == 0 {
 		return nil, errors.New("the node was started with " + dynamicSwitch + "=false")
 	}
 	above := make(layer, len(d))
@@ -123,7 +133,7 @@ func (c *Config) with(d Dynamic) (*security, error) {
 		}
 		above[name] = value{Text: text, Origin: dynamicOrigin, Rank: fromMetadata}
 	}
-	return newSecurity(merge(start.given.values, above), false), nil
+	return newSecurity(merge(start.given.values, above), c.InImage), nil
 }
 
 // dynamicText checks a dynamic value, and fills in its placeholders. A client has chosen it, so it gets no provided text

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
-	"github.com/chronik/chronik/internal/security/certificate"
 	"github.com/chronik/chronik/internal/security/sasl/jaas"
 	"github.com/chronik/chronik/internal/security/sasl/kerberos"
 )
@@ -48,12 +47,7 @@ func (s listenerSettings) kerberos() (*kerberos.Acceptor, error) {
 	if a.Rules, err = kerberos.ParseRules(settings.SplitList(s.text(rulesSetting)), conf.DefaultRealm); err != nil {
 		return nil, fmt.Errorf("%s: %w", s.name(rulesSetting), err)
 	}
-	// Not by addSecretFile, which would stop a node that has other mechanisms.
-	if err := certificate.CheckPrivate(a.Keytab); err != nil && boolean(s.given, secretFilesSetting) {
-		if err := s.unlessMounted(fmt.Errorf("%w, or set %s=false", err, secretFilesSetting)); err != nil {
-			return nil, err
-		}
-	}
+	s.addSecretFile("the keytab", a.Keytab)
 	return a, a.Check()
 }
 

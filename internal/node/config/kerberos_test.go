@@ -50,6 +50,4 @@ func TestKerberosIsConfiguredAsInKafka(t *testing.T) {
 	require.NoError(t, os.Chmod(keytab, 0o644))
 	refused(line(own), "chmod 600")
 	f(user{file: line(own), environ: []string{"CHRONIK_IN_IMAGE=true"}}, "chmod 600")
-	// Earlier releases ignored GSSAPI, and what started with them still does.
-	warns(t, user{file: line(own) + "sasl.enabled.mechanisms=GSSAPI,SCRAM-SHA-512"}, "offers only SCRAM-SHA-512: GSSAPI: ")
 }

@@ -251,7 +251,12 @@ func protocols(g given, bound []endpoint) ([]server.Protocol, error) {
 		if !ok || !isListenerName(name) {
 			return nil, fmt.Errorf("%s: %q is not of the form NAME:PROTOCOL", origin, item)
 		}
-		byName[strings.ToUpper(name)] = strings.ToUpper(protocol)
+		// Each entry is checked, since that of a controller's listener says what protects the cluster port.
+		name, protocol = strings.ToUpper(name), strings.ToUpper(protocol)
+		if err := checkProtocol(name, protocol, true); err != nil {
+			return nil, err
+		}
+		byName[name] = protocol
 	}
 	all := make([]server.Protocol, len(bound))
 	for i, e := range bound {

@@ -61,7 +61,10 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	if err := cmp.Or(unknown.err(), wrong); err != nil {
 		return nil, err
 	}
-	g := merge(from.layers...)
+	g, err := withMetadataDir(merge(from.layers...))
+	if err := cmp.Or(refuse(unsupported(g, s.inImage())), err); err != nil {
+		return nil, err
+	}
 	listening, err := decideListeners(g, s.hostname)
 	if err != nil {
 		return nil, err
@@ -81,7 +84,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	c.MirrorSecretKey = Secret(g.text("mirror.secret.key"))
 	c.MirrorTokenURLs = settings.SplitList(g.text(tokenURLsSetting))
 	c.MirrorRegistryURLs = g.allowlist(registryURLsSetting)
-	c.KafkaMetadataDir = strings.TrimSpace(g.values["metadata.log.dir"].Text)
+	c.KafkaMetadataDir = g.text(metadataDirSetting)
 	c.Listeners, c.Cluster = listening.listeners, clustering.cluster
 	var moved []string
 	if c.Admin, moved, err = decideAdmin(g, listening.ports(), clustering.cluster); err != nil {
@@ -102,7 +105,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	c.Ignored = addIgnored(addIgnored(addIgnored(from.ignored, unknown.ignored()), security.ignored), clustering.ignored)
 	c.Warnings = slices.Concat(unknown.warnings(), from.warnings, security.warnings, warnings(g, c), clustering.warnings, moved,
 		malformed)
-	c.Refusals = slices.Concat(refusals(g, listening), clustering.refusals, unprotectedNodes(g, c.Cluster))
+	c.Refusals = slices.Concat(refusals(g, c), clustering.refusals, unprotectedNodes(g, c.Cluster))
 	s.checkVolumes(c)
 	c.Log.NoColor = lookupEnvironment(s.Environ, "NO_COLOR") != ""
 	maps.Copy(c.Static, listening.static)
@@ -196,7 +199,7 @@ func build(g given, memory Memory) *Config {
 		Tokens:       tokens(g),
 		Quotas:       quotas(g),
 
-		SubjectRights: g.text("schema.subject.rights") == "subject",
+		SubjectRights: g.text(subjectRightsSetting) == "subject",
 
 		Audit:  auditing(g),
 		Memory: memory,

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -20,7 +21,7 @@ func (l layer) dropNearMisses(g given) (warnings []string) {
 			unknown.add(name, v)
 		}
 		for _, m := range unknown.mistakes {
-			if meant := settings.Misspelt(name); g.hasAny(meant) || isSafeToOmit(g, meant, v.Text) {
+			if meant := cmp.Or(settings.MisspeltForListener(name), settings.Misspelt(name)); g.hasAny(meant) || isSafeToOmit(g, meant, v.Text) {
 				warnings = append(warnings, fmt.Sprintf("unknown setting %s in %s is ignored, as by Kafka; %s", name, m.origin, m.hint))
 				delete(l, name)
 			}
@@ -30,16 +31,16 @@ func (l layer) dropNearMisses(g given) (warnings []string) {
 }
 
 var (
-	// guardSettings matches the settings that keep clients out or a cluster together, whatever the listeners are.
-	guardSettings = regexp.MustCompile(
-		`^(authorizer\.class\.name|zookeeper\.connect|controller\.quorum\.(voters|bootstrap\.servers))$|\.policy\.class\.name$`)
+	// guardSettings matches the settings without effect that suggest other nodes, or that keep clients out.
+	guardSettings = regexp.MustCompile(`^(zookeeper\.connect|controller\.quorum\.bootstrap\.servers)$|\.(policy\.class\.name|quota\.callback\.class)$`)
 	// loginSettings matches the settings of TLS and SASL.
 	loginSettings = regexp.MustCompile(`(^|\.)(ssl|sasl|principal|reauth|token)\.`)
 	// secureProtocol matches a protocol with TLS or SASL.
 	secureProtocol = regexp.MustCompile(`(?i)SSL|SASL`)
 )
 
-// isSafeToOmit reports whether a node is as secure without a setting as with this value, and in the same cluster.
+// isSafeToOmit reports whether a node is as secure without a setting as with this value, in the same cluster, and has its data in the
+// same place.
 func isSafeToOmit(g given, name, text string) bool {
 	_, ours := settings.LookupProcess(name)
 	_, effective := lookup(name)
@@ -52,18 +53,16 @@ func isSafeToOmit(g given, name, text string) bool {
 		slices.Contains(interNodeSettings[:], name):
 		return !secureProtocol.MatchString(text)
 	}
-	return !effective || !loginSettings.MatchString(name) || !namesSecureListener(g)
+	if loginSettings.MatchString(name) {
+		return !effective || !namesSecureListener(g)
+	}
+	return !effective || !settings.IsProtective(name)
 }
 
 // namesSecureListener reports whether settings that are not validated yet have a listener with TLS or SASL.
 func namesSecureListener(g given) bool {
-	protocols := make(map[string]string)
-	for _, item := range items(strings.ToUpper(g.values[protocolMapSetting].Text)) {
-		name, protocol, _ := strings.Cut(item, ":")
-		protocols[name] = protocol
-	}
 	return slices.ContainsFunc(items(strings.ToUpper(g.values["listeners"].Text)), func(listener string) bool {
 		name, _, _ := strings.Cut(listener, "://")
-		return protects(name) || protects(protocols[name])
+		return secureProtocol.MatchString(g.protocolOf(name))
 	})
 }

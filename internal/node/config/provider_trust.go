@@ -1,7 +1,9 @@
 package config
 
 import (
+	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -11,13 +13,16 @@ import (
 
 const providerTrustSetting = oauthPrefix + "jwks.endpoint.truststore.location"
 
+// harmlessOptions matches the ssl.* options of a JAAS line without which the provider is verified no less. Most are for the broker's own login.
+var harmlessOptions = regexp.MustCompile(`^ssl\.(keystore\..*|key\.password|protocol|endpoint\.identification\.algorithm|` +
+	`truststore\.(type|password))$`)
+
 // providerTrust returns the CAs of the OAuth provider: those of chronik's own setting, or else, as in Kafka, those of
-// the JAAS line. It warns of the line's other ssl.* options.
-func (s listenerSettings) providerTrust(modules []jaas.Module) certificate.Source {
+// the JAAS line. It refuses the line's other options about the provider's TLS.
+func (s listenerSettings) providerTrust(modules []jaas.Module) (certificate.Source, error) {
 	const (
-		location, password = "ssl.truststore.location", "ssl.truststore.password"
-		text, format       = "ssl.truststore.certificates", "ssl.truststore.type"
-		line               = " in the JAAS line of OAUTHBEARER"
+		location, password, text = "ssl.truststore.location", "ssl.truststore.password", "ssl.truststore.certificates"
+		line                     = " in the JAAS line of OAUTHBEARER"
 	)
 	options := make(map[string]string)
 	for _, m := range modules {
@@ -25,25 +30,19 @@ func (s listenerSettings) providerTrust(modules []jaas.Module) certificate.Sourc
 			maps.Copy(options, m.Options)
 		}
 	}
-	own := certificate.Source{Setting: providerTrustSetting, File: s.text(providerTrustSetting)}
-	var unused []string
+	trust := certificate.Source{Setting: providerTrustSetting, File: s.text(providerTrustSetting)}
 	for _, name := range slices.Sorted(maps.Keys(options)) {
-		if strings.HasPrefix(name, "ssl.") && (own.Given() || !slices.Contains([]string{location, password, text, format}, name)) {
-			unused = append(unused, LeadingName(name))
+		switch {
+		case !strings.HasPrefix(name, "ssl.") || options[name] == "" || harmlessOptions.MatchString(name):
+		case name != location && name != text:
+			return trust, fmt.Errorf("%s%s would be ignored, since only the truststore is read there; leave it out", LeadingName(name), line)
+		case trust.Given():
+			return trust, fmt.Errorf("%s and %s%s both name the provider's CAs; leave one of them out", trust.Setting, name, line)
+		case name == location:
+			trust = certificate.Source{Setting: name + line, File: options[name], StorePassword: options[password], PasswordSetting: password + line}
+		default:
+			trust = certificate.Source{Setting: name + line, Text: options[name]}
 		}
 	}
-	if unused != nil {
-		s.warn("listener %s: %s%s: no effect; only ssl.truststore.* is read there, and only without %s",
-			s.listener, strings.Join(unused, ", "), line, providerTrustSetting)
-	}
-	trust := certificate.Source{
-		Setting: location + line, File: options[location], StorePassword: options[password], PasswordSetting: password + line,
-	}
-	if trust.File == "" {
-		trust = certificate.Source{Setting: text + line, Text: options[text]}
-	}
-	if own.Given() || !trust.Given() {
-		return own
-	}
-	return trust
+	return trust, nil
 }

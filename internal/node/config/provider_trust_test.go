@@ -4,18 +4,18 @@ import "testing"
 
 func TestTheProvidersAuthoritiesComeFromTheJAASLine(t *testing.T) {
 	const store = "../../security/certificate/testdata/stores/truststore.p12"
-	f := func(options, more, wantFile string, warnings ...string) {
+	f := func(options, more, wantFile string) {
 		t.Helper()
 		line := ofListener + "oauthbearer.sasl.jaas.config=" + kafkaSecurity + "oauthbearer.OAuthBearerLoginModule required " + options
-		if got := warns(t, user{file: byTokens + line + ";\n" + more}, warnings...).Listeners[0].SASL.OAuth.Trust; got.File != wantFile {
+		if got := warns(t, user{file: byTokens + line + ";\n" + more}).Listeners[0].SASL.OAuth.Trust; got.File != wantFile {
 			t.Errorf("%s: trusts %v", options, got)
 		}
 	}
 	const named = `ssl.truststore.location="` + store + `" ssl.truststore.type="PKCS12" `
 	f(named+`ssl.truststore.password="store-secret"`, "", store)
-	f(named+`ssl.truststore.password="store-secret" ssl.protocol="TLS"`, "", store, "ssl.protocol in the JAAS line")
+	f(named+`ssl.truststore.password="store-secret" ssl.protocol="TLS"`, "", store)
 	f(named, "", store)
-	f(named, providerTrustSetting+"=/t", "/t", "ssl.truststore.location, ssl.truststore.type in the JAAS line")
+	f("", providerTrustSetting+"=/t", "/t")
 }
 
 func TestTheConsoleRequestsTheAudienceThatTheListenerExpects(t *testing.T) {

@@ -19,23 +19,6 @@ func refused(t *testing.T, file string, want ...string) {
 	}
 }
 
-func TestClientAuthenticationWithoutTLSIsRefused(t *testing.T) {
-	refused(t, "listeners=PLAINTEXT://:9092\nssl.client.auth=required\n", "listeners=SSL://")
-	refused(t, "listeners=PLAINTEXT://:9092,IN://:9093\nlistener.security.protocol.map=PLAINTEXT:PLAINTEXT,IN:PLAINTEXT\n"+
-		"listener.name.in.ssl.client.auth=required\n", "IN:SSL")
-	refused(t, "listeners=PLAINTEXT://:9092\nssl.client.auth=none\n")
-	refused(t, "listeners=PLAINTEXT://:9092,SSL://:9093\nssl.client.auth=required\nssl.keystore.location=k.pem\n"+
-		"ssl.truststore.location=t.pem\n")
-}
-
-func TestUnsupportedProtectionsAreNotIgnored(t *testing.T) {
-	refused(t, "listener.name.plaintext.plain.sasl.jaas.config=secret\n", "asks for SASL, and listener PLAINTEXT")
-	refused(t, "listener.name.plaintext.sasl.enabled.mechanisms=PLAIN\n", "asks for SASL")
-	refused(t, "listener.name.elsewhere.plain.sasl.jaas.config=secret\nsasl.enabled.mechanisms=PLAIN\n")
-	refused(t, "create.topic.policy.class.name=a.B\nalter.config.policy.class.name=a.C\n", "create.topic.policy", "alter.config.policy")
-	refused(t, "create.topic.policy.class.name=\n")
-}
-
 const (
 	ofThree     = "process.roles=broker,controller\nnode.id=1\ncontroller.quorum.voters=1@127.0.0.1:1,2@127.0.0.1:2,3@127.0.0.1:3\n"
 	controllers = "controller.listener.names=CONTROLLER\nlisteners=PLAINTEXT://127.0.0.1:9092,CONTROLLER://127.0.0.1:1\n"

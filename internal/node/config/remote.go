@@ -85,22 +85,6 @@ func checkStore(g given, scheme string, c *objstore.Config) error {
 	return nil
 }
 
-// remoteWarning warns of settings that look as if tiered storage were on while it is not.
-func remoteWarning(g given, c *Config) string {
-	names := slices.DeleteFunc(g.names(), func(name string) bool {
-		v, set := g.get(name)
-		if name == "remote.log.storage.system.enable" || name == "log.remote.storage.enable" {
-			return !strings.EqualFold(strings.TrimSpace(v.Text), "true")
-		}
-		_, ours := lookup(name)
-		return !set || !ours || !strings.HasPrefix(name, "remote.storage.")
-	})
-	if c.Remote.Store != nil || len(names) == 0 {
-		return ""
-	}
-	return namedAt(g, names) + " set, but tiered storage is off: " + remoteURL + " turns it on"
-}
-
 // forRemoteCache returns remote.log.cache.bytes, given the value that is set.
 func (m Memory) forRemoteCache(set int64) int64 {
 	const share, least, most, ifUnknown = 8, 32 << 20, 512 << 20, 128 << 20

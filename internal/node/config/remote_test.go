@@ -27,7 +27,7 @@ func TestWrongSettingsOfAStore(t *testing.T) {
 	f("url=file:///d encryption=AES256", "remote.storage.encryption is set, but cannot apply to file://")
 	f("url=s3://b encryption.key.id=k", "needs remote.storage.encryption=aws:kms")
 	hidesCanary(t, user{file: "remote.storage.url=s3://b", environ: []string{"AWS_SECRET_ACCESS_KEY=" + canary}})
-	warns(t, user{file: "remote.storage.endpoint=https://host"}, "tiered storage is off")
+	refused(t, "remote.storage.endpoint=https://host", "no record would go to an object store")
 }
 
 func TestAStoreThatRefusesIsAnError(t *testing.T) {

@@ -1,7 +1,6 @@
 package config
 
 import (
-	"errors"
 	"fmt"
 	"net/url"
 	"slices"
@@ -20,8 +19,8 @@ const oauthPrefix = "sasl.oauthbearer."
 // mechanisms lists the supported SASL mechanisms.
 var mechanisms = [...]string{sasl.Plain, "SCRAM-SHA-256", "SCRAM-SHA-512", sasl.OAuthBearer, sasl.GSSAPI}
 
-// sasl returns a listener's SASL configuration. A mechanism with which nobody could log in is dropped with a warning,
-// as long as another remains.
+// sasl returns a listener's SASL configuration. PLAIN without users, with which nobody could log in, is dropped with a
+// warning as long as another mechanism remains.
 func (s listenerSettings) sasl() (*sasl.Config, error) {
 	served := strings.Join(mechanisms[:], ", ")
 	v, name, ok := s.get("sasl.enabled.mechanisms")
@@ -29,7 +28,7 @@ func (s listenerSettings) sasl() (*sasl.Config, error) {
 		v.Text = sasl.GSSAPI
 	}
 	c := &sasl.Config{ReauthMax: make(map[string]time.Duration)}
-	var useless []string
+	var useless error
 	for _, mechanism := range settings.SplitList(strings.ToUpper(v.Text)) {
 		s.mechanism = mechanism
 		switch {
@@ -41,15 +40,14 @@ func (s listenerSettings) sasl() (*sasl.Config, error) {
 		switch err := s.prepareMechanism(c); {
 		case err != nil && !ok:
 			return nil, fmt.Errorf("it speaks SASL and has no mechanism; set %s to some of %s (the default is GSSAPI, where %w)", name, served, err)
-		case err != nil && mechanism == sasl.GSSAPI: // earlier releases started without it
-			useless = append(useless, "GSSAPI: "+err.Error())
-			continue
+		case err != nil && mechanism == sasl.GSSAPI:
+			return nil, fmt.Errorf("GSSAPI: %w (or take GSSAPI out of %s)", err, name)
 		case err != nil:
 			return nil, err
 		}
 		if mechanism == sasl.Plain && len(c.Plain) == 0 {
-			useless = append(useless, fmt.Sprintf(`PLAIN has no users; write %s=%s required user_NAME="PASSWORD";`,
-				s.own(loginSetting), kafkaSecurity+plainModule))
+			useless = fmt.Errorf(`PLAIN has no users; write %s=%s required user_NAME="PASSWORD";`,
+				s.own(loginSetting), kafkaSecurity+plainModule)
 			continue
 		}
 		c.Mechanisms = append(c.Mechanisms, mechanism)
@@ -58,10 +56,10 @@ func (s listenerSettings) sasl() (*sasl.Config, error) {
 		}
 	}
 	if len(c.Mechanisms) == 0 {
-		return nil, errors.New(useless[len(useless)-1])
+		return nil, useless
 	}
-	for _, why := range useless {
-		s.warn("listener %s offers only %s: %s", s.listener, strings.Join(c.Mechanisms, ", "), why)
+	if useless != nil {
+		s.warn("listener %s offers only %s: %v", s.listener, strings.Join(c.Mechanisms, ", "), useless)
 	}
 	return c, nil
 }
@@ -71,12 +69,9 @@ const builtInChecksHint = "PLAIN has its users in " + loginSetting +
 	", SCRAM has those of kafka-configs, and OAUTHBEARER takes tokens that a key of " + oauthPrefix + "jwks.endpoint.url has signed"
 
 // prepareMechanism adds the mechanism's users, keytab or token configuration to c.
-func (s listenerSettings) prepareMechanism(c *sasl.Config) error {
+func (s listenerSettings) prepareMechanism(c *sasl.Config) (err error) {
 	if s.mechanism == sasl.GSSAPI {
-		acceptor, err := s.kerberos()
-		if err == nil {
-			c.Kerberos = acceptor
-		}
+		c.Kerberos, err = s.kerberos()
 		return err
 	}
 	if err := s.checkClass("sasl.server.callback.handler.class", builtInChecksHint,
@@ -101,6 +96,10 @@ func (s listenerSettings) oauth(modules []jaas.Module) (*oauth.Config, error) {
 		"oauthbearer.BrokerJwtValidator"); err != nil {
 		return nil, err
 	}
+	trust, err := s.providerTrust(modules)
+	if err != nil {
+		return nil, err
+	}
 	c := &oauth.Config{
 		JWKSURL:         s.text(oauthPrefix + "jwks.endpoint.url"),
 		Refresh:         duration(s.given, s.name(oauthPrefix+"jwks.endpoint.refresh.ms")),
@@ -114,7 +113,7 @@ func (s listenerSettings) oauth(modules []jaas.Module) (*oauth.Config, error) {
 		ScopeClaim:      s.text(oauthPrefix + "scope.claim.name"),
 		GroupsClaim:     s.text(groupsClaimSetting),
 		GroupsDelimiter: s.text(oauthPrefix + "groups.claim.delimiter"),
-		Trust:           s.providerTrust(modules),
+		Trust:           trust,
 	}
 	if c.JWKSURL == "" {
 		return nil, fmt.Errorf("OAUTHBEARER has no keys, and unsecured tokens, which everybody can make, are not supported; "+

@@ -113,8 +113,7 @@ func TestLoginsThatAreNotServedAreRefusedWithWhatToWrite(t *testing.T) {
 }
 
 func TestMechanismsThatLetNobodyInAreNotOffered(t *testing.T) {
-	c := warns(t, user{file: withSASL + "sasl.enabled.mechanisms=GSSAPI,PLAIN,SCRAM-SHA-256\n"}, "GSSAPI: no keytab is given",
-		"PLAIN has no users")
+	c := warns(t, user{file: withSASL + "sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256\n"}, "PLAIN has no users")
 	if got := c.Listeners[0].SASL.Mechanisms; !slices.Equal(got, []string{"SCRAM-SHA-256"}) {
 		t.Errorf("mechanisms %q", got)
 	}

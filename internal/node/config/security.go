@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
-	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
@@ -67,15 +66,12 @@ func (s *security) decide(c *Config, from sources) (err error) {
 		return err
 	}
 	c.Limits.Admission = s.admission(c.Listeners)
-	s.listUnused(c.Listeners)
+	s.listUnused()
 	return cmp.Or(checkKeySizes(s.given), s.checkSecretFiles())
 }
 
 // protect configures the TLS and SASL that a listener's protocol requires.
 func (s listenerSettings) protect(l *Listener) (err error) {
-	if l.Protocol == server.Plaintext {
-		return nil
-	}
 	const builder = "principal.builder.class"
 	if err := s.checkClass(builder, "ssl.principal.mapping.rules make users of certificates",
 		"authenticator.DefaultKafkaPrincipalBuilder"); err != nil {
@@ -91,7 +87,7 @@ func (s listenerSettings) protect(l *Listener) (err error) {
 	}
 	if l.Protocol.HasSASL() {
 		l.SASL, err = s.sasl()
-	} else {
+	} else if l.Protocol.HasTLS() {
 		l.MappingRules, err = s.mappingRules()
 	}
 	return err
@@ -99,23 +95,14 @@ func (s listenerSettings) protect(l *Listener) (err error) {
 
 const unusedReason = "no listener uses it: the listeners have another protocol or mechanism, do not need it, or override it"
 
-// listUnused records the listener settings that no listener has read. It warns of those whose listener or mechanism is
-// misspelt.
-func (s *security) listUnused(listeners []Listener) {
-	var unused []string
-	for _, name := range s.given.sorted {
-		v, given := s.given.get(name)
-		if d, ok := lookup(name); !ok || !given || s.used[name] || !d.PerListener && name != loginFileSetting {
-			continue
-		}
-		if meant := intendedName(name, listeners); meant != name {
-			s.warn("%s: %s does nothing, as in Kafka; write %s (in a variable, __ is an underscore and ___ a dash)", v.Origin, name, meant)
-		} else {
-			unused = append(unused, name)
-		}
-	}
-	if unused != nil {
-		s.ignored = []Ignored{{Reason: unusedReason, Names: unused}}
+// listUnused records the listener settings that no listener has read.
+func (s *security) listUnused() {
+	unused := slices.DeleteFunc(s.given.names(), func(name string) bool {
+		d, ok := lookup(name)
+		return !ok || !s.given.hasAny(name) || s.used[name] || !d.PerListener && name != loginFileSetting
+	})
+	if len(unused) > 0 {
+		s.ignored = append(s.ignored, Ignored{Reason: unusedReason, Names: unused})
 	}
 }
 

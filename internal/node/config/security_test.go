@@ -72,17 +72,12 @@ func TestKafkasAuthorizersHaveACLsEnforced(t *testing.T) {
 		}
 	}
 	warns(t, user{file: authorized}, "nobody may create the first one")
-	warns(t, user{file: authorized + "super.users=User:a,User:b\n"}, "write User:alice;User:bob")
-	if c := warns(t, user{file: "authorizer.class.name=\nsuper.users=User:a\n"},
-		"super.users is set without an authorizer: every client may do everything"); c.Authorizer != nil {
-		t.Errorf("authorizer %+v", c.Authorizer)
-	}
 }
 
 func TestFaultsStopEveryNode(t *testing.T) {
 	for file, want := range map[string]string{
 		"authorizer.class.name=a.B\n":                                    "write " + settings.StandardAuthorizer,
-		authorized + "super.users=User:a;bob\n":                          `"bob" is not of the form User:NAME`,
+		authorized + "super.users=User:a;bob\n":                          `no client is called "bob"`,
 		"quota.window.num=0\n":                                           "quota.window.num: 0 is below",
 		"connection.failed.authentication.delay.ms=\n":                   "is not a whole number",
 		"allow.everyone.if.no.acl.found=yes\n":                           "neither true nor false",
@@ -95,18 +90,10 @@ func TestFaultsStopEveryNode(t *testing.T) {
 	}
 }
 
-func TestNamesThatMissTheirListenerAreWarnedOf(t *testing.T) {
-	warns(t, user{file: byScram + "listener.name.SASL_PLAINTEXT.connections.max.reauth.ms=1\n"},
-		"write "+ofListener+"connections.max.reauth.ms")
-	warns(t, user{file: byScram, environ: []string{"KAFKA_LISTENER_NAME_SASL_PLAINTEXT_SCRAM_SHA_512_CONNECTIONS_MAX_REAUTH_MS=1"}},
-		"write "+ofListener+"scram-sha-512.connections.max.reauth.ms")
-	warns(t, user{file: byScram + ofListener + "plain.ssl.client.auth=required\n"}, "write "+ofListener+"ssl.client.auth")
-}
-
 func TestAuditLogIsOffUnlessItHasADestination(t *testing.T) {
-	f := func(file string, want audit.Config, warnings ...string) {
+	f := func(file string, want audit.Config) {
 		t.Helper()
-		if got := warns(t, user{file: file}, warnings...).Audit; !reflect.DeepEqual(got, want) {
+		if got := warns(t, user{file: file}).Audit; !reflect.DeepEqual(got, want) {
 			t.Errorf("%q: %+v, want %+v", file, got, want)
 		}
 	}
@@ -115,6 +102,4 @@ func TestAuditLogIsOffUnlessItHasADestination(t *testing.T) {
 	f("audit.log.destination=file\nlog.dir=/d\n", audit.Config{Destination: audit.File, File: "/d/audit.log", Kinds: all})
 	f("audit.log.destination=file\naudit.log.file=/a\n", audit.Config{Destination: audit.File, File: "/a", Kinds: all})
 	f("audit.log.destination=topic\naudit.log.events=denial\n", audit.Config{Destination: audit.Topic, Kinds: all[1:2]})
-	f("audit.log.file=/a\n", audit.Config{}, "write audit.log.destination=file")
-	f("audit.log.events=denial\n", audit.Config{}, "there is no audit log")
 }

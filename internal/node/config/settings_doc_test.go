@@ -86,8 +86,8 @@ func renderWithoutEffect() string {
 		"in chronik, and the node lists them in its log. A number in parentheses, such as (34), is the `metadata.version` from which\n" +
 		"the setting is also accepted at run time. It still has no effect.\n\n" +
 		"There are two exceptions:\n\n" +
-		"- A new node refuses to start with a setting that asks for a protection that chronik would not give.\n" +
-		"  An example is `create.topic.policy.class.name`.\n" +
+		"- A node refuses to start with a setting that asks for a protection, or for a place of data, that chronik would not give.\n" +
+		"  Examples are `create.topic.policy.class.name` and `ssl.provider`.\n" +
 		"- `inter.broker.listener.name` and `security.inter.broker.protocol` can still select the certificates that nodes use\n" +
 		"  with each other.\n\n" +
 		"| why they have no effect | settings |\n|---|---|\n"

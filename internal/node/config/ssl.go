@@ -10,15 +10,14 @@ import (
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
+const clientAuthSetting = "ssl.client.auth"
+
 // tlsOptions returns a listener's TLS options. The stores are only named here; the broker reads them.
 func (s listenerSettings) tlsOptions(protocol server.Protocol) (*certificate.Options, error) {
 	o := &certificate.Options{Listener: s.listener}
 	var err error
 	if o.Identity, err = s.identity(); err != nil {
 		return nil, err
-	}
-	if v, name, ok := s.get("ssl.engine.factory.class"); ok && strings.TrimSpace(v.Text) != kafkaSecurity+"ssl.DefaultSslEngineFactory" {
-		return nil, fmt.Errorf("%s: %s is not served: chronik runs no Java classes; leave it out", v.Origin, name)
 	}
 	if v, name, ok := s.get("ssl.cipher.suites"); ok {
 		if o.CipherSuites, err = certificate.CipherSuites(settings.SplitList(v.Text)); err != nil {
@@ -43,15 +42,14 @@ func (s listenerSettings) tlsOptions(protocol server.Protocol) (*certificate.Opt
 // clientAuth returns ssl.client.auth. With SASL only the listener's own value applies (KIP-684), since the general one
 // is meant for SSL listeners.
 func (s listenerSettings) clientAuth(protocol server.Protocol) string {
-	const setting = "ssl.client.auth"
-	own := settings.ListenerName(s.listener, setting)
+	own := s.own(clientAuthSetting)
 	if !protocol.HasSASL() || s.given.hasAny(own) {
-		return s.text(setting)
+		return s.text(clientAuthSetting)
 	}
-	if v, _ := s.given.get(setting); s.given.text(setting) == "required" {
+	if v, _ := s.given.get(clientAuthSetting); s.given.text(clientAuthSetting) == "required" { // see also unaskedCertificates
 		s.warn("%s: %s does not apply to listener %s, which speaks %s, as in Kafka: "+
 			"its clients show no certificate; set %s to required or none",
-			v.Origin, setting, s.listener, protocol, own)
+			v.Origin, clientAuthSetting, s.listener, protocol, own)
 	}
 	return "none"
 }

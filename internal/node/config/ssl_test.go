@@ -74,7 +74,6 @@ func TestWhatIsWrongWithSSLIsSaidInASentence(t *testing.T) {
 		"the certificate; leave one of them out")
 	f("ssl.keystore.type=PKCS11\n"+key, at+"ssl.keystore.type is PKCS11, and only PEM, JKS and PKCS12 are supported; "+
 		"convert the store with `keytool -importkeystore -deststoretype PKCS12`")
-	f("ssl.engine.factory.class=a.B\n"+key, at+"ssl.engine.factory.class is not served: chronik runs no Java classes; leave it out")
 	f("ssl.enabled.protocols=TLSv1.1,TLSv1\n"+key,
 		at+`ssl.enabled.protocols names "TLSv1.1,TLSv1", and only TLSv1.2 and TLSv1.3 are supported; add one of them, or leave it out`)
 	f("ssl.client.auth=required\n"+key, "ssl.client.auth is required, and no truststore is set; set ssl.truststore.location to a file "+

@@ -12,8 +12,8 @@ import (
 func warnings(g given, c *Config) []string {
 	var all []string
 	for _, find := range []func(given, *Config) string{
-		accessWarning, auditWarning, flushWarning, sizeWarning, unauthenticatedWarning, plaintextLoginWarning, adminWarning,
-		consoleWarning, httpWarning, clusterPortWarning, remoteWarning,
+		accessWarning, flushWarning, sizeWarning, unauthenticatedWarning, plaintextLoginWarning, adminWarning,
+		consoleWarning, httpWarning, clusterPortWarning,
 	} {
 		if w := find(g, c); w != "" {
 			all = append(all, w)

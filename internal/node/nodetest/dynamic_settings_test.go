@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
@@ -77,11 +78,12 @@ func TestKeystoreChangesAtRunTime(t *testing.T) {
 	write := func(file string, p certtest.Pair) string { return certtest.Write(t, s.dir, file, p.Certificate, p.Key) }
 	first, second, third := s.authority.Issue(t, name), s.authority.Issue(t, name), s.authority.Issue(t, name)
 	data, static, next := t.TempDir(), write("static.pem", first), write("next.pem", second)
-	restart := func() *testclient.Client {
+	given := []string{"listeners=SSL://127.0.0.1:0", "ssl.keystore.location=" + static}
+	restart := func(more ...string) *testclient.Client {
 		if s.Broker != nil {
 			s.Stop()
 		}
-		s.Broker = brokertest.StartLogged(t, data, slog.New(slog.DiscardHandler), "listeners=SSL://127.0.0.1:0", "ssl.keystore.location="+static)
+		s.Broker = brokertest.StartLogged(t, data, slog.New(slog.DiscardHandler), append(more, given...)...)
 		return s.Client(kgo.DialTLSConfig(s.client(t, nil)))
 	}
 	c := restart()
@@ -115,12 +117,18 @@ func TestKeystoreChangesAtRunTime(t *testing.T) {
 	s.presents(t, third)
 
 	write("static.pem", first)
-	require.NoError(t, os.Remove(next)) // and the configured one stands in for it
-	c = restart()
+	require.NoError(t, os.Remove(next)) // the configured one does not stand in for it, unless the operator says so
+	s.Stop()
+	s.Broker = nil
+	err := brokertest.LaunchWith(t, data, broker.Options{Logger: slog.New(slog.DiscardHandler)}, given...).Ended()
+	if err == nil || !strings.Contains(err.Error(), "next.pem") || !strings.Contains(err.Error(), "dynamic.listener.config.enable=false") {
+		t.Errorf("the start ends with %v", err)
+	}
+	c = restart("dynamic.listener.config.enable=false")
 	s.presents(t, first)
 	admin := strings.TrimSuffix(strings.TrimPrefix(s.ConsoleURL(), "http://"), "/")
 	if brokertest.Metric(t, admin, "chronik_dynamic_config_unapplied") != 1 || !strings.Contains(brokertest.Page(t,
-		"http://"+admin+"/debug/host"), "next.pem") {
+		"http://"+admin+"/debug/host"), "TLS of listener SSL") {
 		t.Error("the node does not say that it cannot apply the location")
 	}
 	require.NoError(t, alterNode(t, c, "1", false, own+"location="))

@@ -132,6 +132,7 @@ func configure(id int, cluster arguments, s *store, defaults map[string]any) (*c
 	}
 	if cluster["logins"] == 1 {
 		maps.Copy(values, loginSettings(id))
+		values["allow.everyone.if.no.acl.found"] = cluster["sides"] == 0 // there is no authorizer then
 	}
 	maps.Copy(values, defaults)
 	return inprocess.Configure(id, ids, values)
