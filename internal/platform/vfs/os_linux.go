@@ -1,6 +1,7 @@
 package vfs
 
 import (
+	"cmp"
 	"errors"
 	"os"
 
@@ -39,6 +40,9 @@ func lockAgainstJava(f *os.File) error {
 	}
 	return lockFile(f)
 }
+
+// countedBlockBytes returns the unit of statfs's counts. On Linux f_bsize is only the best size of a transfer, such as 1 MiB on virtiofs.
+func countedBlockBytes(s *unix.Statfs_t) uint64 { return uint64(cmp.Or(s.Frsize, s.Bsize)) }
 
 // isBindMount also finds a mount of the parent's own file system, from Linux 5.8 on.
 func isBindMount(dir string) bool {

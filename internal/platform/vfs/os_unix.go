@@ -95,7 +95,7 @@ func diskUsage(dir string) (Usage, error) {
 		return Usage{}, err
 	}
 	//nolint:unconvert // signed on some systems
-	u := usageOfBlocks(uint64(s.Bsize), s.Blocks, s.Bfree, uint64(s.Bavail))
+	u := usageOfBlocks(countedBlockBytes(&s), s.Blocks, s.Bfree, uint64(s.Bavail))
 	u.Inodes = s.Files
 	return u, nil
 }
