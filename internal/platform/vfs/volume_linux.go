@@ -30,13 +30,14 @@ func openVolume(dir string) (Volume, error) {
 	return &osVolume{f}, nil
 }
 
-// reportsErrors reports whether syncfs returns write errors, which it does since Linux 5.8.
+// reportsErrors reports whether syncfs returns all errors. It returns those of files since Linux 5.8, but those of the file system's
+// own journal and of flushing the disk's cache only since 5.17.
 func reportsErrors() bool {
 	var u unix.Utsname
 	if unix.Uname(&u) != nil {
 		return false
 	}
-	return releaseAtLeast(unix.ByteSliceToString(u.Release[:]), 5, 8)
+	return releaseAtLeast(unix.ByteSliceToString(u.Release[:]), 5, 17)
 }
 
 // releaseAtLeast compares a kernel release, such as 6.1.0-18-amd64.

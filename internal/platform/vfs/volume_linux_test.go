@@ -9,10 +9,10 @@ import (
 
 func TestKernelReleases(t *testing.T) {
 	for release, want := range map[string]bool{
-		"5.8.0": true, "5.7.19-generic": false, "6.1.0-18-amd64": true, "5.10.0-rc1+": true,
+		"5.17.0": true, "5.8.19-generic": false, "6.1.0-18-amd64": true, "5.19.0-rc1+": true,
 		"4.19.0": false, "": false, "next": false, "5": false,
 	} {
-		if releaseAtLeast(release, 5, 8) != want {
+		if releaseAtLeast(release, 5, 17) != want {
 			t.Errorf("%q", release)
 		}
 	}
