@@ -24,11 +24,14 @@ const (
 	// A log that has rolled gets a checkpoint after rolledCheckpointDelay, and rolledCheckpointsMax logs get one in that time. Until
 	// the manifest lists a sealed segment, recovery takes its loss or damage for a torn end, and cuts off all later segments.
 	rolledCheckpointDelay, rolledCheckpointsMax = time.Second, 8
+	// The ledger is written ledgerDelay after the logs have grown by ledgerStepBytes. It says how far they are synced, and so spares a
+	// start from writing all their unchecked bytes again (recover_rewrite.go).
+	ledgerDelay, ledgerStepBytes = time.Second, 32 << 20
 )
 
 // serveCheckpoints makes checkpoints until ctx ends: once an interval of the logs that have exceeded uncheckedBytesMax, of logs
-// that have rolled, and if the disk nears diskUncheckedBytesMax. Each kind is due at another time, and so has its own goroutine. They sleep
-// otherwise, so idle logs cost nothing. After an error the disk is fenced: nothing more will be written.
+// that have rolled, and if the disk nears diskUncheckedBytesMax. In between it updates the ledger. Each kind is due at another time, and so has
+// its own goroutine. They sleep otherwise, so idle logs cost nothing. After an error the disk is fenced: nothing more will be written.
 func (d *Disk) serveCheckpoints(ctx context.Context) {
 	var kinds sync.WaitGroup
 	defer kinds.Wait()
@@ -36,6 +39,7 @@ func (d *Disk) serveCheckpoints(ctx context.Context) {
 		d.checkpointing.rounds(ctx, d.checkpointInterval, func() error { return d.checkpointWaiting(ctx, d.checkpointInterval) })
 	})
 	kinds.Go(func() { d.rolled.rounds(ctx, rolledCheckpointDelay, func() error { return d.checkpointRolled(ctx) }) })
+	kinds.Go(func() { d.ledgerBehind.rounds(ctx, ledgerDelay, d.writeLedger) })
 	for err := error(nil); err == nil; {
 		select {
 		case <-d.muchUnchecked:
@@ -137,6 +141,9 @@ func (st *savedState) addUncheckedLocked(n int64) bool {
 	all := l.disk.uncheckedBytes.Add(n)
 	if all >= l.disk.uncheckedBytesNear() {
 		signal(l.disk.muchUnchecked)
+	}
+	if step := l.disk.ledgerStepBytes; all/step != (all-n)/step {
+		signal(l.disk.ledgerBehind.wake)
 	}
 	if limit := l.disk.diskUncheckedBytesMax; all >= limit && all-n < limit {
 		l.disk.scheduler.wake() // checkpointLargest is due

@@ -71,7 +71,10 @@ func (d *Disk) closeTogether(logs []*Log) error {
 			c.unsynced.release()
 		}
 	}()
-	step := func(do func(*closingLog) error) error {
+	each := func(do func(*closingLog) error) error {
+		if err := d.Err(); err != nil {
+			return err
+		}
 		group := d.syncGroup(closesAtOnce)
 		for part := range slices.Chunk(all, len(all)/closesAtOnce+1) { // a goroutine for each log would grow its stack anew
 			group.Go(func() (err error) {
@@ -84,7 +87,7 @@ func (d *Disk) closeTogether(logs []*Log) error {
 		if err := group.Wait(); err != nil {
 			return d.fail("close logs", err)
 		}
-		return d.syncVolume(len(all))
+		return nil
 	}
 	all = slices.DeleteFunc(all, func(c *closingLog) bool { return c.activeEnd.checkPlace() != nil })
 	for _, do := range []func(*closingLog) error{
@@ -92,7 +95,11 @@ func (d *Disk) closeTogether(logs []*Log) error {
 		func(c *closingLog) error { return callEach(c.renameListed) },
 		func(c *closingLog) error { return callEach(c.renameManifest) },
 	} {
-		if err := step(do); err != nil {
+		err := each(do)
+		if err == nil && !d.syncVolume() {
+			err = each((*closingLog).syncFiles)
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -132,6 +139,21 @@ func (c *closingLog) writeAside() (err error) {
 		c.renameManifest, err = writeAside(c.fs, smallFile{c.path(ManifestFile), c.saved.manifest.encode()})
 	}
 	return err
+}
+
+// syncFiles syncs the log's directory and its files. Deleted ones may be removed meanwhile.
+func (c *closingLog) syncFiles() error {
+	files, err := c.fs.ReadDir(c.dir)
+	for i := 0; i < len(files) && (err == nil || isNotExist(err)); i++ {
+		var f vfs.File
+		if f, err = c.fs.Open(c.path(files[i].Name)); err == nil {
+			err = errors.Join(f.Sync(), f.Close())
+		}
+	}
+	if err != nil && !isNotExist(err) {
+		return err
+	}
+	return c.fs.SyncDir(c.dir)
 }
 
 // endClosing is step 4, after which the logs are closed.

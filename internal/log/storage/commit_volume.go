@@ -2,8 +2,6 @@ package storage
 
 import (
 	"errors"
-	"fmt"
-	"path/filepath"
 	"runtime"
 	"time"
 
@@ -76,72 +74,67 @@ func (d *Disk) commitVolume(first *Log) {
 		all = append(all, volumeCommit{l, u, some})
 	}
 	began := d.progress.begin()
-	err := d.syncVolume(len(all))
+	if !d.syncVolume() {
+		d.syncEach(all)
+	}
+	synced := d.Err() == nil
 	took := d.progress.end(began)
 	if took > volumeSyncTimeMax {
 		d.separateSyncsUntil.Store(time.Now().Add(volumeSyncBackoff).UnixNano())
 	}
 	for _, t := range all {
-		if t.some && err == nil {
+		if t.some && synced {
 			d.commits.observe(t.unsynced.commitSize, took)
 		}
-		t.log.endCommit(t.unsynced, t.some && err == nil)
+		t.log.endCommit(t.unsynced, t.some && synced)
 	}
 	for _, l := range busy {
 		l.commit()
 	}
 }
 
-// syncVolume syncs the file system for a number of logs.
-func (d *Disk) syncVolume(logs int) error {
+// syncEach syncs logs through their own files, which report only their own errors. The first error fences the disk.
+func (d *Disk) syncEach(all []volumeCommit) {
+	group := d.syncGroup(syncsAtOnce)
+	for _, t := range all {
+		group.Go(func() error {
+			if err := d.Err(); err != nil {
+				return err
+			}
+			if err := t.unsynced.sync(d.fs, t.log.dir); err != nil {
+				return d.fail("sync "+t.log.tp.String(), err)
+			}
+			return nil
+		})
+	}
+	_ = group.Wait() // the fence has the error
+}
+
+// syncVolume reports whether it has made all logs durable, with one sync of the file system. If not, the caller syncs its logs one by one.
+func (d *Disk) syncVolume() bool {
 	v := <-d.volumes
 	defer func() { d.volumes <- v }()
-	if err := d.Err(); err != nil { // an earlier sync may have had the error
-		return err
+	if !d.syncsVolume.Load() || d.Err() != nil { // an earlier sync may have had the error
+		return false
 	}
 	if err := d.writeBuffers.flush(); err != nil {
-		return err
+		return false
 	}
-	if err := d.syncThrough(v); err != nil {
-		return d.fail(fmt.Sprintf("sync %d logs together", logs), err)
-	}
-	return nil
+	return d.syncThrough(v)
 }
 
-// syncThrough makes all logs durable, with one sync of the file system. If that is refused although the trial in FS.Volume has passed,
-// it syncs their files one by one, and the disk makes no more such syncs.
-func (d *Disk) syncThrough(v vfs.Volume) error {
-	if err := v.Sync(); !vfs.IsRefused(err) {
-		return err
+// syncThrough syncs the file system, and reports whether that has succeeded. A failure does not fence the disk: the call may be forbidden,
+// or the error may be that of another program's file, from long ago. But it may also be that of a log which is synced later, and is
+// reported only once. So from now on each log is synced by itself.
+func (d *Disk) syncThrough(v vfs.Volume) bool {
+	err := v.Sync()
+	if err == nil {
+		return true
 	}
 	d.syncsVolume.Store(false)
-	dirs, err := d.fs.ReadDir(d.dir)
-	if err != nil {
-		return err
+	if !vfs.IsRefused(err) {
+		d.logger.Warn("A write to some file on this file system has failed, maybe long ago. The node syncs its own files one by one, "+
+			"and stops if one of them is affected", "dir", d.dir, "err", err)
 	}
-	group := d.syncGroup(syncsAtOnce)
-	for _, dir := range dirs {
-		if _, ok := ParsePartitionDir(dir.Name); ok && dir.IsDir {
-			group.Go(func() error { return syncFilesIn(d.fs, filepath.Join(d.dir, dir.Name)) })
-		}
-	}
-	return errors.Join(group.Wait(), d.fs.SyncDir(d.dir))
-}
-
-// syncFilesIn syncs a directory and its files, which others may remove meanwhile.
-func syncFilesIn(fs vfs.FS, dir string) error {
-	files, err := fs.ReadDir(dir)
-	for i := 0; i < len(files) && (err == nil || isNotExist(err)); i++ {
-		var f vfs.File
-		if f, err = fs.Open(filepath.Join(dir, files[i].Name)); err == nil {
-			err = errors.Join(f.Sync(), f.Close())
-		}
-	}
-	if err == nil || isNotExist(err) {
-		err = fs.SyncDir(dir)
-	}
-	if isNotExist(err) {
-		return nil
-	}
-	return err
+	return false
 }

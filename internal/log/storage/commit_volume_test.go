@@ -53,6 +53,14 @@ func (m *logSet) appendAll(t testing.TB) {
 	}
 }
 
+// syncedVolume syncs the file system, or else the logs one by one.
+func syncedVolume(d *Disk) error {
+	if d.syncVolume() {
+		return nil
+	}
+	return d.syncJournaled(d.openLogs(), nil)
+}
+
 // If many logs wait, they share a sync. What it has made durable survives a power loss, including
 // the names of files.
 func TestManyLogsAreSyncedTogether(t *testing.T) {
@@ -113,7 +121,7 @@ func TestLogsAreDurableWithoutASharedSync(t *testing.T) {
 	}
 }
 
-// A shared sync that fails is as final as that of a single log, and nothing counts as durable
+// A shared sync that has lost writes of the logs is as final as that of a single log, and nothing counts as durable
 // after it.
 func TestASharedSyncThatFailsIsFinal(t *testing.T) {
 	fs := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) error {

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"math/rand/v2"
 	"path/filepath"
@@ -72,6 +73,9 @@ func (w *world) open(mem *vfs.Mem, clean bool) {
 		if op.Kind.Changes() && w.crashOneIn > 0 && w.rng.IntN(w.crashOneIn) == 0 {
 			w.checkAfterCrash(op)
 		}
+		if isFileSync(op) && w.crashOneIn > 0 && w.rng.IntN(w.crashOneIn) == 0 {
+			w.checkAfterFailedSync(op)
+		}
 		return nil
 	})
 	b, err := openFixture(w.t, fs, w.config, clean)
@@ -109,6 +113,33 @@ func (w *world) checkAfterCrash(op vfs.Op) {
 		w.t.Fatalf("recover after a crash before %s %s: %v", op.Kind, op.Name, err)
 	}
 	w.check(b, fmt.Sprintf("after a crash before %s %s", op.Kind, op.Name))
+}
+
+// checkAfterFailedSync starts again without a reboot after a sync has failed, to the side. All that this start accepts has to survive a
+// later power loss, also if a checkpoint has come to rely on its indexes and snapshots.
+func (w *world) checkAfterFailedSync(op vfs.Op) {
+	when := "after a failed sync of " + op.Name
+	mem := afterFailedSync(w.mem, op.Name, w.rng.IntN(4) == 0)
+	if w.rng.IntN(3) == 0 {
+		_, _ = openFixture(w.t, failingSyncs(mem), w.config, false) // the disk still fails
+	}
+	b, err := openFixture(w.t, mem, w.config, false)
+	if err != nil {
+		w.t.Fatalf("recover %s: %v", when, err)
+	}
+	w.check(b, when)
+	end, stopped := b.log.EndOffset(), w.rng.IntN(2) == 0
+	if stopped {
+		w.must(errors.Join(b.log.Close(), b.disk.Checkpoint()))
+	}
+	when += " and a later power loss"
+	if b, err = openFixture(w.t, mem.CrashClone(w.rng, w.randomCrashOptions()), w.config, stopped); err != nil {
+		w.t.Fatalf("recover %s: %v", when, err)
+	}
+	w.check(b, when)
+	if b.log.EndOffset() < end && b.log.StartOffset() < end || stopped && b.found.IndexesRebuilt > 0 {
+		w.t.Fatalf("%s: the log ends at %d, and had reached %d; %d indexes are rebuilt", when, b.log.EndOffset(), end, b.found.IndexesRebuilt)
+	}
 }
 
 func (w *world) randomCrashOptions() vfs.CrashOptions {
@@ -427,7 +458,7 @@ func TestRandomOperationsLeaveTheLogAsRemembered(t *testing.T) {
 	})
 }
 
-// Goal: a loss of power before any file operation takes nothing that was durable, and brings
+// Goal: a loss of power before any file operation, or a failure of any sync, takes nothing that was durable, and brings
 // nothing back that was deleted durably. Method: random operations on a file system that
 // crashes at a random one of them; recovery is compared with what the test remembers.
 func TestACrashAtAnyFileOperationLosesNothingDurable(t *testing.T) {

@@ -70,8 +70,8 @@ const syncsAtOnce = 8
 // The fence: after a failed write or sync nobody knows what is on the disk. Linux may drop the
 // dirty pages and report success the next time (Rebello et al., "Can Applications Recover from
 // fsync Failures?", ATC 2020). So the first failure is final for the directory: every later
-// operation of every log on it returns ErrFenced, nothing is tried again, and recovery at the
-// next start reads what is really there.
+// operation of every log on it returns ErrFenced, nothing is tried again, and the next start
+// writes again whatever it accepts and does not know to be on the disk (recover_rewrite.go).
 type Disk struct {
 	fs     vfs.FS
 	dir    string
@@ -128,6 +128,8 @@ type Disk struct {
 	uncheckedBytesMax, diskUncheckedBytesMax int64
 	uncheckedBytes                           atomic.Int64  // of all open logs
 	muchUnchecked                            chan struct{} // capacity 1: uncheckedBytes is near its limit
+	ledgerStepBytes                          int64         // the constant of that name, except in tests
+	ledgerBehind                             queue         // has no logs; woken when uncheckedBytes has grown by another step
 }
 
 // NewDisk makes a Disk; it starts nothing.
@@ -139,6 +141,7 @@ func NewDisk(o DiskOptions) *Disk {
 		commit:  newQueue(), report: newQueue(), checkpointing: newQueue(), rolled: newQueue(), dirty: newQueue(),
 		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
 		diskUncheckedBytesMax: diskUncheckedBytesMax, muchUnchecked: make(chan struct{}, 1),
+		ledgerStepBytes: ledgerStepBytes, ledgerBehind: newQueue(),
 		zeros: make([]byte, aheadBytesMax+aheadBlock), writeFiles: cmp.Or(o.WriteFiles, NewWriteFiles(nil)),
 		fileRecordsMax: int64(cmp.Or(o.SendFilesMax, fileRecordsMax)), smallSegmentsMax: o.SmallSegmentsMax,
 	}

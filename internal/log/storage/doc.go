@@ -43,7 +43,8 @@
 //   - report calls Options.Durable if no commit does: for logs that flush.messages or
 //     flush.ms relax, and after other syncs
 //   - writeBehind hands dirty pages to the disk, so that the kernel does not write them all at once
-//   - serveCheckpoints, with three goroutines, makes checkpoints of logs that have many bytes above their recovery point or have rolled
+//   - serveCheckpoints, with four goroutines, makes checkpoints of logs that have many bytes above their recovery point or have rolled,
+//     and updates the ledger
 //   - remover removes deleted files after file.delete.delay.ms, and one more goroutine polls the free space while the
 //     disk is full
 //
@@ -138,6 +139,6 @@
 //
 // The first write or sync that fails fences the Disk. Every later operation of every log on it
 // returns ErrFenced, and so do all waits. Nothing is tried again: after a failed sync nobody knows
-// what is on the disk. A read that fails is damage of one segment, and the rest of the log goes on (damage.go).
-// repair.go replaces such a segment.
+// what is on the disk, and the next start makes sure of it (recover_rewrite.go). A read that fails is damage of one segment, and the
+// rest of the log goes on (damage.go). repair.go replaces such a segment.
 package storage

@@ -128,8 +128,8 @@ func (d *Disk) syncJournaled(logs []*Log, stop <-chan struct{}) error {
 		rest, atOnce, now := logs[done:], 1, time.Now()
 		switch {
 		case stop != nil && pacing.Behind(float64(done)/float64(len(logs)), d.journal.filledShare()):
-			if d.syncsVolume.Load() && len(rest) >= volumeSyncLogsMin {
-				return d.syncVolume(len(rest))
+			if d.syncsVolume.Load() && len(rest) >= volumeSyncLogsMin && d.syncVolume() {
+				return nil
 			}
 			atOnce = sealedSyncsAtOnce
 		case !now.Before(job.window(now, done, len(logs)).Latest):

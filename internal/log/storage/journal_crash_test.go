@@ -125,6 +125,18 @@ func (w *journalWorld) checkAfterKill() {
 	}
 }
 
+// checkAfterFailedSync starts again without a reboot after a file's sync has failed. All that this start accepts has to survive a power loss.
+func (w *journalWorld) checkAfterFailedSync(path string) {
+	unreported := func(*journaledLog) func(model.Offset) { return nil }
+	mem := afterFailedSync(w.mem, path, w.rng.IntN(4) == 0)
+	_, started := w.recoverLogs(mem, unreported)
+	_, rebooted := w.recoverLogs(mem.Crash(), unreported)
+	for i, l := range w.logs {
+		w.check(l, started[i], "failed sync of "+path)
+		w.check(&journaledLog{tp: l.tp, records: l.records, durable: started[i].EndOffset()}, rebooted[i], "power loss after a failed sync of "+path)
+	}
+}
+
 // start starts from a file system, with power losses to the side from the replay on.
 func (w *journalWorld) start(mem *vfs.Mem) {
 	w.mem = mem
@@ -134,6 +146,9 @@ func (w *journalWorld) start(mem *vfs.Mem) {
 		}
 		if op.Kind.Changes() && w.rng.IntN(12) == 0 {
 			w.checkAfterPowerLoss(fmt.Sprint("before ", op.Kind, " ", op.Name))
+		}
+		if isFileSync(op) && w.rng.IntN(6) == 0 {
+			w.checkAfterFailedSync(op.Name)
 		}
 		return nil
 	})

@@ -38,17 +38,14 @@ const (
 // Crash points: until the journal is retired, the next start replays it again.
 func (d *Disk) ReplayJournal(lost func() error, disks ...*Disk) error {
 	began := time.Now()
-	contents, err := d.readJournal()
+	contents, err := d.ReadJournal()
 	if errors.Is(err, journal.ErrDamaged) {
 		return d.setJournalAside(err, lost)
 	}
 	if err != nil {
 		return fmt.Errorf("read the journal of %s: %w", d.dir, err)
 	}
-	r := journalReplay{
-		disk: d, disks: disks, homes: make(map[string]logHome),
-		extents: make(map[segmentName]*extent), ends: make(map[string]model.Offset),
-	}
+	r := journalReplay{disk: d, disks: disks, homes: make(map[string]logHome), ends: make(map[string]model.Offset)}
 	if err := r.run(contents); err != nil {
 		return fmt.Errorf("replay the journal of %s, which has acknowledged records and must not be removed; "+
 			"free some space or mend the file, and start again: %w", d.dir, err)
@@ -66,14 +63,9 @@ func (d *Disk) ReplayJournal(lost func() error, disks ...*Disk) error {
 	return nil
 }
 
-// CheckJournal returns journal.ErrDamaged if ReplayJournal would set the journal aside. It changes nothing.
-func (d *Disk) CheckJournal() error {
-	_, err := d.readJournal()
-	return err
-}
-
-// readJournal reads the journal, and compares it with its checkpoint and the mark of a clean shutdown.
-func (d *Disk) readJournal() (*journal.Contents, error) {
+// ReadJournal reads the journal, and compares it with its checkpoint and the mark of a clean shutdown. It returns journal.ErrDamaged if
+// ReplayJournal would set the journal aside. It changes nothing.
+func (d *Disk) ReadJournal() (*journal.Contents, error) {
 	contents, err := journal.Read(d.fs, d.dir)
 	if err != nil {
 		return nil, err
@@ -149,15 +141,15 @@ func (d *Disk) setJournalAside(damage error, lost func() error) error {
 
 // journalReplay is the state of ReplayJournal.
 type journalReplay struct {
-	disk     *Disk
-	disks    []*Disk
-	entries  []vfs.Info         // of the disk's directory, before the replay removes deleted logs for their space
-	homes    map[string]logHome // of the logs that have lacked a segment
-	volume   vfs.Volume         // nil if each file has to be synced
-	extents  map[segmentName]*extent
-	ends     map[string]model.Offset // how far each log is shown to be durable
-	gathered atomic.Int64            // the bytes that the extents have
-	written  atomic.Int64            // the bytes that have gone to segments
+	disk      *Disk
+	disks     []*Disk
+	entries   []vfs.Info         // of the disk's directory, before the replay removes deleted logs for their space
+	homes     map[string]logHome // of the logs that have lacked a segment
+	syncsEach bool               // no sync of the file system follows
+	extents   map[segmentName]*extent
+	ends      map[string]model.Offset // how far each log is shown to be durable
+	gathered  atomic.Int64            // the bytes that the extents have
+	written   atomic.Int64            // the bytes that have gone to segments
 }
 
 type segmentName struct {
@@ -186,18 +178,26 @@ func (r *journalReplay) run(contents *journal.Contents) (err error) {
 		return err
 	}
 	if volume, unavailable := r.disk.fs.Volume(r.disk.dir); unavailable == nil {
-		r.volume = volume
 		defer func() { err = errors.Join(err, volume.Close()) }()
+		if err := r.replay(contents); err != nil || r.written.Load() == 0 {
+			return err
+		}
+		if r.disk.syncedAtStart = r.disk.syncThrough(volume); r.disk.syncedAtStart {
+			return nil
+		}
 	}
+	r.syncsEach = true
+	return r.replay(contents)
+}
+
+// replay makes all writes of the journal. It may be repeated.
+func (r *journalReplay) replay(contents *journal.Contents) error {
+	r.extents = make(map[segmentName]*extent)
+	r.written.Store(0)
 	if err := contents.Writes(r.add); err != nil {
 		return err
 	}
-	if err := r.writeAll(); err != nil || r.volume == nil || r.written.Load() == 0 {
-		return err
-	}
-	err = r.disk.syncThrough(r.volume)
-	r.disk.syncedAtStart = err == nil
-	return err
+	return r.writeAll()
 }
 
 // add gathers a write.
@@ -314,18 +314,11 @@ func (r *journalReplay) write(e *extent) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	_, err = f.WriteAt(data, position)
-	for more := true; more && vfs.ShortageOf(err) == vfs.SpaceShortage; {
-		d.remover.findDeleted(d)
-		d.RemoveDeleted()
-		more = DropBallast(d.fs, d.dir)
-		_, err = f.WriteAt(data, position)
-	}
-	if err != nil {
+	if err := d.writeUrgently(f, data, position); err != nil {
 		return err
 	}
 	r.written.Add(int64(len(data)))
-	if r.volume != nil && d == r.disk && !e.aside {
+	if !r.syncsEach && d == r.disk && !e.aside {
 		return nil
 	}
 	return f.SyncData()

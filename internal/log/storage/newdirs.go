@@ -86,14 +86,16 @@ func (d *Disk) MakeDirs(dirs []NewDir) (err error) {
 			return err
 		}
 	}
-	if err := d.syncThrough(volume); err != nil {
-		return d.fail("sync directories of new partitions", err)
+	if d.syncThrough(volume) {
+		if err = callEach(finish); err == nil && d.syncThrough(volume) {
+			return nil
+		}
 	}
-	if err := callEach(finish); err != nil { // the names of the others may not be durable
+	if err == nil {
+		err = d.makeDirsOneByOne(dirs)
+	}
+	if err != nil { // the names of the others may not be durable
 		return d.fail("make directories of new partitions", err)
-	}
-	if err := d.syncThrough(volume); err != nil {
-		return d.fail("sync directories of new partitions", err)
 	}
 	return nil
 }

@@ -122,6 +122,7 @@ func (r *recovery) run(clean bool, startIfNew model.Offset) (err error) {
 	for _, file := range found.torn {
 		l.registerTorn(filepath.Join(l.dir, file.Name), file.ModTime)
 	}
+	r.onDisk = max(e.Recovery, e.durable)
 	if r.accepting {
 		r.forgetExpectation()
 	}

@@ -109,8 +109,8 @@ func TestAcknowledgedRecordsSurviveAPowerLossOnExt4(t *testing.T) {
 			return errors.Join(err, l.TruncateTo(appended.BaseOffset))
 		})},
 		"the journal retired after a sync of the file system": {do: func(_ *ext4Image, m *logSet) error {
-			old, logs := m.disk.rotateJournal(true)
-			return errors.Join(m.disk.syncVolume(len(logs)), old.Recycle())
+			old, _ := m.disk.rotateJournal(true)
+			return errors.Join(syncedVolume(m.disk), old.Recycle())
 		}},
 		"a disk that another file has filled": {do: func(e *ext4Image, m *logSet) error {
 			return errors.Join(e.fill(), m.disk.writeBuffers.flush(), os.Remove(filepath.Join(e.dir, "others")), m.disk.checkpointJournal(true, nil))

@@ -30,8 +30,8 @@ import (
 //     So is one whose invalid batch is complete, but has a wrong CRC: a crash leaves a file short, or sectors of zeros, and never
 //     changes single bytes. Otherwise the batch is torn, and is cut off with all behind it. Valid batches among that are kept in
 //     a file for a while, in case this was wrong (recover_torn.go).
-//  5. What remains is synced, unless step 1 has done that, and only then counts as durable. After a kill, rather than a power
-//     loss, it may have been in the page cache only.
+//  5. What remains above the two offsets is written again and synced, and only then counts as durable. Unless the machine has
+//     restarted, it may have been in the page cache only (recover_rewrite.go).
 //
 // After a clean shutdown the whole log is below the recovery point, so there is nothing to replay, check or sync.
 //
@@ -63,6 +63,9 @@ type recovery struct {
 
 	// expected is what the log should contain, according to its manifest and the disk's checkpoints.
 	expected expectation
+	// onDisk is the offset below which the segments are known to be on the disk. rewritten is set if batches above it were written again.
+	onDisk    model.Offset
+	rewritten bool
 	// superseded has the base offsets of segments that were removed or replaced, but whose files are in the directory
 	// again. Recovery removes those files.
 	superseded []model.Offset

@@ -153,7 +153,7 @@ func (r *recovery) checkEnd(s *logSegment) error {
 func (r *recovery) changedFiles() bool {
 	f := &r.found
 	return len(r.log.sealedDirty)+f.SegmentsCut+f.IndexesRebuilt+f.LeftoversRemoved > 0 || f.BytesCut > 0 ||
-		!slices.Equal(r.snapshots, r.log.write.snapshots)
+		r.rewritten || !slices.Equal(r.snapshots, r.log.write.snapshots)
 }
 
 // drop removes the segments from i on, which follow a torn one, and opens the one before them for

@@ -125,7 +125,7 @@ func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 	scan := segment.Scanner{
 		File: s.file, Size: size, Buffer: r.buf, Gaps: r.gapRules(i, position), Position: position, NextOffset: next, Epoch: r.epoch,
 	}
-	stopped, err := r.scan(s, &scan, trusted)
+	doubtfulFrom, stopped, err := r.scan(s, &scan, trusted)
 	if err != nil {
 		return false, err
 	}
@@ -134,6 +134,9 @@ func (r *recovery) recoverSegment(i int) (torn bool, err error) {
 	r.dropOverlapping(i)
 	if stopped != nil {
 		torn, err = r.truncateTornEnd(s, &scan, stopped)
+	}
+	if err == nil {
+		err = r.rewrite(s, doubtfulFrom)
 	}
 	if err == nil {
 		err = r.finishSegment(i, trusted)
@@ -165,19 +168,22 @@ func (r *recovery) gapRules(i int, position int64) segment.GapRules {
 	return g
 }
 
-// scan reads batches up to the end or to the first bad one.
-func (r *recovery) scan(s *logSegment, scan *segment.Scanner, trusted bool) (stopped, err error) {
-	for {
+// scan reads batches up to the end or to the first bad one. Those from the position doubtfulFrom on are not known to be on the disk.
+func (r *recovery) scan(s *logSegment, scan *segment.Scanner, trusted bool) (doubtfulFrom int64, stopped, err error) {
+	for doubtfulFrom = scan.Position; ; {
 		at, next, adjacent := scan.Position, scan.NextOffset, scan.Gaps.Adjacent
 		scan.CheckCRC = scan.NextOffset >= r.checkedPoint()
 		b, err := scan.Next()
 		switch {
 		case errors.Is(err, segment.ErrInvalid):
-			return err, nil
+			return doubtfulFrom, err, nil
 		case err != nil:
-			return nil, asDamage(s, fmt.Errorf("check %s: %w", s.logPath, err))
+			return 0, nil, asDamage(s, fmt.Errorf("check %s: %w", s.logPath, err))
 		case b == nil:
-			return nil, nil
+			return doubtfulFrom, nil, nil
+		}
+		if r.cleanShutdown || scan.NextOffset <= r.onDisk {
+			doubtfulFrom = scan.Position
 		}
 		if scan.CheckCRC {
 			r.countChecked(scan.Position - at)
@@ -187,7 +193,7 @@ func (r *recovery) scan(s *logSegment, scan *segment.Scanner, trusted bool) (sto
 		}
 		r.log.compactor.removal.raise(compactedEnd(next, b))
 		if err := r.replayBatch(s, b, at, trusted); err != nil {
-			return nil, err
+			return 0, nil, err
 		}
 	}
 }

@@ -108,7 +108,7 @@ func TestWhatIsDeferredIsWrittenBeforeTheFileIsUsed(t *testing.T) {
 		})
 	}
 	f("a sync", func(b *deferring) error { return b.log.syncUnlessClosed() })
-	f("a sync of the file system", func(b *deferring) error { b.disk.openVolumes(); return b.disk.syncVolume(1) })
+	f("a sync of the file system", func(b *deferring) error { b.disk.openVolumes(); return syncedVolume(b.disk) })
 	f("a checkpoint", func(b *deferring) error { return b.log.saved.checkpoint() })
 	f("the retirement of the journal", func(b *deferring) error { return b.disk.checkpointJournal(true, nil) })
 	f("a roll", func(b *deferring) error { return b.log.activeEnd.roll(b.log.end) })

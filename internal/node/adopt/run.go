@@ -146,9 +146,9 @@ func (m *machine) build(s *inspection) error {
 }
 
 // linkReplicas durably creates the partition directories and checkpoints of one log directory. It syncs the whole file
-// system once where that is supported, and otherwise each new file.
+// system once where that succeeds, and otherwise each new file: the error may be that of any other file.
 func (m *machine) linkReplicas(d *directory, all []*replica) (err error) {
-	volume, err := m.FS.Volume(d.path) // opened first, because Sync reports only the errors of later writes
+	volume, err := m.FS.Volume(d.path) // opened first, because Sync may not report the errors of earlier writes
 	if err == nil {
 		defer func() { err = errors.Join(err, volume.Close()) }()
 	}
@@ -161,11 +161,7 @@ func (m *machine) linkReplicas(d *directory, all []*replica) (err error) {
 		}
 	}
 	err = m.inParallel("linking partitions in "+d.path, here, func(r *replica) error {
-		to := d.join(r.Name.String())
-		if err := r.log.Link(d.kafkaPath(r.Name.String()), to, r.Topic); err != nil || volume != nil {
-			return err
-		}
-		return m.syncFiles(to)
+		return r.log.Link(d.kafkaPath(r.Name.String()), d.join(r.Name.String()), r.Topic)
 	})
 	if err != nil {
 		return err
@@ -174,10 +170,14 @@ func (m *machine) linkReplicas(d *directory, all []*replica) (err error) {
 		return err
 	}
 	m.progress("syncing "+d.path, 0, 0)
-	if volume == nil {
-		return m.syncFiles(d.path)
+	if volume != nil && volume.Sync() == nil {
+		return nil
 	}
-	return volume.Sync()
+	err = m.inParallel("syncing partitions in "+d.path, here, func(r *replica) error { return m.syncFiles(d.join(r.Name.String())) })
+	if err != nil {
+		return err
+	}
+	return m.syncFiles(d.path)
 }
 
 // syncFiles syncs a directory and its new files, where the file system cannot be synced as a whole.

@@ -65,7 +65,7 @@ func (e *ShortError) Unwrap() error { return e.Err }
 
 // NewFaulty wraps a file system. before is called ahead of each operation, on the same goroutine.
 // If it returns an error, the operation is not done and returns that error, except for a
-// *ShortError. To crash after n operations, clone a Mem in before.
+// *ShortError. A sync of a Mem that fails loses writes (mem_failure.go). To crash after n operations, clone a Mem in before.
 func NewFaulty(fs FS, before func(Op) error) FS { return &faultyFS{fs: fs, before: before} }
 
 type faultyFS struct {
@@ -157,7 +157,7 @@ type faultyVolume struct {
 
 func (v *faultyVolume) Sync() error {
 	if err := v.before(Op{Kind: OpSyncVolume, Name: v.name}); err != nil {
-		return err
+		return failSync(v.Volume, err)
 	}
 	return v.Volume.Sync()
 }
@@ -235,14 +235,14 @@ func (f *faultyFile) Truncate(size int64) error {
 
 func (f *faultyFile) SyncData() error {
 	if err := f.before(Op{Kind: OpSyncData, Name: f.name}); err != nil {
-		return err
+		return failSync(f.f, err)
 	}
 	return f.f.SyncData()
 }
 
 func (f *faultyFile) Sync() error {
 	if err := f.before(Op{Kind: OpSync, Name: f.name}); err != nil {
-		return err
+		return failSync(f.f, err)
 	}
 	return f.f.Sync()
 }

@@ -34,6 +34,7 @@ import (
 //     between directories is made durable by SyncDir of the new one.
 //   - Each operation on names that was not synced is either kept or lost. A rename
 //     is atomic: only Link gives a file two names.
+//   - What a failed sync had to write stays readable, but no later sync writes it (mem_failure.go).
 //
 // A process that is killed loses nothing: that is Clone. A Mem is safe for concurrent use; one
 // lock guards it all.
@@ -50,6 +51,8 @@ type memDisk struct {
 	root  *inode
 	names []nameOp        // not synced, in order
 	locks map[*inode]bool // locks that are held
+
+	failures failures // of all files
 }
 
 // memTotalBytes is the size of the disk that Usage tells of.
@@ -60,13 +63,14 @@ type inode struct {
 	// Of a directory: its names as seen and as synced.
 	entries, durableEntries map[string]*inode // nil: a file
 
-	// Of a file. Invariant: durable with pending applied in order is data.
-	data    []byte
-	durable []byte
-	pending []contentOp
-	modTime time.Time
-	links   int          // how many names it has, as seen
-	opened  atomic.Int32 // how often it is open
+	// Of a file. Invariant: durable with pending applied in order is data, unless there were failures.
+	data     []byte
+	durable  []byte
+	pending  []contentOp
+	failures failures
+	modTime  time.Time
+	links    int          // how many names it has, as seen
+	opened   atomic.Int32 // how often it is open
 }
 
 func newDir() *inode {
@@ -146,7 +150,7 @@ func (m *memDisk) Create(name string) (File, error) {
 		return nil, pathError("create", name, err)
 	}
 	n.truncate(0)
-	return &memFile{m: m, n: n, name: name, writable: true}, nil
+	return m.newFileLocked(n, name, true), nil
 }
 
 // Open implements FS.
@@ -157,7 +161,7 @@ func (m *memDisk) Open(name string) (File, error) {
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}
-	return &memFile{m: m, n: n, name: name}, nil
+	return m.newFileLocked(n, name, false), nil
 }
 
 // OpenReadWrite implements FS.
@@ -168,7 +172,11 @@ func (m *memDisk) OpenReadWrite(name string) (File, error) {
 	if err != nil {
 		return nil, pathError("open", name, err)
 	}
-	return &memFile{m: m, n: n, name: name, writable: true}, nil
+	return m.newFileLocked(n, name, true), nil
+}
+
+func (m *memDisk) newFileLocked(n *inode, name string, writable bool) *memFile {
+	return &memFile{m: m, n: n, name: name, writable: writable, knownFailures: n.failures.reported}
 }
 
 // openLocked opens a file, or makes it where create says so. Unlike on Unix a
@@ -392,19 +400,22 @@ func (m *memDisk) Volume(dir string) (Volume, error) {
 	if _, err := m.walkLocked(split(dir)); err != nil {
 		return nil, pathError("volume", dir, err)
 	}
-	return memVolume{m}, nil
+	return &memVolume{m, m.failures.reported}, nil
 }
 
-type memVolume struct{ m *memDisk }
+type memVolume struct {
+	m             *memDisk
+	knownFailures int
+}
 
-func (memVolume) Close() error { return nil }
+func (*memVolume) Close() error { return nil }
 
 // Sync implements Volume.
-func (v memVolume) Sync() error {
+func (v *memVolume) Sync() error {
 	v.m.mu.Lock()
 	defer v.m.mu.Unlock()
 	v.m.syncAllLocked()
-	return nil
+	return v.m.failures.report(&v.knownFailures)
 }
 
 // Lock implements FS. A clone holds no locks.

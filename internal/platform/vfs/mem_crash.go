@@ -230,6 +230,7 @@ func (m *Mem) Clone() *Mem {
 	defer d.mu.RUnlock()
 	copies := map[*inode]*inode{}
 	clone := newMem(cloneNode(d.root, copies), d.windows)
+	clone.disk.failures = d.failures
 	for _, o := range d.names {
 		clone.disk.names = append(clone.disk.names, nameOp{
 			kind: o.kind, name: o.name, toName: o.toName,
@@ -250,7 +251,7 @@ func cloneNode(n *inode, copies map[*inode]*inode) *inode {
 	}
 	c := &inode{
 		modTime: n.modTime, data: bytes.Clone(n.data), durable: bytes.Clone(n.durable), pending: append([]contentOp(nil), n.pending...),
-		links: n.links,
+		links: n.links, failures: n.failures,
 	}
 	copies[n] = c
 	if n.isDir() {

@@ -18,6 +18,11 @@ type contentOp struct {
 func (n *inode) write(p []byte, off int64) {
 	n.data = resize(n.data, max(int64(len(n.data)), off+int64(len(p))))
 	copy(n.data[off:], p)
+	if n.failures.count > 0 { // the rest of the sectors may be missing on the disk, and goes there too
+		end := min(sectorsUpTo(off+int64(len(p)))*sectorBytes, int64(len(n.data)))
+		off -= off % sectorBytes
+		p = n.data[off:end]
+	}
 	n.pending = append(n.pending, contentOp{offset: off, data: append([]byte{}, p...)})
 	n.modTime = time.Now()
 }
@@ -81,6 +86,8 @@ type memFile struct {
 	name     string
 	writable bool
 	closed   atomic.Bool
+
+	knownFailures int // see failures; the disk's lock guards it
 }
 
 func (f *memFile) check(op string) error {
@@ -215,6 +222,9 @@ func (f *memFile) sync(op string, attributes bool) error {
 		return err
 	}
 	f.n.sync(attributes)
+	if err := f.n.failures.report(&f.knownFailures); err != nil {
+		return pathError(op, f.name, err)
+	}
 	return nil
 }
 

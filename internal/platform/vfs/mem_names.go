@@ -122,16 +122,16 @@ func (m *memDisk) syncAllLocked() {
 		}
 	}
 	m.names = nil
-	m.root.syncTree()
+	m.root.eachFile(func(n *inode) { n.sync(true) })
 }
 
-func (n *inode) syncTree() {
+// eachFile calls do for the files at or below n, once for each name.
+func (n *inode) eachFile(do func(*inode)) {
 	if !n.isDir() {
-		n.sync(true)
-		return
+		do(n)
 	}
 	for _, child := range n.entries {
-		child.syncTree()
+		child.eachFile(do)
 	}
 }
 

@@ -12,10 +12,10 @@ import (
 //	fadvise, fcntl(O_DIRECT)    hints to the page cache    nothing: these methods return no error
 //	cachestat, preadv2, statx   ReadCached and SizeAt      they use pread and stat
 //	fallocate                   Preallocate                callers write without reserved space
-//	statfs, a trial syncfs      FS.Volume                  callers sync each file
+//	statfs, syncfs              Volume                     callers sync each file
 //
-// Two more do necessary work in a faster way: a write with O_DIRECT, and Volume.Sync. Their error may be the disk's, which is final.
-// They are repeated in the plain way only if IsRefused.
+// A write with O_DIRECT does necessary work in a faster way. Its error may be the disk's, which is final. So it is repeated in the plain
+// way only if IsRefused.
 
 // IsRefused reports whether an error says that a call is not allowed or not possible here, rather than that the disk has failed.
 func IsRefused(err error) bool {

@@ -78,7 +78,7 @@ type File interface {
 	// Truncate sets the length; what is added reads as zeros.
 	Truncate(size int64) error
 	// SyncData makes the content durable, and the length if it has grown (fdatasync). After an
-	// error the content is undefined: never try again.
+	// error never try again: what was to be written may still be read, also by the next process, but no sync writes it.
 	SyncData() error
 	// Sync makes content and attributes durable (fsync). After an error the same holds as for
 	// SyncData.
@@ -93,8 +93,9 @@ type File interface {
 type Volume interface {
 	io.Closer
 	// Sync makes everything durable that anybody has written to the file system before: contents,
-	// lengths and names (syncfs). It reports write errors since the Volume was opened. After an
-	// error the same holds as for File.SyncData, unless IsRefused.
+	// lengths and names (syncfs). It fails if a write to any file has failed, also to another program's, and
+	// also before the Volume was opened if nobody has been told yet. So after an error the caller syncs each of its files, which
+	// reports their own errors, and does not rely on this Volume again.
 	Sync() error
 }
 

@@ -83,12 +83,12 @@ func damagedJournal(dataDir string) []Finding {
 		return nil
 	}
 	dir, disk := filepath.Join(dataDir, journal.Dir), readOnlyDisk(dataDir)
-	err := disk.CheckJournal()
+	_, err := disk.ReadJournal()
 	if !errors.Is(err, journal.ErrDamaged) {
 		return unreadable(dir, err)
 	}
 	<-time.After(writeTime) // a running node may have been writing or retiring a file
-	if again := disk.CheckJournal(); again == nil || again.Error() != err.Error() {
+	if _, again := disk.ReadJournal(); again == nil || again.Error() != err.Error() {
 		return nil
 	}
 	return []Finding{{Damage, dir, wholeFile, err.Error() + "; the segments may lack the newest records", remedyJournal}}
