@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io/fs"
 	"math"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -19,6 +20,8 @@ import (
 const dumpDescription = `Print one line for each record batch, including transaction markers and aborted records, which
 consumers never see. JSON and YAML have one document per batch, with keys and values in base64.
 Corruption is reported on standard error; the dump continues after it, and then exits with 1.
+The newest batches of a node that runs or has crashed may be only in the journal of its data
+directory. The dump includes them, as long as the partition's directory is in its place.
 
 ` + description
 
@@ -65,7 +68,7 @@ func (d *dump) run(ctx context.Context, paths []string) error {
 	}
 	d.out = bufio.NewWriter(d.env.Out)
 	for _, t := range targets {
-		for _, f := range t.Unlisted {
+		for _, f := range slices.Concat(t.Unlisted, t.AddJournal()) {
 			d.reportDamage("%s: %s", f.Path, f.Problem)
 		}
 		for _, l := range t.Logs {

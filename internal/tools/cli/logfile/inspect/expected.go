@@ -1,7 +1,6 @@
 package inspect
 
 import (
-	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -11,7 +10,6 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -75,21 +73,4 @@ func missingPartitions(dataDir string) (findings []Finding) {
 	}
 	slices.SortFunc(findings, func(a, b Finding) int { return strings.Compare(a.Path, b.Path) })
 	return findings
-}
-
-// damagedJournal reports a journal that is missing or invalid. Only a clean shutdown leaves all records in the segments.
-func damagedJournal(dataDir string) []Finding {
-	if dataDir == "" || !isChronikDir(dataDir) || exists(filepath.Join(dataDir, cleanFile)) {
-		return nil
-	}
-	dir, disk := filepath.Join(dataDir, journal.Dir), readOnlyDisk(dataDir)
-	_, err := disk.ReadJournal()
-	if !errors.Is(err, journal.ErrDamaged) {
-		return unreadable(dir, err)
-	}
-	<-time.After(writeTime) // a running node may have been writing or retiring a file
-	if _, again := disk.ReadJournal(); again == nil || again.Error() != err.Error() {
-		return nil
-	}
-	return []Finding{{Damage, dir, wholeFile, err.Error() + "; the segments may lack the newest records", remedyJournal}}
 }

@@ -44,6 +44,8 @@ type Segment struct {
 	Base, Limit model.Offset
 	Size        int64
 	named       bool // the file name gives Base
+	// journaled has the batches that the node's journal has for the file, in order. See Target.AddJournal.
+	journaled []Piece
 }
 
 // NamedSegment returns the segment of a partition's directory that has the offsets [base, limit).

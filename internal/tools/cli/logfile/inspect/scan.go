@@ -49,8 +49,12 @@ type Scanner struct {
 }
 
 // Pieces iterates over a segment up to its current size, and continues after corruption. An error ends the iteration,
-// and comes from the file system or the context.
+// and comes from the file system or the context. The pieces include the batches that Target.AddJournal has found.
 func (s *Scanner) Pieces(ctx context.Context, segment Segment) iter.Seq2[Piece, error] {
+	return mergeJournaled(s.filePieces(ctx, segment), segment.journaled)
+}
+
+func (s *Scanner) filePieces(ctx context.Context, segment Segment) iter.Seq2[Piece, error] {
 	return func(yield func(Piece, error) bool) {
 		if s.FS == nil {
 			s.FS = vfs.OS()

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -38,7 +39,7 @@ func Verify(ctx context.Context, targets []*Target, progress func(bytes int64)) 
 			v.add(checkFile(path)...)
 		}
 		v.add(missingPartitions(t.dir)...)
-		v.add(damagedJournal(t.dir)...)
+		v.add(readJournal(t.dir, func(*journal.Contents) error { return nil })...)
 		for _, l := range t.Logs {
 			v.log(ctx, l)
 			if ctx.Err() != nil {

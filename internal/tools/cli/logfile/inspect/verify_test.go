@@ -134,7 +134,7 @@ func TestALostJournalIsDamageAndARetiredOneIsNot(t *testing.T) {
 		w := journal.NewWriter(vfs.OS(), dir)
 		t.Cleanup(w.Close)
 		require.NoError(t, w.Commit(journal.AppendWrite(nil, journal.Write{Log: "t-0", Segment: 6, Batches: batchAt(9, nil)})))
-		if found := damagedJournal(dir); len(found) > 0 {
+		if found := readJournal(dir, func(*journal.Contents) error { return nil }); len(found) > 0 {
 			t.Fatalf("of a whole journal: %+v", found)
 		}
 		if retired {
