@@ -18,7 +18,7 @@ func (n *Node) Rejected(node model.NodeID, r *peer.Rejection) {
 	if isOutdated(r) {
 		_ = n.quorum.Outdated(n.o.Stopping, r.Reason) // fails only if the node stops
 	}
-	if r.Final && n.rejections.isFatal(node, r.Address, n.Addresses(node), n.o.Peers) {
+	if n.rejections.isFatal(node, r, n.Addresses(node), n.o.Peers) {
 		n.o.Fail(n.rejectedBy(node, r))
 	}
 }
@@ -53,6 +53,8 @@ func (s Syntax) translate(advice string) string {
 //     this node's directory or id, has to be corrected.
 //   - If other addresses are known, it ends the start once all of several nodes in --peers have rejected this one.
 //     This detects a data directory of another cluster, whose metadata has other addresses.
+//   - A node that has not proved itself ends the start only once all in --peers have failed to. Otherwise one node without
+//     the secret would stop the others.
 //
 // The zero value is ready, and safe for concurrent use.
 type rejections struct {
@@ -60,10 +62,10 @@ type rejections struct {
 	by map[model.NodeID]bool // the peers that have rejected this node at their configured address
 }
 
-// isFatal records a final rejection at an address of a node, and reports whether it ends the start. known are all
+// isFatal records a rejection by a node, and reports whether it ends the start. known are all
 // addresses of that node.
-func (r *rejections) isFatal(node model.NodeID, address string, known []string, peers map[model.NodeID]string) bool {
-	if configured, ok := peers[node]; !ok || configured != address {
+func (r *rejections) isFatal(node model.NodeID, by *peer.Rejection, known []string, peers map[model.NodeID]string) bool {
+	if configured, ok := peers[node]; !ok || configured != by.Address || !by.Final && !by.Unproved {
 		return false
 	}
 	r.mu.Lock()
@@ -72,7 +74,8 @@ func (r *rejections) isFatal(node model.NodeID, address string, known []string, 
 		r.by = make(map[model.NodeID]bool)
 	}
 	r.by[node] = true
-	return isOnly(known, address) || len(peers) > 1 && len(r.by) == len(peers)
+	all, only := len(r.by) == len(peers), isOnly(known, by.Address)
+	return only && (by.Final || all) || all && len(peers) > 1
 }
 
 func isOnly(known []string, address string) bool { return len(known) == 1 && known[0] == address }

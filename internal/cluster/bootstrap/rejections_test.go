@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
+	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
 )
@@ -44,11 +45,27 @@ func TestWhichRejectionsEndAStart(t *testing.T) {
 	} {
 		var r rejections
 		for i, s := range c.rejection {
-			if got := r.isFatal(s.node, s.address, s.known, c.peers); got != s.ends {
+			if got := r.isFatal(s.node, &peer.Rejection{Final: true, Address: s.address}, s.known, c.peers); got != s.ends {
 				t.Errorf("%s: number %d ends the start: %t", name, i, got)
 			}
 		}
 	}
+}
+
+// One node without the secret must not stop the others.
+func TestAStartEndsOnlyIfNoPeerProvesItself(t *testing.T) {
+	peers := map[model.NodeID]string{1: "a:1", 2: "b:1"}
+	var r rejections
+	f := func(node model.NodeID, unproved, want bool) {
+		t.Helper()
+		if got := r.isFatal(node, &peer.Rejection{Unproved: unproved, Address: peers[node]}, []string{peers[node]}, peers); got != want {
+			t.Errorf("node %d, unproved: %t: the start ends: %t", node, unproved, got)
+		}
+	}
+	f(2, false, false)
+	f(1, true, false)
+	f(1, true, false)
+	f(2, true, true)
 }
 
 func TestAnEmptyDirectoryIsNamedByItsAbsolutePath(t *testing.T) {

@@ -94,11 +94,14 @@ func (n *Network) receiveHello(ctx context.Context, conn net.Conn) (net.Conn, He
 	if err := conn.SetDeadline(deadline); err != nil {
 		return nil, Hello{}, err
 	}
-	conn, offer, err := n.acceptTLS(ctx, conn)
+	conn, offer, lacks, err := n.acceptTLS(ctx, conn)
 	if err != nil {
 		return nil, Hello{}, err
 	}
 	h, err := readOffer(offer)
+	if err == nil && lacks != "" { // final only if this node is not the one that is out of step
+		err = &Rejection{Final: n.o.Hello().State == StateRunning, Reason: fmt.Sprintf(lacksProof, n.o.Node, h.Node, lacks)}
+	}
 	if err == nil {
 		if r := n.checkPeer(h); r != nil {
 			err = r
@@ -147,6 +150,9 @@ const (
 
 func (n *Network) logRefusal(conn net.Conn, h Hello, err error) {
 	r, rejected := errors.AsType[*Rejection](err)
+	if errors.Is(err, errWrongSecret) && n.shouldLog(err.Error()) {
+		n.logger.Warn("refused a wrong secret at the cluster port", "remote", conn.RemoteAddr().String())
+	}
 	if !rejected || h.Purpose == PurposeCheck && !r.Final {
 		n.logger.Debug("a connection to the cluster port was closed", "remote", conn.RemoteAddr().String(), "err", err)
 		return

@@ -1,6 +1,6 @@
 // Package peer connects the nodes of a cluster: one-way messages, requests with answers, and streams of bulk data,
-// over TCP or mutual TLS. It does not interpret the bodies; a Kind tells them apart. The one exception is Raft's
-// transport (raft.go).
+// over TCP or TLS, in which both sides prove that they are nodes (tls.go). It does not interpret the bodies; a Kind tells
+// them apart. The one exception is Raft's transport (raft.go).
 //
 // # Connections
 //

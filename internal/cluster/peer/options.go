@@ -90,8 +90,10 @@ type Handler interface {
 // Rejection says why a node is not accepted. Final means that an operator has to change something. The node that
 // answers at an address need not be the intended one.
 type Rejection struct {
-	Final  bool
-	Reason string
+	Final bool
+	// Unproved means that the dialed node has not proved itself to this one. Either of the two may be set up wrongly. It is not sent.
+	Unproved bool
+	Reason   string
 	// Address is the dialed address that has answered; "" in a rejection made by this node.
 	Address string
 }

@@ -10,63 +10,115 @@ import (
 	"io"
 	"net"
 	"syscall"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/errno"
 )
 
-// TLS has both sides present a certificate that the other side verifies. The dialer also expects
-// the host of the address that it has dialed.
+// TLS encrypts the connections between nodes, and has both sides prove that they are nodes: by a certificate, by a secret, or
+// by both. Each side demands every proof that it can check.
 type TLS struct {
-	// Current returns this node's certificate, and the authorities that sign those of nodes. It
-	// is called for each connection, from several goroutines.
+	// Current returns this node's certificate, and the authorities that sign those of nodes. Without authorities, the node shows
+	// its certificate and checks none. It is called for each connection, from several goroutines. It is nil if the node has
+	// only Secrets.
 	Current func() ([]tls.Certificate, *x509.CertPool)
-	// Admit, if not nil, says whether a dialer's verified certificate is that of a node. It is
-	// needed where the authorities sign for clients too.
+	// Admit, if not nil, says whether a verified certificate is that of a node. It is needed where the authorities sign for
+	// clients too.
 	Admit func(*x509.Certificate) error
-	// Optional lets nodes without TLS connect, and dials them without it. That protects nothing,
-	// and lets a cluster get its certificates node by node.
-	Optional bool
-	// AnyHost makes the dialer take a certificate of the authorities for any host.
+	// AnyHost makes the dialer take a certificate for another host than the one that it has dialed.
 	AnyHost bool
+	// Secrets is nil if nodes prove no secret.
+	Secrets *Secrets
+	// Optional demands no proof that the other side lacks, and no TLS. That protects nothing, and lets a cluster get its proofs
+	// node by node. A wrong proof is still refused: the operator has to notice it before the port is closed.
+	Optional bool
 }
 
-// config returns the configuration of one connection, for either side.
-func (t *TLS) config(host string) *tls.Config {
-	own, authorities := t.Current()
-	return &tls.Config{
-		Certificates: own, RootCAs: authorities, ClientCAs: authorities, ServerName: host,
-		ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true,
+// lacksProof is the format of the reason why two nodes do not talk: the one that demands a proof, the other one, and the proof.
+const lacksProof = "node %d admits only nodes that prove who they are, and node %d has no %s: " +
+	"give all nodes, dedicated controllers too, the same cluster.secret, or the cluster.ssl.* files; " +
+	"to secure or upgrade a running cluster node by node, set cluster.ssl.required=false until every node has had its turn"
+
+// config returns the configuration of one connection, as far as both sides share it.
+func (t *TLS) config() *tls.Config {
+	c := &tls.Config{MinVersion: tls.VersionTLS13, SessionTicketsDisabled: true}
+	if t.Current != nil {
+		c.Certificates, c.RootCAs = t.Current()
 	}
+	if t.Secrets != nil {
+		c.NextProtos = []string{secretProtocol}
+	}
+	return c
 }
 
-// acceptTLS does the acceptor's part of TLS. It returns the connection to use, and the reader of the dialer's
-// offer. A plain connection is not wrapped, since sendfile needs its descriptor.
-func (n *Network) acceptTLS(ctx context.Context, conn net.Conn) (net.Conn, io.Reader, error) {
-	if n.o.TLS == nil {
-		return conn, conn, nil
+// acceptTLS does the acceptor's part of TLS. It returns the connection to use, and the reader of the dialer's offer. lacks names
+// a proof that the dialer does not have, and needs: the caller has to reject it. A plain connection is not wrapped, since sendfile
+// needs its descriptor.
+func (n *Network) acceptTLS(ctx context.Context, conn net.Conn) (_ net.Conn, offer io.Reader, lacks string, _ error) {
+	t := n.o.TLS
+	if t == nil {
+		return conn, conn, "", nil
 	}
-	if n.o.TLS.Optional {
-		var first [1]byte
-		if _, err := io.ReadFull(conn, first[:]); err != nil {
-			return nil, nil, err
+	var first [1]byte
+	if _, err := io.ReadFull(conn, first[:]); err != nil {
+		return nil, nil, "", err
+	}
+	whole := io.MultiReader(bytes.NewReader(first[:]), conn)
+	if first[0] == magic[0] {
+		return conn, whole, t.demand(anyProof), nil
+	}
+	config := t.config()
+	if t.Current == nil {
+		config.Certificates = []tls.Certificate{t.Secrets.placeholder}
+	}
+	if config.RootCAs != nil {
+		config.ClientCAs, config.ClientAuth, config.VerifyConnection = config.RootCAs, tls.VerifyClientCertIfGiven, n.admitCertificate
+	}
+	secured := tls.Server(&peekedConn{conn, whole}, config)
+	if err := secured.HandshakeContext(ctx); err != nil {
+		return nil, nil, "", err
+	}
+	state := secured.ConnectionState()
+	if state.NegotiatedProtocol == secretProtocol {
+		if err := t.Secrets.check(secured); err != nil {
+			return nil, nil, "", err
 		}
-		whole := io.MultiReader(bytes.NewReader(first[:]), conn)
-		if first[0] == magic[0] {
-			return conn, whole, nil
-		}
-		conn = &peekedConn{conn, whole}
 	}
-	config := n.o.TLS.config("")
-	if n.o.TLS.Admit != nil {
-		config.VerifyConnection = n.admitCertificate
-	}
-	secured := tls.Server(conn, config)
-	return secured, secured, secured.HandshakeContext(ctx)
+	return secured, secured, t.lacking(config, state), nil
 }
 
-// admitCertificate logs a refusal, since TLS does not tell the dialer why.
+// anyProof is what a node without TLS lacks.
+const anyProof = "secret or certificate for its cluster port"
+
+// lacking names a proof that this node demands, and that the other side of a connection does not have. Otherwise it returns "".
+func (t *TLS) lacking(config *tls.Config, state tls.ConnectionState) string {
+	switch {
+	case config.RootCAs != nil && !showsCertificate(state):
+		return t.demand("certificate for its cluster port")
+	case t.Secrets != nil && state.NegotiatedProtocol != secretProtocol:
+		return t.demand("secret for its cluster port")
+	}
+	return ""
+}
+
+// demand returns the name of a proof, or "" if proofs are optional.
+func (t *TLS) demand(proof string) string {
+	if t.Optional {
+		return ""
+	}
+	return proof
+}
+
+func showsCertificate(state tls.ConnectionState) bool {
+	return len(state.PeerCertificates) > 0 && state.PeerCertificates[0].Subject.CommonName != placeholderName
+}
+
+// admitCertificate applies Admit to a verified certificate. It logs a refusal, since TLS does not tell the other side why.
 func (n *Network) admitCertificate(state tls.ConnectionState) error {
+	if n.o.TLS.Admit == nil || !showsCertificate(state) {
+		return nil
+	}
 	err := n.o.TLS.Admit(state.PeerCertificates[0])
 	if err != nil && n.shouldLog(err.Error()) {
 		n.logger.Warn("refused a certificate at the cluster port", "err", err)
@@ -74,16 +126,26 @@ func (n *Network) admitCertificate(state tls.ConnectionState) error {
 	return err
 }
 
-// verifyChain returns the check of a server's certificate without its host.
-func verifyChain(authorities *x509.CertPool) func(tls.ConnectionState) error {
-	return func(state tls.ConnectionState) error {
-		o := x509.VerifyOptions{Roots: authorities, Intermediates: x509.NewCertPool()}
-		for _, signer := range state.PeerCertificates[1:] {
-			o.Intermediates.AddCert(signer)
-		}
-		_, err := state.PeerCertificates[0].Verify(o)
-		return err
+// verifyAcceptor checks the certificate of a dialed node, if it shows one. It replaces the check of crypto/tls, which can leave
+// out neither the host nor a placeholder.
+func (n *Network) verifyAcceptor(state tls.ConnectionState, authorities *x509.CertPool, host string) error {
+	if authorities == nil || !showsCertificate(state) {
+		return nil
 	}
+	o := x509.VerifyOptions{Roots: authorities, Intermediates: x509.NewCertPool()}
+	if !n.o.TLS.AnyHost {
+		o.DNSName = host
+	}
+	for _, signer := range state.PeerCertificates[1:] {
+		o.Intermediates.AddCert(signer)
+	}
+	if _, err := state.PeerCertificates[0].Verify(o); err != nil {
+		return &tls.CertificateVerificationError{UnverifiedCertificates: state.PeerCertificates, Err: err}
+	}
+	if n.o.TLS.AnyHost { // else a client's certificate would do
+		return n.admitCertificate(state)
+	}
+	return nil
 }
 
 // peekedConn is a connection whose first byte is read once more.
@@ -100,24 +162,61 @@ func (n *Network) dialTLS(ctx context.Context, to model.NodeID, address, via str
 	if err != nil || n.o.TLS == nil {
 		return conn, err
 	}
-	host, _, err := net.SplitHostPort(address)
-	if err != nil {
-		closeConn(conn)
-		return nil, fmt.Errorf("the address of node %d: %w", to, err)
-	}
-	config := n.o.TLS.config(host)
-	if n.o.TLS.AnyHost {
-		config.InsecureSkipVerify, config.VerifyConnection = true, verifyChain(config.RootCAs)
-	}
-	secured := tls.Client(conn, config)
-	if err = secured.HandshakeContext(ctx); err == nil {
+	secured, err := n.secure(ctx, conn, to, address)
+	if err == nil {
 		return secured, nil
 	}
 	closeConn(conn)
-	// A node without TLS just closes the connection. A bad certificate is no reason to fall back: the operator has
-	// to notice it before TLS becomes required.
-	if n.o.TLS.Optional && (errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET)) {
-		return n.dial(ctx, via)
+	if !errors.Is(err, errNoTLS) {
+		return nil, err
 	}
-	return nil, err
+	if conn, err = n.dial(ctx, via); err != nil || n.o.TLS.Optional {
+		return conn, err
+	}
+	// A proxy in front of a stopped node closes connections too. Only an answer shows that a node runs there without TLS.
+	defer closeConn(conn)
+	h := n.hello(PurposeCheck, to)
+	_, err = sendHello(conn, &h, time.Now().Add(handshakeTimeout))
+	if _, rejected := errors.AsType[*Rejection](err); err != nil && !rejected {
+		return nil, err
+	}
+	return nil, &Rejection{Unproved: true, Reason: fmt.Sprintf(lacksProof, n.o.Node, to, anyProof)}
+}
+
+// errNoTLS means that the other side has closed the connection instead of answering, as a node without TLS does.
+var errNoTLS = errors.New("no answer to TLS")
+
+// secure does the handshake of TLS, and exchanges the proofs.
+func (n *Network) secure(ctx context.Context, conn net.Conn, to model.NodeID, address string) (net.Conn, error) {
+	host, _, err := net.SplitHostPort(address)
+	if err != nil {
+		return nil, fmt.Errorf("the address of node %d: %w", to, err)
+	}
+	defer context.AfterFunc(ctx, func() { closeConn(conn) })()
+	t := n.o.TLS
+	config := t.config()
+	config.ServerName, config.InsecureSkipVerify = host, true
+	config.VerifyConnection = func(state tls.ConnectionState) error { return n.verifyAcceptor(state, config.RootCAs, host) }
+	if len(config.Certificates) > 0 { // also one of an authority that the acceptor does not name, so that it is refused
+		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &config.Certificates[0], nil }
+	}
+	secured := tls.Client(conn, config)
+	if err := secured.HandshakeContext(ctx); errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET) {
+		return nil, errNoTLS
+	} else if err != nil {
+		return nil, err
+	}
+	state := secured.ConnectionState()
+	if lacks := t.lacking(config, state); lacks != "" {
+		return nil, &Rejection{Unproved: true, Reason: fmt.Sprintf(lacksProof, n.o.Node, to, lacks)}
+	}
+	if state.NegotiatedProtocol == secretProtocol {
+		err = t.Secrets.prove(secured)
+	}
+	if errors.Is(err, errWrongSecret) {
+		return nil, &Rejection{Unproved: true, Reason: fmt.Sprintf("nodes %d and %d have different secrets for the cluster port: "+
+			"give all nodes the same cluster.secret, or the same password between brokers; "+
+			"to change either node by node, keep the old one in cluster.previous.secret", n.o.Node, to)}
+	}
+	return secured, err
 }

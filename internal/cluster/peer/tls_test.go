@@ -97,7 +97,8 @@ func TestMutualTLS(t *testing.T) {
 		if _, err := c.Request(t.Context(), 2, 1, nil); !errors.Is(err, ErrNotSent) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if _, err := c.OpenStream(t.Context(), 2); err == nil || isCertificateError(err) != (name != "plain") {
+		_, err := c.OpenStream(t.Context(), 2)
+		if _, told := errors.AsType[*Rejection](err); told != strings.Contains("plain, without a certificate", name) || told == isCertificateError(err) {
 			t.Errorf("%s: a stream: %v", name, err)
 		}
 		c.stop()
@@ -164,4 +165,14 @@ func TestAnyHostStillChecksTheAuthority(t *testing.T) {
 	f(ours.node(ours), false, false)
 	f(ours.node(ours), true, true)
 	f(newAuthority(t).node(ours), true, false)
+}
+
+func TestAnyHostDoesNotTakeAClientForANode(t *testing.T) {
+	ours, where := newAuthority(t), new(addresses)
+	dialer := &TLS{Current: ours.node(ours).Current, AnyHost: true, Admit: func(*x509.Certificate) error { return errors.New("a client") }}
+	a := startHost(t, hostOptions{node: 1, where: where, tls: dialer})
+	startHost(t, hostOptions{node: 2, where: where, tls: ours.node(ours)})
+	if _, err := a.OpenStream(t.Context(), 2); err == nil || !strings.Contains(err.Error(), "a client") {
+		t.Error(err)
+	}
 }
