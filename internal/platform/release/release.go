@@ -9,7 +9,7 @@ import (
 )
 
 // Version is the release, or with -dev the upcoming one. CHANGELOG.md has a section of the same name.
-const Version = "0.7.0-dev"
+const Version = "0.8.0-dev"
 
 // Describe returns the version with the commit, the Go version and the platform.
 func Describe() string {

@@ -77,6 +77,12 @@ func earlierReleases() []release {
 			raiseCode: kerr.InvalidUpdateVersion, raiseText: "The controller knows metadata.version 29 (4.2-IV1) to 34 (4.5-IV0).",
 			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 34 (4.5-IV0): start release later than this one or later",
 		},
+		{
+			release: "0.7", goesBack: true, tag: "v0.7.0", commit: "dd84e8d1f351584bfcd7b733f2687960cd753f7b",
+			level: "34", levelName: "4.5-IV0",
+			raiseCode: kerr.InvalidUpdateVersion, raiseText: "The controller knows metadata.version 29 (4.2-IV1) to 34 (4.5-IV0).",
+			ends: "and this build of chronik knows metadata.version 29 (4.2-IV1) to 34 (4.5-IV0): start release later than this one or later",
+		},
 	}
 }
 
