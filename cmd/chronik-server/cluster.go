@@ -22,8 +22,8 @@ Nodes on separate machines need an address that the others can reach, such as --
 Unless default.replication.factor is set, a topic has three replicas, or one per node in
 a smaller cluster. With three replicas, any one node can fail without data loss.
 
-The cluster port has no authentication unless cluster.ssl.certificate.file,
-cluster.ssl.key.file and cluster.ssl.ca.file are set. Keep it in a trusted
+The cluster port admits any node unless cluster.secret or the cluster.ssl.* files are
+set. A cluster with logins or ACLs needs one of them; keep any other in a trusted
 network. "chronik-server dev" runs a whole cluster on one machine.`
 
 const clusterExamples = `  # three nodes on one machine, each in a terminal of its own

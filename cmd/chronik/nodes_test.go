@@ -123,6 +123,9 @@ func (c *testCluster) args(n *testNode, settings ...string) []string {
 func (c *testCluster) start(ts *testscript.TestScript, n *testNode, args []string) {
 	// scriptRemedy stands in for systemctl and journalctl.
 	n.spec.Env = []string{"GODEBUG=" + ts.Getenv("GODEBUG"), "CHRONIK_STARTED_BY=" + cmp.Or(ts.Getenv("STARTED_BY"), "systemd")}
+	if slices.ContainsFunc(c.settings, func(s string) bool { return strings.HasPrefix(s, "authorizer.class.name=") }) {
+		n.spec.Env = append(n.spec.Env, "CHRONIK_CLUSTER_SECRET=known to the nodes of a script")
+	}
 	node := cluster.ProgramNode(n.spec, append([]string{c.server}, args...)...)
 	ts.Check(node.Start())
 	ts.Defer(func() { _ = node.Kill() }) // a script may expect the node to exit by itself

@@ -16,7 +16,8 @@ tls:
   secretName: ""
 sasl:
   # A Secret with the key "password", for the super user "admin". It turns on logins, ACLs, the audit log and
-  # hourly re-authentication. Its optional keys "mirror.secret.key" and "remote.restore.secret.key" become those settings.
+  # hourly re-authentication. Its optional keys "cluster.secret", "cluster.previous.secret", "mirror.secret.key" and
+  # "remote.restore.secret.key" become those settings.
   secretName: ""
 
 http:

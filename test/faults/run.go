@@ -112,6 +112,9 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 		}
 		nodes.Settings = res.store.settings()
 	}
+	if p.Seed%4 >= 2 { // Kafka ignores the setting
+		nodes.Settings = append(nodes.Settings, "cluster.secret=known to the nodes of a run")
+	}
 	c, err := cluster.New(nodes)
 	if err != nil {
 		return nil, errors.Join(err, h.Close())

@@ -206,14 +206,36 @@ func TestABrokerJoinsASingleNodeThatIsItsOwnVoter(t *testing.T) {
 	expectRefusal(t, c.launch(2, "broker"), "which node 2 has never joined")
 }
 
-func TestNoBrokerJoinsASecuredSingleNodeUnasked(t *testing.T) {
+func TestOnlyABrokerWithTheSecretJoinsASecuredSingleNode(t *testing.T) {
+	t.Parallel()
+	const authorizer = "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	c := newRolesCluster(t, 1)
+	c.launch(1, "broker,controller", authorizer).AwaitReady()
+	expectRefusal(t, c.launch(2, "broker"), "the same cluster.secret=")
+	c.nodes[1].Kill()
+	c.launch(1, "broker,controller", authorizer, brokertest.ClusterSecret).AwaitReady()
+	c.launch(2, "broker", brokertest.ClusterSecret).AwaitReady()
+
+	c.nodes[1].Kill()
+	expectRefusal(t, c.launch(1, "broker,controller", authorizer), "other brokers have joined this node")
+}
+
+func TestANodeWithoutTheSecretIsToldWhyItCannotJoin(t *testing.T) {
 	t.Parallel()
 	c := newRolesCluster(t, 1)
-	c.launch(1, "broker,controller", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer").AwaitReady()
-	expectRefusal(t, c.launch(2, "broker"), "peers=1@"+c.clusterAddr[1])
-	c.nodes[1].Kill()
-	c.launch(1, "broker,controller", "peers=1@"+c.clusterAddr[1], "bootstrap=true")
-	c.launch(2, "broker").AwaitReady()
+	c.launch(1, "controller", brokertest.ClusterSecret)
+	c.launch(2, "broker", brokertest.ClusterSecret).AwaitReady()
+	expectRefusal(t, c.launch(3, "broker"), "node 3 has no secret or certificate")
+	expectRefusal(t, c.launch(3, "broker", "cluster.secret=that of another cluster"), "different secrets")
+	c.launch(3, "broker", brokertest.ClusterSecret).AwaitReady()
+}
+
+// Kafka's files often give only the brokers a login. Their records must not go to a controller that admits anybody.
+func TestABrokerWithASecretRefusesAnOpenController(t *testing.T) {
+	t.Parallel()
+	c := newRolesCluster(t, 1)
+	c.launch(1, "controller")
+	expectRefusal(t, c.launch(2, "broker", brokertest.ClusterSecret), "node 1 has no secret or certificate")
 }
 
 // A compose file often has a fixed CLUSTER_ID, and volumes only for the brokers.

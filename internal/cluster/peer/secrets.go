@@ -47,10 +47,10 @@ type Secrets struct {
 
 // NewSecrets returns the secrets of a node. When it dials, it proves the shown ones, of which there are one or two. When it is
 // dialed, it accepts a proof of any of those or of the others.
-func NewSecrets(shown, others []string) (*Secrets, error) {
+func NewSecrets[Text ~string](shown, others []Text) (*Secrets, error) {
 	s := new(Secrets)
 	for _, secret := range slices.Concat(shown, others) {
-		key, err := pbkdf2.Key(sha256.New, secret, []byte(secretSalt), secretIterations, sha256.Size)
+		key, err := pbkdf2.Key(sha256.New, string(secret), []byte(secretSalt), secretIterations, sha256.Size)
 		if err != nil {
 			return nil, err
 		}

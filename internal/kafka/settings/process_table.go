@@ -42,6 +42,11 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "The size at which the audit log's file gets the suffix .old, and replaces the previous such file; 0 means never."},
 	{Name: "bootstrap", Type: Boolean, Default: "false",
 		Doc: "Whether a node with an empty data directory starts a new cluster with its peers. It has no effect once there is data."},
+	{Name: "cluster.previous.secret", Type: Password, Null: true, Sensitive: true,
+		Doc: "The value that cluster.secret, or the password between brokers, had before. Set it while you change that value node by node."},
+	{Name: "cluster.secret", Type: Password, Null: true, Sensitive: true,
+		Doc: "A secret of at least 16 bytes that all nodes share. The cluster port then uses TLS, and admits only nodes that know it. " +
+			"If unset, a cluster with logins or ACLs takes the password between brokers from its JAAS configuration."},
 	{Name: "cluster.ssl.ca.file", Type: String, Null: true,
 		Doc: "The CA certificates (PEM, JKS or PKCS#12) for TLS between nodes. The cluster port accepts every certificate that they " +
 			"have signed, and no other. Set it together with cluster.ssl.certificate.file and cluster.ssl.key.file."},
@@ -54,8 +59,8 @@ var processTable = inScope(ProcessScope, []Definition{
 	{Name: "cluster.ssl.keystore.password", Type: Password, Null: true, Sensitive: true,
 		Doc: "The password of cluster.ssl.key.file in JKS or PKCS#12."},
 	{Name: "cluster.ssl.required", Type: Boolean, Default: "true",
-		Doc: "Whether a node that has certificates requires TLS between nodes. false also accepts and falls back on plaintext " +
-			"connections from anybody; use it while you roll TLS out node by node."},
+		Doc: "Whether the cluster port requires TLS and a proof, if the node has certificates or a secret for it, or has logins or ACLs. " +
+			"false keeps the port open to anybody; use it while you secure a running cluster node by node."},
 	{Name: "cluster.ssl.truststore.password", Type: Password, Null: true, Sensitive: true,
 		Doc: "The password of cluster.ssl.ca.file in JKS or PKCS#12."},
 	{Name: "console.anonymous.changes.enable", Type: Boolean, Default: "false",

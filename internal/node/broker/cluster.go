@@ -72,7 +72,9 @@ func (b standalone) newMember() (*membership.Router, *membership.Member) {
 // checkMetadata refuses the metadata of a cluster with other voters: without them there is no majority.
 func (b standalone) checkMetadata() error {
 	if b.hasMembers() {
-		if joined, _ := b.config.Joined(); joined != nil { // a refusal is about new brokers, and these have joined
+		if joined, refusal := b.config.Joined(); refusal != nil {
+			return fmt.Errorf("other brokers have joined this node: %w", refusal)
+		} else if joined != nil {
 			return &JoinedError{joined}
 		}
 	}

@@ -161,28 +161,31 @@ func (l *multiListener) Close() error {
 	return err
 }
 
-// clusterTLS loads the certificates for connections between nodes, which are reloaded when they change. It returns
+// clusterTLS loads the proofs for connections between nodes. Certificates are reloaded when they change. It returns
 // nil if TLS is off.
-func clusterTLS(cluster *config.Cluster, stores *certificates) (*peer.TLS, error) {
-	c := cluster.TLS
-	if c == nil {
+func clusterTLS(cluster *config.Cluster, stores *certificates) (_ *peer.TLS, err error) {
+	if cluster.TLS == nil && cluster.Secrets == nil {
 		return nil, nil
 	}
-	security := &peer.TLS{Optional: c.Optional, AnyHost: c.AnyHost}
-	if c.Stores != nil && !cluster.Open {
-		security.Admit = c.Stores.Admit
+	security := &peer.TLS{Optional: cluster.Open}
+	if s := cluster.Secrets; s != nil {
+		if security.Secrets, err = peer.NewSecrets(s.Shown, s.Others); err != nil {
+			return nil, err
+		}
 	}
-	store, err := stores.open("the cluster port", c.Options())
-	if err != nil {
-		return nil, err
-	}
-	if c.Optional && !cluster.Open { // the configuration warns of that
-		stores.logger.Warn("the cluster port accepts connections without TLS",
-			"advice", "leave cluster.ssl.required=false out once every node has its certificate")
-	}
-	security.Current = func() ([]tls.Certificate, *x509.CertPool) {
-		now := store.Current()
-		return now.Certificates, now.ClientCAs
+	if c := cluster.TLS; c != nil {
+		store, err := stores.open("the cluster port", c.Options())
+		if err != nil {
+			return nil, err
+		}
+		security.AnyHost = c.AnyHost
+		security.Current = func() ([]tls.Certificate, *x509.CertPool) {
+			now := store.Current()
+			return now.Certificates, now.ClientCAs
+		}
+		if c.Stores != nil {
+			security.Admit = c.Stores.Admit
+		}
 	}
 	return security, nil
 }

@@ -31,6 +31,9 @@ func (b standalone) hasMembers() bool {
 func (b standalone) awaitBrokers(ctx context.Context, running *stages) {
 	joined, refusal := b.config.Joined()
 	if joined == nil {
+		if refusal != nil {
+			b.logger.Info("No other broker can join this node", "reason", refusal)
+		}
 		return
 	}
 	security, err := clusterTLS(joined.Cluster, newCertificates(b.logger))

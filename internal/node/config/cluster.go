@@ -22,7 +22,7 @@ type Cluster struct {
 	Derived bool
 	// ControllerOnly is process.roles=controller. The node stays a broker if it has listeners for clients, and has been one.
 	ControllerOnly bool
-	// Open is set if the cluster port takes connections without TLS because the file's controller listener does.
+	// Open is cluster.ssl.required=false: the cluster port also takes nodes that lack a proof.
 	Open bool
 	// Peers lists other nodes, sorted by id: all voters of a new cluster, or any nodes of an existing one. It may be empty.
 	Peers []Peer
@@ -39,8 +39,9 @@ type Cluster struct {
 	Command bool
 	// PeersSetting names the source of Peers: peers or controller.quorum.voters.
 	PeersSetting string
-	// TLS is nil if nodes talk to each other in plaintext.
-	TLS *ClusterTLS
+	// TLS and Secrets are the proofs of nodes. If both are nil, nodes talk to each other in plaintext.
+	TLS     *ClusterTLS
+	Secrets *ClusterSecrets
 	// Heartbeat is the interval of this node's heartbeats, and Session the controller's timeout for them: at least
 	// three intervals.
 	Heartbeat, Session time.Duration
@@ -62,8 +63,6 @@ type Balancer struct {
 type ClusterTLS struct {
 	CertificateFile, KeyFile, CAFile       string
 	StorePassword, KeyPassword, CAPassword string
-	// Optional also allows plaintext connections from and to other nodes.
-	Optional bool
 	// AnyHost takes the certificate of a dialed node for whatever host it is, as an empty ssl.endpoint.identification.algorithm asks.
 	AnyHost bool
 	// Stores, if not nil, replaces the files.
@@ -236,7 +235,8 @@ func clusterOnlyIgnored(g given, l listenerDecision) []Ignored {
 	for _, name := range slices.Concat([]string{absentSetting, "auto.leader.rebalance.enable",
 		"balancer.check.interval.seconds", "balancer.enable", "balancer.max.bytes.per.second", "bootstrap",
 		"broker.heartbeat.interval.ms", "broker.session.timeout.ms", "controller.quorum.auto.join.enable",
-		"leader.imbalance.check.interval.seconds", votersSetting, "raft.addr", "unclean.leader.election.enable"},
+		"leader.imbalance.check.interval.seconds", votersSetting, "raft.addr", "unclean.leader.election.enable",
+		secretSetting, previousSecretSetting},
 		tlsSettings[:], tlsDetails[:]) {
 		if g.hasAny(name) {
 			names = append(names, name)

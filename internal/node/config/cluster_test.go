@@ -47,7 +47,7 @@ func TestCommandRaftClusterMakesANodeOfACluster(t *testing.T) {
 	others := []Peer{{2, "localhost:9193"}, {3, "localhost:9194"}}
 	loopback := []string{"127.0.0.1:9192", "[::1]:9192"}
 	open := "the cluster port 0.0.0.0:9192 is open to the network without TLS: whoever reaches it can read and change everything; " +
-		"set cluster.ssl.certificate.file, "
+		"give all nodes the same cluster.secret"
 	f(cluster(true, []string{"0.0.0.0:9192"}, others...), open, "--node-id", "1", "--advertised-addr", "localhost", "--kafka-port", "9092",
 		"--raft-addr", "0.0.0.0:9192", "--peers", "2@localhost:9193,3@localhost:9194", "--bootstrap")
 	f(cluster(false, loopback, others...), "", "--node-id=1", "--peers=3@localhost:9194, 2@localhost:9193")

@@ -117,7 +117,7 @@ func clusterTLS(g given) (*ClusterTLS, error) {
 		return &ClusterTLS{
 			CertificateFile: g.text(tlsSettings[0]), KeyFile: g.text(tlsSettings[1]), CAFile: g.text(tlsSettings[2]),
 			KeyPassword: g.text("cluster.ssl.key.password"), StorePassword: g.text("cluster.ssl.keystore.password"),
-			CAPassword: g.text("cluster.ssl.truststore.password"), Optional: !boolean(g, tlsRequiredSetting),
+			CAPassword: g.text("cluster.ssl.truststore.password"),
 		}, nil
 	case g.hasAny(tlsSettings[:]...):
 		return nil, fmt.Errorf("%s is missing; %s are given together, or none of them", missing, strings.Join(tlsSettings[:], ", "))

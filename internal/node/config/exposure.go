@@ -71,21 +71,18 @@ func adminWarning(_ given, c *Config) string {
 	return ""
 }
 
-// clusterPortWarning warns of a cluster port without TLS. A private network is good enough only for a cluster that
-// also trusts all its clients.
+// clusterPortWarning warns of a cluster port that admits anybody. A private network is good enough only for a cluster that also
+// trusts all its clients. For any other, only cluster.ssl.required=false gets this far.
 func clusterPortWarning(_ given, c *Config) string {
-	if c.Cluster == nil || c.Cluster.TLS != nil && !c.Cluster.Open {
-		return ""
-	}
-	bind, files := c.Cluster.Bind[0], strings.Join(tlsSettings[:], ", ")
 	switch {
-	case isExposed(bind) && (c.HasSecurity() || c.Cluster.Open):
-		return fmt.Sprintf("THE CLUSTER IS NOT SECURED: the cluster port %s is open to other machines without certificates, "+
-			"and whoever reaches it can read and change everything, past all passwords and ACLs; set %s (chronik-server init makes them)",
-			bind, files)
-	case !isPrivate(hostOf(bind)):
+	case c.Cluster == nil || !c.Cluster.admitsAnybody():
+	case c.Cluster.Open && isExposed(c.Cluster.Bind[0]) && (c.HasSecurity() || c.Cluster.TLS != nil || c.Cluster.Secrets != nil):
+		return fmt.Sprintf("THE CLUSTER IS NOT SECURED: %s=false keeps the cluster port %s open, and whoever reaches it can read and "+
+			"change everything, past all passwords and ACLs; leave that out once every node has %s, or the cluster.ssl.* files",
+			tlsRequiredSetting, c.Cluster.Bind[0], secretSetting)
+	case !c.HasSecurity() && !isPrivate(hostOf(c.Cluster.Bind[0])):
 		return fmt.Sprintf("the cluster port %s is open to the network without TLS: whoever reaches it can read and change everything; "+
-			"set %s, or bind it to a private address with raft.addr", bind, files)
+			"give all nodes the same %s, or bind it to a private address with raft.addr", c.Cluster.Bind[0], secretSetting)
 	}
 	return ""
 }

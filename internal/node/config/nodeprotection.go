@@ -6,32 +6,15 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/node/server"
 )
 
-// unprotectedNodes refuses a configuration that asks for TLS or SASL between nodes but has no certificates for the
-// cluster port, where anybody could then read and change everything. With certificates the nodes use mutual TLS, which
-// satisfies all such settings.
-func unprotectedNodes(g given, c *Cluster) []string {
-	if c == nil || c.TLS != nil || c.Open {
-		return nil
-	}
-	asked := nodeProtection(g)
-	if len(asked) == 0 {
-		return nil
-	}
-	verb := "asks"
-	if len(asked) > 1 {
-		verb = "ask"
-	}
-	return []string{fmt.Sprintf("%s %s for protection between nodes, and the cluster port would have none: "+
-		"set %s (each node shows its certificate in place of a password, and chronik-server init makes them), or leave that out",
-		strings.Join(asked, ", "), verb, strings.Join(tlsSettings[:], ", "))}
+// interNodeSettings name the listeners on which Kafka's nodes talk to each other.
+var interNodeSettings = [...]string{
+	"controller.listener.names", "inter.broker.listener.name", "security.inter.broker.protocol", "control.plane.listener.name",
 }
 
-// interNodeSettings name the listeners on which Kafka's nodes talk to each other.
-var interNodeSettings = [...]string{"controller.listener.names", "inter.broker.listener.name", "control.plane.listener.name"}
-
-// nodeProtection lists the settings that ask for TLS or SASL between nodes, each with its origin.
+// nodeProtection lists the settings that ask for TLS or SASL between nodes, as messages name them.
 func nodeProtection(g given) []string {
 	var asked []string
 	note := func(name, what string) {
@@ -39,20 +22,10 @@ func nodeProtection(g given) []string {
 		asked = append(asked, fmt.Sprintf("%s: %s=%s", v.Origin, name, what))
 	}
 	between := interNodeListeners(g)
-	if v, ok := g.get("listener.security.protocol.map"); ok {
-		for _, item := range settings.SplitList(strings.ToUpper(v.Text)) {
-			if name, protocol, _ := strings.Cut(item, ":"); slices.Contains(between, name) && protects(protocol) {
-				note("listener.security.protocol.map", item)
-			}
+	for _, listener := range between {
+		if protocol := protocolOf(g, listener); protocol.HasTLS() || protocol.HasSASL() {
+			asked = append(asked, fmt.Sprintf("listener %s speaks %s", listener, protocol))
 		}
-	}
-	for _, name := range interNodeSettings {
-		if v, ok := g.get(name); ok && slices.ContainsFunc(settings.SplitList(v.Text), protects) { // a name that doubles as its protocol
-			note(name, strings.TrimSpace(v.Text))
-		}
-	}
-	if v, ok := g.get("security.inter.broker.protocol"); ok && protects(v.Text) {
-		note("security.inter.broker.protocol", strings.TrimSpace(v.Text))
 	}
 	for _, name := range g.names() {
 		v, ok := g.get(name)
@@ -75,20 +48,29 @@ func nodeProtection(g given) []string {
 	return asked
 }
 
-// interNodeListeners returns the listeners on which Kafka's nodes talk to each other.
+// interNodeListeners returns the listeners on which Kafka's nodes talk to each other, those of the controllers first.
 func interNodeListeners(g given) []string {
 	var names []string
 	for _, name := range interNodeSettings {
-		if v, ok := g.get(name); ok {
-			names = append(names, settings.SplitList(strings.ToUpper(v.Text))...)
+		v, _ := g.get(name)
+		for _, listener := range items(strings.ToUpper(v.Text)) {
+			if !slices.Contains(names, listener) {
+				names = append(names, listener)
+			}
 		}
 	}
-	slices.Sort(names)
-	return slices.Compact(names)
+	return names
 }
 
-func protects(protocol string) bool {
-	return slices.Contains([]string{"SSL", "SASL_SSL", "SASL_PLAINTEXT"}, strings.ToUpper(strings.TrimSpace(protocol)))
+// protocolOf returns the protocol of a listener, which need not be one of this node. A name that is not in the map is its own protocol.
+func protocolOf(g given, listener string) server.Protocol {
+	protocol := listener
+	for _, item := range settings.SplitList(strings.ToUpper(g.text("listener.security.protocol.map"))) {
+		if name, mapped, _ := strings.Cut(item, ":"); strings.TrimSpace(name) == listener {
+			protocol = strings.TrimSpace(mapped)
+		}
+	}
+	return server.Protocol(protocol)
 }
 
 // asksForProtection reports whether a per-listener setting, named without its prefix, asks for TLS or authentication.

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
@@ -17,104 +16,51 @@ import (
 type NodeStores struct {
 	Identity certificate.Identity
 	Trust    certificate.Source
+	// ShownOnly means that this node shows its certificate, and checks none. Only Identity is then set.
+	ShownOnly bool
 
+	subject    string   // of this node's certificate
 	hosts      []string // of the nodes that the configuration names
 	superUsers []model.Principal
 	rules      *certificate.MappingRules
 }
 
 // Admit checks that a certificate that Trust has verified belongs to a node. The same CAs often sign client
-// certificates, and the cluster port bypasses all ACLs. So the certificate must be for the host of a configured node,
-// or belong to a super user.
+// certificates, and the cluster port bypasses all ACLs. So the certificate must name the host of a configured node, have this node's
+// own subject, or belong to a super user. A wildcard names no host: other services of the domain may have one.
 func (n *NodeStores) Admit(leaf *x509.Certificate) error {
-	if slices.ContainsFunc(n.hosts, func(host string) bool { return leaf.VerifyHostname(host) == nil }) {
+	exact := *leaf
+	exact.DNSNames = slices.DeleteFunc(slices.Clone(leaf.DNSNames), func(name string) bool { return strings.Contains(name, "*") })
+	if slices.ContainsFunc(n.hosts, func(host string) bool { return exact.VerifyHostname(host) == nil }) {
 		return nil
 	}
 	subject, err := certificate.Subject(leaf)
-	if err != nil {
+	if err != nil || subject != "" && subject == n.subject {
 		return err
 	}
 	if user, err := n.rules.User(subject); err == nil && slices.Contains(n.superUsers, model.Principal{Type: "User", Name: user}) {
 		return nil
 	}
-	return fmt.Errorf("the certificate of %q is neither for the host of a node (%s) nor of one of super.users",
-		subject, strings.Join(n.hosts, ", "))
+	return fmt.Errorf("the certificate of %q is neither for the host of a node (%s) nor of one of super.users; "+
+		"if it is a node's, add it there, or give all nodes the same %s", subject, strings.Join(n.hosts, ", "), secretSetting)
 }
 
-// protectNodes gives the cluster port a listener's stores, if the configuration asks for protection between nodes and
-// has no cluster.ssl.* files.
-func (s *security) protectNodes(c *Config) error {
-	switch {
-	case c.Cluster == nil:
-		return nil
-	case c.Cluster.TLS != nil:
-		s.addSecretFile("cluster.ssl.key.file", c.Cluster.TLS.KeyFile)
-		return nil
-	case len(nodeProtection(s.given)) == 0:
-		return nil
-	}
-	open := s.inImage && leavesControllersOpen(s.given)
-	var err error
-	// A dedicated controller of such a file has no certificate, so a broker that may have joined one cannot require it.
-	if !open || !c.Cluster.Derived && len(c.Listeners) > 0 {
-		err = s.requireStores(c)
-	}
+// borrowStores gives the cluster port the listener's certificate. With checks, it is a proof, and the truststore verifies those of others.
+func (s listenerSettings) borrowStores(c *Cluster, checks bool) (err error) {
 	algorithm, given := s.given.values["ssl.endpoint.identification.algorithm"]
-	anyHost := given && strings.TrimSpace(algorithm.Text) == ""
-	if open && c.Cluster.TLS == nil && (err == nil || anyHost) { // a wrong certificate must not open a port that was closed
-		return s.leaveOpen(c, anyHost)
+	borrowed := &ClusterTLS{Stores: &NodeStores{ShownOnly: true}, AnyHost: given && strings.TrimSpace(algorithm.Text) == ""}
+	if checks {
+		borrowed.Stores, err = s.nodeStores(c, borrowed.AnyHost)
+	} else {
+		borrowed.Stores.Identity, err = s.identity()
 	}
-	return err
-}
-
-// leaveOpen gives the cluster port the protection that Kafka has with an open controller listener: anybody may connect, and
-// records are encrypted between brokers if the listener between them has TLS.
-func (s *security) leaveOpen(c *Config, anyHost bool) error {
-	if len(c.Listeners) > 0 {
-		between := c.Listeners[interBrokerListener(s.given, c.Listeners)]
-		of := s.of(between.Name)
-		if between.TLS != nil && !of.hasStores() {
-			return nil // unprotectedNodes reports this
-		}
-		if between.TLS != nil {
-			stores, err := of.nodeStores(&Cluster{Advertised: c.Cluster.Advertised}, anyHost)
-			if err != nil {
-				return unfitStores(between.Name, err)
-			}
-			c.Cluster.TLS = &ClusterTLS{Stores: stores, Optional: true, AnyHost: anyHost}
-		}
+	if err != nil {
+		return fmt.Errorf("nodes know each other by certificates, and the stores of listener %s do not allow that: %w; "+
+			"correct that, give all nodes the same %s, or set %s (chronik-server init makes them)",
+			s.listener, err, secretSetting, strings.Join(tlsSettings[:], ", "))
 	}
-	c.Cluster.Open = true
+	c.TLS = borrowed
 	return nil
-}
-
-func unfitStores(listener string, err error) error {
-	return fmt.Errorf("nodes know each other by certificates, and the stores of listener %s do not allow that: %w; "+
-		"correct that, or set %s (chronik-server init makes them)", listener, err, strings.Join(tlsSettings[:], ", "))
-}
-
-// requireStores makes the nodes know each other by the stores of the first listener between them that has any.
-func (s *security) requireStores(c *Config) error {
-	for _, setting := range [...]string{"controller.listener.names", "inter.broker.listener.name", "security.inter.broker.protocol"} {
-		for _, listener := range settings.SplitList(s.given.values[setting].Text) {
-			of := s.of(listener)
-			if !of.hasStores() {
-				continue
-			}
-			stores, err := of.nodeStores(c.Cluster, false)
-			if err != nil {
-				return unfitStores(listener, err)
-			}
-			if !s.given.hasAny(of.own("ssl.client.auth")) || of.text("ssl.client.auth") != "required" {
-				s.warn("nodes know each other by certificates alone: whoever has one for a node's host, a wildcard too, "+
-					"that the truststore of listener %s accepts can change everything; set %s=required if that is meant, or else %s",
-					listener, of.own("ssl.client.auth"), strings.Join(tlsSettings[:], ", "))
-			}
-			c.Cluster.TLS = &ClusterTLS{Stores: stores, Optional: !boolean(s.given, tlsRequiredSetting)}
-			return nil
-		}
-	}
-	return nil // unprotectedNodes reports this
 }
 
 func (s listenerSettings) hasStores() bool {
@@ -148,8 +94,8 @@ func (s listenerSettings) nodeStores(c *Cluster, anyHost bool) (n *NodeStores, e
 		own = ""
 	}
 	leaf, err := n.verifyOwn(own)
-	if err == nil && c.PeersSetting == votersSetting { // all nodes have the same voters, so they will decide the same
-		err = n.Admit(leaf)
+	if err == nil {
+		n.subject, err = certificate.Subject(leaf)
 	}
 	return n, err
 }
@@ -188,6 +134,9 @@ func (c *ClusterTLS) Options() certificate.Options {
 	o := certificate.Options{Listener: "between nodes", ClientAuth: tls.RequireAndVerifyClientCert, Identity: c.Identity(), Trust: c.Trust()}
 	if c.Stores != nil {
 		o.Identity, o.Trust = c.Stores.Identity, c.Stores.Trust
+		if c.Stores.ShownOnly {
+			o.ClientAuth = tls.NoClientCert
+		}
 	}
 	return o
 }

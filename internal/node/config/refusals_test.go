@@ -49,8 +49,8 @@ func TestNodesThatWouldNotBeProtectedAreRefused(t *testing.T) {
 	refused(t, ofThree+controllers+
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,SSL:SSL,SASL_SSL:SASL_SSL\n"+
 		"listener.name.controller.ssl.client.auth=none\n")
-	secret := mustLoad(t, user{file: ofThree + controllers + "listener.name.controller.plain.sasl.jaas.config=secret\n"})
-	if strings.Contains(secret.Refusals[0], "secret") {
+	secret := mustLoad(t, user{file: ofThree + controllers + "listener.name.controller.plain.sasl.jaas.config=canary\n"})
+	if strings.Contains(secret.Refusals[0], "canary") {
 		t.Errorf("a password is told: %s", secret.Refusals[0])
 	}
 }

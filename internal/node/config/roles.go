@@ -22,15 +22,3 @@ func interBrokerListener(g given, l []Listener) int {
 	}
 	return max(0, slices.IndexFunc(l, func(l Listener) bool { return l.Name == "PLAINTEXT" }))
 }
-
-// leavesControllersOpen reports whether Kafka's controllers would take connections without TLS and SASL. Whoever reaches them can
-// then change users and ACLs, whatever protects the other listeners.
-func leavesControllersOpen(g given) bool {
-	names := settings.SplitList(strings.ToUpper(g.text("controller.listener.names")))
-	for _, item := range settings.SplitList(strings.ToUpper(g.text("listener.security.protocol.map"))) {
-		if name, protocol, _ := strings.Cut(item, ":"); slices.Contains(names, strings.TrimSpace(name)) && protects(protocol) {
-			return false
-		}
-	}
-	return len(names) > 0 && !slices.ContainsFunc(names, protects) && !g.hasAny(tlsDetails[:]...)
-}

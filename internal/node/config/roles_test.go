@@ -37,22 +37,6 @@ func TestAVoterAtTheNodesOwnAddressIsRefused(t *testing.T) {
 	refused(t, file+"advertised.listeners=PLAINTEXT://kafka0:9092\n")
 }
 
-func TestOnlyInTheImageAnOpenControllerListenerOpensTheClusterPort(t *testing.T) {
-	f := func(inImage bool, controllers string, starts bool) {
-		t.Helper()
-		c := mustLoad(t, user{environ: []string{fmt.Sprint("CHRONIK_IN_IMAGE=", inImage)}, file: threeControllers +
-			"node.id=4\nlisteners=IN://:9092\ninter.broker.listener.name=IN\nsasl.enabled.mechanisms=SCRAM-SHA-256\n" +
-			"listener.security.protocol.map=IN:SASL_PLAINTEXT,CONTROLLER:" + controllers})
-		warned := strings.Contains(fmt.Sprint(c.Warnings), "THE CLUSTER IS NOT SECURED")
-		if (len(c.Refusals) == 0) != starts || !warned {
-			t.Errorf("in the image: %t, with %s: refusals %q, warnings %q", inImage, controllers, c.Refusals, c.Warnings)
-		}
-	}
-	f(true, "PLAINTEXT", true)
-	f(true, "SASL_PLAINTEXT", false)
-	f(false, "PLAINTEXT", false)
-}
-
 func TestBrokersMayJoinASingleVoterUnlessThatBypassesItsProtection(t *testing.T) {
 	f := func(file, want string) {
 		t.Helper()
@@ -72,6 +56,7 @@ func TestBrokersMayJoinASingleVoterUnlessThatBypassesItsProtection(t *testing.T)
 	f(voter+"listeners=PLAINTEXT://localhost:9092,C://localhost:9093", "joins")
 	f(voter+"listeners=PLAINTEXT://localhost:9092,C://:9093", "refused")
 	f(voter+"listeners=SASL_PLAINTEXT://:9092,C://:9093\nsasl.enabled.mechanisms=SCRAM-SHA-256", "refused")
+	f(voter+"listeners=SASL_PLAINTEXT://:9092,C://:9093\nsasl.enabled.mechanisms=SCRAM-SHA-256\n"+withSecret, "joins")
 	f(voter+"listeners=PLAINTEXT://:9092", "no port")
 	f("listeners=PLAINTEXT://:9092,C://:9093", "no port")
 }
@@ -85,7 +70,7 @@ func TestACertificateForAnotherHostNeedsTheCheckOfHostsOff(t *testing.T) {
 		t.Errorf("with the check: %v", err)
 	}
 	u.environ = append(u.environ, "KAFKA_SSL_ENDPOINT_IDENTIFICATION_ALGORITHM=")
-	if c := mustLoad(t, u); len(c.Refusals) > 0 || !c.Cluster.Open || !c.Cluster.TLS.AnyHost {
+	if c := mustLoad(t, u); len(c.Refusals) > 0 || c.Cluster.admitsAnybody() || !c.Cluster.TLS.AnyHost {
 		t.Errorf("without: %+v, %q", c.Cluster, c.Refusals)
 	}
 }

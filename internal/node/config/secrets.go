@@ -18,8 +18,8 @@ func (Secret) String() string { return "(secret)" }
 // HasSecrets reports whether the node will have keys, passwords or tokens in its memory.
 func (c *Config) HasSecrets() bool {
 	return c.Remote.hasSecrets() || c.MirrorSecretKey != "" ||
-		c.Tokens.Enabled() || c.Admin.TLS != nil || c.Admin.TokenFile != "" || c.Cluster != nil && c.Cluster.TLS != nil ||
-		c.HasSecureListener()
+		c.Tokens.Enabled() || c.Admin.TLS != nil || c.Admin.TokenFile != "" || c.HasSecureListener() ||
+		c.Cluster != nil && (c.Cluster.TLS != nil || c.Cluster.Secrets != nil)
 }
 
 // secretFile is a file that other users must not read.
@@ -91,7 +91,7 @@ func assignsSecret(text string) bool {
 
 // joinsSecret reports whether a value contains the line of a secret setting, as it does after a stray backslash.
 func joinsSecret(text string) bool {
-	return slices.ContainsFunc([]string{".password=", ".secret.key=", consoleSecret + "=", ".keystore.key=", loginSetting + "="},
+	return slices.ContainsFunc([]string{".password=", ".secret.key=", ".secret=", ".keystore.key=", loginSetting + "="},
 		func(end string) bool { return strings.Contains(text, end) })
 }
 

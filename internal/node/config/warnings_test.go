@@ -62,10 +62,8 @@ func TestWaysAroundTheProtectionAreWarnedOf(t *testing.T) {
 
 	const private = "node.id=1\npeers=2@localhost:3\nraft.addr=10.0.0.1:2\n"
 	warns(t, user{file: private})
-	warns(t, user{file: private + byScram}, "THE CLUSTER IS NOT SECURED: the cluster port 10.0.0.1:2")
-	warns(t, user{file: private + authorized + "super.users=User:a\n"}, "THE CLUSTER IS NOT SECURED")
+	warns(t, user{file: private + byScram + "cluster.ssl.required=false\n"}, "keeps the cluster port 10.0.0.1:2 open")
 	warns(t, user{file: private + byScram + certified})
-	warns(t, user{file: private + byScram + "raft.addr=localhost:2\n"})
 }
 
 func TestBatchesThatCanNeverArriveAreWarnedOf(t *testing.T) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"log/slog"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -71,6 +72,11 @@ type Cluster struct {
 // stop with the test.
 func StartCluster(t testing.TB, logger *slog.Logger, order []int, settings ...string) *Cluster {
 	t.Helper()
+	if slices.ContainsFunc(settings, func(s string) bool {
+		return strings.Contains(s, "authorizer.class.name") || strings.Contains(s, "SASL_")
+	}) {
+		settings = append([]string{ClusterSecret}, settings...)
+	}
 	c := &Cluster{t: t, Layout: NewLayout(t), Settings: settings, Logger: logger}
 	c.Start(order...)
 	return c
@@ -128,3 +134,6 @@ func StartThreeNodes(t *testing.T, settings ...string) *Cluster {
 	t.Helper()
 	return StartCluster(t, StrictLogger(t), []int{1, 2, 3}, settings...)
 }
+
+// ClusterSecret is the setting that StartCluster gives to nodes with logins or ACLs.
+const ClusterSecret = "cluster.secret=known to the nodes of a test"

@@ -24,7 +24,8 @@ func Configure(id int, ids []int, settings map[string]any) (*config.Config, erro
 		"log.dir.reserve.bytes": 0, "offsets.topic.num.partitions": 1, "group.streams.initial.rebalance.delay.ms": 0,
 	}
 	if len(peers) > 0 {
-		maps.Copy(values, map[string]any{"bootstrap": true, "peers": strings.Join(peers, ","), "raft.addr": addressOf(id, clusterPort)})
+		maps.Copy(values, map[string]any{"bootstrap": true, "peers": strings.Join(peers, ","), "raft.addr": addressOf(id, clusterPort),
+			"cluster.ssl.required": false}) // the cluster port exists only in memory
 	}
 	maps.Copy(values, settings)
 	var args []string

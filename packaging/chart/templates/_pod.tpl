@@ -84,9 +84,10 @@ set -e
 {{- if (.Values.sasl).secretName }}
 password=$(sed 's/[\\"]/\\&/g' /etc/chronik/sasl/password)
 : "${password:?the Secret of sasl.secretName needs the key password}"
-export CHRONIK_SASL_JAAS_CONFIG="org.apache.kafka.common.security.plain.PlainLoginModule required user_admin=\"$password\";"
+{{- /* Nodes without certificates and without cluster.secret prove themselves by this username and password. */}}
+export CHRONIK_SASL_JAAS_CONFIG="org.apache.kafka.common.security.plain.PlainLoginModule required username=admin password=\"$password\" user_admin=\"$password\";"
 {{- /* The chart generates no keys: helm template cannot look up the last ones, and would replace them each time. */}}
-{{- range list "mirror.secret.key" "remote.restore.secret.key" }}
+{{- range list "cluster.secret" "cluster.previous.secret" "mirror.secret.key" "remote.restore.secret.key" }}
 {{- $variable := print "CHRONIK_" (upper . | replace "." "_") }}
 if [ -z "${{ $variable }}" ] && [ -e /etc/chronik/sasl/{{ . }} ]; then export {{ $variable }}="$(cat /etc/chronik/sasl/{{ . }})"; fi
 {{- end }}

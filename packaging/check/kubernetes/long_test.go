@@ -130,7 +130,7 @@ func TestSingleNodeBehindALoadBalancer(t *testing.T) {
 	c.Holds(t, "hello")
 }
 
-// The nodes first accept both TLS and plaintext from each other.
+// The nodes get logins first, and TLS later. Each time, they first accept nodes without the new proof.
 func TestSecuringARunningCluster(t *testing.T) {
 	check.Long(t)
 	r := newRelease(t, "securing", 3)
@@ -139,7 +139,9 @@ func TestSecuringARunningCluster(t *testing.T) {
 	r.inside().Produce(t, "hello")
 	r.issue(t.TempDir(), "nodes")
 	r.run("create", "secret", "generic", "admin", "--from-literal", "password="+adminPassword)
-	r.rollOut("--set", `tls.secretName=tls,sasl.secretName=admin,settings.cluster\.ssl\.required=false`)
+	r.rollOut("--set", `sasl.secretName=admin,settings.cluster\.ssl\.required=false`)
+	r.rollOut("--set", `settings.cluster\.ssl\.required=true`)
+	r.rollOut("--set", `tls.secretName=tls,settings.cluster\.ssl\.required=false`)
 	r.rollOut("--set", `settings.cluster\.ssl\.required=true`)
 	r.exec(0, "chronik topic grep "+check.Topic+" hello", "hello")
 }

@@ -23,7 +23,8 @@ func TestProduction(t *testing.T) {
 	r.run("create", "-f", "testdata/servicemonitor.yaml")
 	r.issue(keys, "first")
 	r.run("create", "secret", "generic", "admin", "--from-literal", "password="+adminPassword+"\n",
-		"--from-literal", "mirror.secret.key="+adminPassword, "--from-literal", "remote.restore.secret.key="+adminPassword)
+		"--from-literal", "mirror.secret.key="+adminPassword, "--from-literal", "remote.restore.secret.key="+adminPassword,
+		"--from-literal", "cluster.secret=known to the pods of this test")
 	r.run("create", "secret", "generic", "users", "--from-literal", "alice=her-own-password")
 	check.Await(t, "", r.kubectl("get", "servicemonitors")...)
 	r.rollOut("--values", "testdata/production.yaml", "--set-file", `apply.files.topics\.yaml=testdata/topics.yaml`)

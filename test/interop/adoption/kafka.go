@@ -79,7 +79,7 @@ func (a *adoption) configure(c *harness.Check, brokersVote bool) {
 	shared := []string{"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS",
 		"controller.listener.names=CONTROLLER", "controller.quorum.voters=" + strings.Join(voters, ","), harness.NoRebalanceDelay,
 		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT",
-		"sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512",
+		"sasl.enabled.mechanisms=SCRAM-SHA-256,SCRAM-SHA-512", harness.ClusterSecret, // Kafka ignores the secret
 		"listener.name.login.scram-sha-256.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
 		"listener.name.login.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule required;",
 		"auto.create.topics.enable=false", "min.insync.replicas=2", "offsets.topic.num.partitions=3", "transaction.state.log.num.partitions=4",

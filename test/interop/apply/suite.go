@@ -42,7 +42,8 @@ func Run(s *harness.Suite) {
 func (m *pair) start(c *harness.Check) {
 	m.StartKafka(c, sites.NewestKafka(), m.kafkaNodes)
 	nodes, err := harness.StartCluster(c.Ctx, c.Options, func(int) []string {
-		return []string{"-o", "allow.everyone.if.no.acl.found=true", "-o", "authorizer.class.name=" + harness.StandardAuthorizer}
+		return []string{"-o", "allow.everyone.if.no.acl.found=true", "-o", "authorizer.class.name=" + harness.StandardAuthorizer,
+			"-o", harness.ClusterSecret}
 	})
 	c.NoError(err)
 	m.CloseLater(nodes)

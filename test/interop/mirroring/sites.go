@@ -28,7 +28,7 @@ func (m *twoSites) start(c *harness.Check, r sites.Release, size int) {
 	key := rand.Text()
 	nodes, err := harness.StartCluster(c.Ctx, c.Options, func(int) []string {
 		return []string{"-o", harness.NoRebalanceDelay, "-o", "mirror.secret.key=" + key, "-o", "allow.everyone.if.no.acl.found=true",
-			"-o", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"}
+			"-o", "authorizer.class.name=" + harness.StandardAuthorizer, "-o", harness.ClusterSecret}
 	})
 	c.NoError(err)
 	m.CloseLater(nodes)

@@ -94,7 +94,7 @@ func (r *registryCluster) logsIn(c *harness.Check) {
 	c.NoError(r.SecureBy("SASL_SSL", keystore))
 	for _, n := range r.Nodes {
 		n.Configure(append(r.flags(n.ID), "-o", "http.ssl.keystore.location="+keystore, "-o", "sasl.enabled.mechanisms=SCRAM-SHA-512",
-			"-o", "authorizer.class.name="+harness.StandardAuthorizer, "-o", "super.users=User:ANONYMOUS")...)
+			"-o", "authorizer.class.name="+harness.StandardAuthorizer, "-o", "super.users=User:ANONYMOUS", "-o", harness.ClusterSecret)...)
 	}
 	c.NoError(r.Start(c.Ctx, r.IDs()...))
 	r.AwaitFullISR(c, harness.SchemasTopic)

@@ -19,7 +19,8 @@ const original, standIn = "original0", "standin0"
 
 // Run runs the suite.
 func Run(s *harness.Suite) {
-	flags := []string{"-o", "authorizer.class.name=" + harness.StandardAuthorizer, "-o", "super.users=User:ANONYMOUS", "-o", harness.NoRebalanceDelay}
+	flags := []string{"-o", "authorizer.class.name=" + harness.StandardAuthorizer, "-o", "super.users=User:ANONYMOUS", "-o", harness.NoRebalanceDelay,
+		"-o", harness.ClusterSecret}
 	s.OnOwnNodes(func(int) []string { return flags }, func(own *harness.OwnCluster) {
 		for _, l := range lines() {
 			own.Check(l.text, l.compare)

@@ -157,6 +157,7 @@ func (g *securedCluster) securitySettings(id int) []string {
 	return append(certs.StoreSettings(g.Dir, id == 1),
 		"authorizer.class.name="+harness.StandardAuthorizer,
 		"super.users=User:admin;User:ANONYMOUS",
+		harness.ClusterSecret, // Kafka ignores it
 		"delegation.token.secret.key="+tokenSecret,
 		"quota.window.num=2",
 		"listener.name.ssl.ssl.client.auth=required",

@@ -193,12 +193,12 @@ func (u *upgrade) begins(c *harness.Check) {
 func fastCleaner() []string { return []string{"-o", "log.cleaner.backoff.ms=200"} }
 
 // selectBuild selects the build for a node's next start. This build gets an authorizer, whose settings the first releases do
-// not know.
+// not know, and the changelog's settings for a cluster port that earlier releases still use without a proof.
 func (u *upgrade) selectBuild(n *cluster.Node, now bool) {
 	if now {
 		n.Use(u.now)
 		n.Configure(append(slices.Clone(u.flags), "-o", "authorizer.class.name="+harness.StandardAuthorizer, "-o",
-			"allow.everyone.if.no.acl.found=true")...)
+			"allow.everyone.if.no.acl.found=true", "-o", harness.ClusterSecret, "-o", "cluster.ssl.required=false")...)
 	} else {
 		n.Use(u.old)
 		n.Configure(u.flags...)

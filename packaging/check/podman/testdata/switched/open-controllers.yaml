@@ -1,5 +1,6 @@
 # Clusters with TLS or SASL between brokers, and neither at the controller listener. The certificate is for no node's host.
 # Each letter stands for a file: a and b have TLS, c and d have SASL; a and c have a dedicated controller.
+# That has no credentials, so a and c need a secret. b and d start as they are.
 x-image: &image
   image: chronik:0.7.0
   volumes: ["../../../../../internal/security/certificate/testdata/stores:/etc/kafka/secrets:ro"]
@@ -19,15 +20,15 @@ x-sasl: &sasl
   KAFKA_LISTENER_SECURITY_PROTOCOL_MAP: CONTROLLER:PLAINTEXT,INNER:SASL_PLAINTEXT,CHECK:PLAINTEXT
   KAFKA_SASL_ENABLED_MECHANISMS: PLAIN
   KAFKA_SASL_MECHANISM_INTER_BROKER_PROTOCOL: PLAIN
-  KAFKA_LISTENER_NAME_INNER_PLAIN_SASL_JAAS_CONFIG: org.apache.kafka.common.security.plain.PlainLoginModule required user_shop="one";
+  KAFKA_LISTENER_NAME_INNER_PLAIN_SASL_JAAS_CONFIG: org.apache.kafka.common.security.plain.PlainLoginModule required username="shop" password="one" user_shop="one";
 x-controller: &controller
   {KAFKA_NODE_ID: 0, KAFKA_PROCESS_ROLES: controller, KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER, KAFKA_LISTENERS: "CONTROLLER://:9093"}
 x-broker: &broker {KAFKA_PROCESS_ROLES: broker, KAFKA_LISTENERS: "INNER://:19092,CHECK://:9092"}
 x-both: &both {KAFKA_PROCESS_ROLES: "broker,controller", KAFKA_LISTENERS: "INNER://:19092,CHECK://:9092,CONTROLLER://:9093"}
 x-voters:
-  - &a {KAFKA_CONTROLLER_QUORUM_VOTERS: "0@a0:9093"}
+  - &a {KAFKA_CONTROLLER_QUORUM_VOTERS: "0@a0:9093", CHRONIK_CLUSTER_SECRET: known to the nodes of a}
   - &b {KAFKA_CONTROLLER_QUORUM_VOTERS: "1@b1:9093,2@b2:9093"}
-  - &c {KAFKA_CONTROLLER_QUORUM_VOTERS: "0@c0:9093"}
+  - &c {KAFKA_CONTROLLER_QUORUM_VOTERS: "0@c0:9093", CHRONIK_CLUSTER_SECRET: known to the nodes of c}
   - &d {KAFKA_CONTROLLER_QUORUM_VOTERS: "1@d1:9093,2@d2:9093"}
 services:
   a0: {<<: *image, environment: {<<: [*controller, *a]}}
