@@ -8,7 +8,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronik/chronik/internal/security/certificate"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/setup"
 )
 
@@ -47,7 +47,7 @@ She connects to {sasl} with these settings ("init user alice" makes a certificat
 {password text}
 The console is at {console} and its certificate is signed by {ca}.
 People log in there with their passwords. To give the administrator one:
-  chronik user create ` + setup.Administrator + ` {as administrator}
+  chronik user create {administrator} {as administrator}
 
 Serializers reach the schema registry through the HTTP listener, which is off. "chronik schema" and the console do not need it.
 To turn it on for node 1, add these lines to {server}, and restart the node:
@@ -88,14 +88,14 @@ func firstSteps(plan setup.Plan, nodes []setup.Holder, administrator setup.Holde
 		"{authority}", shellPath(filepath.Join(filepath.Dir(nodes[0].Dir), setup.AuthorityFile)),
 		"{prometheus}", shellPath(filepath.Join(filepath.Dir(nodes[0].Dir), setup.PrometheusFile)),
 		"{librdkafka}", shellPath(administrator.File(setup.LibrdkafkaFile)),
-		"{client}", client, "{client text}", indent(administrator.ClientProperties()),
-		"{as administrator}", "--brokers "+certificate.ShellWord(plan.Address(1, setup.SSLPort))+" --command-config "+client,
+		"{administrator}", setup.Administrator, "{client}", client, "{client text}", indent(administrator.ClientProperties()),
+		"{as administrator}", "--brokers "+printable.Command("%s", plan.Address(1, setup.SSLPort))+" --command-config "+client,
 		"{sasl}", plan.Address(1, setup.SASLPort), "{password text}", indent(administrator.PasswordProperties("alice", "PASSWORD")),
 		"{token}", shellPath(nodes[0].File(setup.TokenFile)), "{ca}", shellPath(nodes[0].File(setup.NodesCAFile)),
 		"{server}", shellPath(server), "{http text}", indent(nodes[0].HTTPProperties(listener)),
-		"{registry}", "https://"+registry, "{subjects}", certificate.ShellWord("https://"+registry+"/subjects"),
+		"{registry}", "https://"+registry, "{subjects}", printable.Command("%s", "https://"+registry+"/subjects"),
 		"{console}", "https://"+plan.Address(1, setup.AdminPort)+"/",
-		"{metrics}", certificate.ShellWord("https://"+plan.Address(1, setup.AdminPort)+"/metrics"),
+		"{metrics}", printable.Command("%s", "https://"+plan.Address(1, setup.AdminPort)+"/metrics"),
 	).Replace(firstStepsTemplate)
 }
 
@@ -115,19 +115,20 @@ func startCommand(h setup.Holder) string {
 		return serviceCommands(h)
 	}
 	if h.Host == "localhost" {
-		return "  chronik-server --config " + shellPath(h.File(setup.ServerFile)) + "\n"
+		return indent(printable.Command("chronik-server --config %s", relative(h.File(setup.ServerFile))))
 	}
-	return "  chronik-server --config " + certificate.ShellWord(h.File(setup.ServerFile)) + "  # on " + h.Host + "\n"
+	return indent(printable.Command("chronik-server --config %s  # on %s", h.File(setup.ServerFile), h.Host))
 }
 
 // serviceCommands returns the commands that make a host's systemd service run a node. tar keeps the files' owner.
 func serviceCommands(h setup.Holder) string {
-	start := "  cp " + certificate.ShellWord(h.File(setup.ServerFile)) + " " + setup.ServiceSettings + "/ && systemctl enable --now chronik"
+	start := printable.Command("cp %s %s/ && systemctl enable --now chronik", h.File(setup.ServerFile), setup.ServiceSettings)
 	if h.Host == "localhost" {
-		return start + "\n"
+		return indent(start)
 	}
-	below := certificate.ShellWord(strings.TrimPrefix(h.Dir, setup.ServiceSettings+"/"))
-	return fmt.Sprintf("  tar -cC %[1]s %[2]s | ssh %[3]s sudo tar -xC %[1]s\n%[4]s  # on %[3]s\n", setup.ServiceSettings, below, h.Host, start)
+	below := strings.TrimPrefix(h.Dir, setup.ServiceSettings+"/")
+	return indent(printable.Command("tar -cC %s %s", setup.ServiceSettings, below) + " | " +
+		printable.Command("ssh %s sudo tar -xC %s", h.Host, setup.ServiceSettings) + "\n" + start + "  # on " + h.Host)
 }
 
 func expiries(holders ...setup.Holder) string {
@@ -139,11 +140,15 @@ func expiries(holders ...setup.Holder) string {
 }
 
 // shellPath returns a path as one would type it in a shell in the working directory.
-func shellPath(path string) string {
-	if here, err := os.Getwd(); err == nil {
-		path = strings.TrimPrefix(path, here+string(filepath.Separator))
+func shellPath(path string) string { return printable.Command("%s", relative(path)) }
+
+// relative shortens a path below the working directory, unless it would then look like a flag.
+func relative(path string) string {
+	here, err := os.Getwd()
+	if below := strings.TrimPrefix(path, here+string(filepath.Separator)); err == nil && !strings.HasPrefix(below, "-") {
+		return below
 	}
-	return certificate.ShellWord(path)
+	return path
 }
 
 func indent(lines string) string {

@@ -66,7 +66,7 @@ func (r Refusal) Command() string {
 			words = append(words, "--host", r.Host.WithZone("").Unmap().String())
 		}
 	}
-	return printable.ShellLine(words...)
+	return printable.Command("%s", words)
 }
 
 func isPastable(name string) bool {

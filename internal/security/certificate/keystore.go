@@ -5,6 +5,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
+
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // keyEntry is a store's private key with its chain, the key's own certificate first.
@@ -77,7 +79,6 @@ func (s Source) wrongPassword() error {
 }
 
 func (s Source) refuseJCEKS() error {
-	return fmt.Errorf("%s is a JCEKS store, which is not supported; convert it with `keytool -importkeystore -srckeystore %s "+
-		"-destkeystore new.p12 -deststoretype PKCS12`",
-		s.where(), ShellWord(s.File))
+	return fmt.Errorf("%s is a JCEKS store, which is not supported; convert it with `%s`", s.where(),
+		printable.Command("keytool -importkeystore -srckeystore %s -destkeystore new.p12 -deststoretype PKCS12", s.File))
 }

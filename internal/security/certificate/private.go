@@ -3,7 +3,8 @@ package certificate
 import (
 	"fmt"
 	"os"
-	"strings"
+
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // CheckPrivate rejects a secret file that the group or others can access. Like ssh, it checks only files of this
@@ -11,16 +12,8 @@ import (
 // reads it to report.
 func CheckPrivate(path string) error {
 	if info, err := os.Stat(path); err == nil && info.Mode().IsRegular() && isOwn(info) && info.Mode().Perm()&0o077 != 0 {
-		return fmt.Errorf("%s holds a secret and is open to others (mode %04o); run `chmod 600 %s`",
-			path, info.Mode().Perm(), ShellWord(path))
+		return fmt.Errorf("%s holds a secret and is open to others (mode %04o); run `%s`",
+			path, info.Mode().Perm(), printable.Command("chmod 600 %s", path))
 	}
 	return nil
-}
-
-// ShellWord quotes a file name for a shell.
-func ShellWord(s string) string {
-	if !strings.ContainsFunc(s, func(r rune) bool { return strings.ContainsRune(" \t\n'\"\\$`&|;<>()*?[]#~!{}", r) }) {
-		return s
-	}
-	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }

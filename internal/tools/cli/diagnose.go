@@ -71,5 +71,5 @@ func (e *Env) Suggest(command string) string {
 			words = append(words, flag[:]...)
 		}
 	}
-	return printable.ShellLine(words...) + " " + rest
+	return printable.Command("%s", words) + " " + rest
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Options is what Run needs besides the plan.
@@ -188,10 +189,10 @@ func (c *cluster) reportExit(n *node, wasReady bool) {
 		text += ":\n  " + why
 	}
 	if wasReady {
-		command := commandLine(c.Name, c.Plan.arguments(n.id))
+		command := printable.Command("%s", append([]string{c.Name}, c.Plan.arguments(n.id)...))
 		// The program, the data directory and any path in a setting may be relative.
 		if here, err := os.Getwd(); err == nil {
-			command = commandLine("cd", []string{here}) + " && " + command
+			command = printable.Command("cd %s", here) + " && " + command
 		}
 		text += "\nStart it again in another terminal:\n  " + command
 	}

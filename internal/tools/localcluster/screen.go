@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
-	"strings"
 	"sync"
 )
 
@@ -40,19 +39,4 @@ func (s *screen) prefix(node int) string {
 	}
 	colors := [...]int{36, 33, 35, 32, 34}
 	return fmt.Sprintf("\x1b[%dm%s\x1b[0m", colors[(node-1)%len(colors)], name)
-}
-
-// commandLine quotes a command for a shell.
-func commandLine(program string, arguments []string) string {
-	words := make([]string, 0, 1+len(arguments))
-	for _, word := range append([]string{program}, arguments...) {
-		plain := func(r rune) bool {
-			return r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9' || strings.ContainsRune("-_./:=@,%+", r)
-		}
-		if word == "" || strings.ContainsFunc(word, func(r rune) bool { return !plain(r) }) {
-			word = "'" + strings.ReplaceAll(word, "'", `'\''`) + "'"
-		}
-		words = append(words, word)
-	}
-	return strings.Join(words, " ")
 }

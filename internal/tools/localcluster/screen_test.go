@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"slices"
 	"testing"
+
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 func TestLinesAreNamed(t *testing.T) {
@@ -23,9 +25,9 @@ func TestLinesAreNamed(t *testing.T) {
 
 func TestEachNodeIsToldOfTheOthers(t *testing.T) {
 	p := Plan{Nodes: 3, KafkaPort: 9092, DataDir: "./my data", Arguments: []string{"--override", "a=it's"}}
-	want := `chronik-server --node-id 2 --advertised-addr localhost --kafka-port 9093 --data-dir 'my data/node2' --override 'a=it'\''s'` +
+	want := `chronik-server --node-id 2 --advertised-addr localhost --kafka-port 9093 --data-dir 'my data/node2' --override $'a=it\047s'` +
 		` raft-cluster --raft-addr localhost:9193 --bootstrap --peers 1@localhost:9192,3@localhost:9194`
-	if got := commandLine("chronik-server", p.arguments(2)); got != want {
+	if got := "chronik-server " + printable.Command("%s", p.arguments(2)); got != want {
 		t.Errorf("got  %s\nwant %s", got, want)
 	}
 	p = Plan{Nodes: 1, KafkaPort: 9092, DataDir: "d"}

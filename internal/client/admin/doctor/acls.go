@@ -84,8 +84,8 @@ func deletionOf(b access.Binding) string {
 		resource[0] = "--user-principal"
 	default:
 	}
-	return printable.ShellLine(append([]string{
+	return printable.Command("%s", append([]string{
 		"chronik", "acl", "delete", "--" + flag(b.Permission), "--principal", b.Principal, "--host", b.Host,
 		"--operation", flag(b.Operation), "--pattern", flag(b.Pattern),
-	}, resource...)...)
+	}, resource...))
 }

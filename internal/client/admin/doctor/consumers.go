@@ -15,7 +15,6 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
-	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // The checks whose facts cost a request for every few hundred groups or partitions, and are gathered only on demand.
@@ -113,7 +112,7 @@ func (t *heldPartitions) finding(waiting map[transactions.Place][]*groups.Summar
 	slices.SortFunc(blocked, func(a, b *groups.Summary) int { return cmp.Compare(a.Group, b.Group) })
 	finding := Finding{
 		Status: Note, Meaning: blocksReaders,
-		Commands: []string{printable.ShellLine(append([]string{"chronik", "txn", "abort"}, t.AbortArguments()...)...)},
+		Commands: []string{t.AbortCommand()},
 	}
 	if t.Hangs {
 		finding.Status, finding.Remedy = Critical, "No coordinator will end it. Abort it."
@@ -253,7 +252,7 @@ func checkDeadLetters(f *Facts, out *findings) {
 		for _, p := range f.DeadLetters {
 			if p.Mirrored == (status == Note) {
 				names, reasons = append(names, strconv.Quote(p.Group)), union(reasons, []string{p.Reason})
-				commands = append(commands, run("chronik group config list -- %s deadletter", p.Group)...)
+				commands = append(commands, run("chronik group config list %s deadletter", p.Group)...)
 			}
 		}
 		if len(names) > 0 {

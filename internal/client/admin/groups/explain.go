@@ -83,23 +83,18 @@ func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Expla
 // ShowRecord returns the command that prints the record which the group's diagnosis names.
 func (g *Summary) ShowRecord() string {
 	d := g.Diagnosis
-	return withName(fmt.Sprintf("chronik topic consume -p %d -o %d -n 1", d.Partition, d.Offset), d.Topic)
+	return printable.Command("chronik topic consume -p %d -o %d -n 1 %s", d.Partition, d.Offset, d.Topic)
 }
 
 // SkipRecord returns the command that moves the group past the record which its diagnosis names.
 func (g *Summary) SkipRecord() string {
 	d := g.Diagnosis
-	return withName(fmt.Sprintf("chronik group seek --topic %s:%d --to %d", d.Topic, d.Partition, d.Offset+1), g.Group)
+	return printable.Command("chronik group seek --topic %s:%d --to %d %s", d.Topic, d.Partition, d.Offset+1, g.Group)
 }
 
 // DescribeCommand returns the command that describes the group.
-func (g *Summary) DescribeCommand() string { return withName("chronik group describe", g.Group) }
-
-func withName(command, name string) string {
-	if strings.HasPrefix(name, "-") {
-		command += " --"
-	}
-	return command + " " + printable.ShellLine(name)
+func (g *Summary) DescribeCommand() string {
+	return printable.Command("chronik group describe %s", g.Group)
 }
 
 func changelogNote(g *Summary) string {

@@ -4,13 +4,12 @@ import (
 	"cmp"
 	"context"
 	"slices"
-	"strconv"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // OpenTransaction is a transaction that has records, but no marker yet, in one partition. Consumers with read_committed
@@ -36,16 +35,12 @@ type OpenTransaction struct {
 	Hangs bool `json:"hangs"`
 }
 
-// AbortArguments returns the arguments for "chronik txn abort" that abort a transaction returned by Identify.
-func (t OpenTransaction) AbortArguments() []string {
-	switch {
-	case t.ID == nil:
-		return []string{"--topic", t.Topic, "--partition", strconv.Itoa(int(t.Partition)),
-			"--start-offset", strconv.FormatInt(t.StartOffset, 10)}
-	case strings.HasPrefix(*t.ID, "-"):
-		return []string{"--", *t.ID}
+// AbortCommand returns the command that aborts a transaction returned by Identify.
+func (t OpenTransaction) AbortCommand() string {
+	if t.ID == nil {
+		return printable.Command("chronik txn abort --topic %s --partition %d --start-offset %d", t.Topic, t.Partition, t.StartOffset)
 	}
-	return []string{*t.ID}
+	return printable.Command("chronik txn abort %s", *t.ID)
 }
 
 // FindBlocked returns an entry for each partition in which an open transaction blocks read_committed consumers: the

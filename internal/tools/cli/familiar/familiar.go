@@ -83,7 +83,7 @@ func (m match) suggest(root *cobra.Command, line []string, exact bool) string {
 		err = errors.Join(ours.ValidateArgs(ours.Flags().Args()), ours.ValidateRequiredFlags(), ours.ValidateFlagGroups())
 	}
 	if err == nil && exact && !secret.MatchString(strings.Join(line, " ")) {
-		return strings.TrimSpace("Use:\n  " + root.Name() + " " + printable.ShellLine(line...) + "\n" + m.entry.Note)
+		return strings.TrimSpace("Use:\n  " + root.Name() + " " + printable.Command("%s", line) + "\n" + m.entry.Note)
 	}
 	lines := []string{"Use " + ours.CommandPath() + ".", m.entry.Note}
 	if unknown, ok := errors.AsType[*pflag.NotExistError](err); ok {

@@ -17,7 +17,6 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -159,7 +158,7 @@ func (s session) explain(p *cli.Page, e groups.Explanation) {
 	var commands []string
 	first, places := make(map[string]transactions.OpenTransaction), make(map[string][]transactions.Place)
 	for _, h := range e.BlockedBy {
-		command := s.env.Suggest("chronik txn abort " + printable.ShellLine(h.AbortArguments()...))
+		command := s.env.Suggest(h.AbortCommand())
 		if places[command] == nil {
 			commands, first[command] = append(commands, command), h
 		}
