@@ -74,7 +74,7 @@ func newAdoptCommand() *cobra.Command {
 		var stop func()
 		a.FS = vfs.OS()
 		a.Progress, stop = showProgress(escaping(cmd.ErrOrStderr()))
-		text, err := a.run(settingsFlags(f))
+		text, err := a.run(withSettings(f, "chronik-server"))
 		stop()
 		if _, refused := errors.AsType[adopt.Refusals](err); err != nil && !refused {
 			err = fmt.Errorf("%w\nRemove the cause, and run the same command again", err)
@@ -100,9 +100,9 @@ func (a *adoptFlags) check() error {
 	return nil
 }
 
-// run performs the operation that the flags select, and returns the text to print. flags are the configuration flags of
-// the command line, which the suggested start command repeats.
-func (a *adoptFlags) run(flags string) (string, error) {
+// run performs the operation that the flags select, and returns the text to print. startCommand is the command that
+// starts the node afterwards.
+func (a *adoptFlags) run(startCommand string) (string, error) {
 	message := func(changed bool, err error, ifChanged, ifUnchanged string) (string, error) {
 		switch {
 		case err != nil:
@@ -126,7 +126,7 @@ func (a *adoptFlags) run(flags string) (string, error) {
 		return a.describe(r) + next, err
 	}
 	r, err := adopt.Run(a.Options)
-	start := "start the node with: chronik-server" + flags
+	start := "start the node with: " + startCommand
 	if a.Config.InImage {
 		start = "start the container without the command adopt."
 	}
@@ -193,12 +193,11 @@ func showProgress(w io.Writer) (report func(step string, done, total int), stop 
 	return report, stop
 }
 
-// settingsFlags formats the configuration flags that the user has given, quoted for a shell and each with a leading
-// space. It leaves out the values of --override, which may be secrets.
-func settingsFlags(f *pflag.FlagSet) string {
+// withSettings returns a command followed by the configuration flags that the user has given. It leaves out the values
+// of --override, which may be secrets.
+func withSettings(f *pflag.FlagSet, words ...string) string {
 	settings := pflag.NewFlagSet("", pflag.ContinueOnError)
 	config.NewFlags(settings)
-	var b strings.Builder
 	f.Visit(func(given *pflag.Flag) {
 		value := given.Value.String()
 		switch {
@@ -206,12 +205,10 @@ func settingsFlags(f *pflag.FlagSet) string {
 			return
 		case given.Name == "override":
 			value = "..."
-		case strings.ContainsAny(value, " \t\n\"'\\$`&|;<>()*?[]#~!{}"):
-			value = "'" + strings.ReplaceAll(value, "'", `'\''`) + "'"
 		}
-		b.WriteString(" --" + given.Name + " " + value)
+		words = append(words, "--"+given.Name, value)
 	})
-	return b.String()
+	return printable.Command("%s", words)
 }
 
 // refuseUnadopted returns an error that names the command to run, if one of a node's directories has to be adopted first.
@@ -220,9 +217,9 @@ func refuseUnadopted(cfg *config.Config, f *pflag.FlagSet) error {
 	if !errors.Is(err, datadir.ErrNotAdopted) {
 		return err
 	}
-	command := "run `chronik-server adopt" + settingsFlags(f) + "`"
+	command := "run `" + withSettings(f, "chronik-server", "adopt") + "`"
 	if cfg.InImage {
-		command = "run this container once with the command `/etc/kafka/docker/run adopt" + settingsFlags(f) + "`, " +
+		command = "run this container once with the command `" + withSettings(f, "/etc/kafka/docker/run", "adopt") + "`, " +
 			"as the volume's owner, with the same variables and volumes"
 	}
 	return fmt.Errorf("%w: stop Kafka on all machines, and %s. With --dry-run it only checks, and --undo goes back to Kafka", err, command)

@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -27,6 +26,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/reverse/steps"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/mirror/source"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Limits of a model.MirrorSpec.
@@ -234,10 +234,11 @@ func fenceWarnings(image *meta.Image, m *meta.Mirror) []mirrorjob.Condition {
 	if len(strays) == 0 {
 		return nil
 	}
-	lift := "chronik mirror unfence " + m.Name
+	var named []string
 	if len(strays) < len(site.Fences(m)) {
-		lift += " --topics " + strings.Join(strays[:min(len(strays), straysNamedMax)], ",")
+		named = printable.List(strays[:min(len(strays), straysNamedMax)]...)
 	}
+	lift := printable.Command("chronik mirror unfence %s --topics %s", m.Name, named)
 	return []mirrorjob.Condition{{Kind: mirrorjob.FenceKind, Text: fmt.Sprintf(
 		"the source is fenced for topics that are not writable here either (%d, such as %s): "+
 			"repeat the command that was interrupted, or run %s", len(strays), strays[0], lift)}}
@@ -252,7 +253,7 @@ func unfence(ctx context.Context, m *site.Mirror, q mirrorjob.Unfence) (*mirrorj
 		t := image.Topics.ByName(name)
 		known := t != nil && t.MirroredBy(m.Name) || mirror.WasPromoted(name) || slices.Contains(fenced, name)
 		if !known {
-			return nil, fmt.Errorf("mirror %s has no topic %.250q; chronik mirror status %[1]s lists its fences", m.Name, name)
+			return nil, fmt.Errorf("mirror %s has no topic %.250q; %s lists its fences", m.Name, name, printable.Command("chronik mirror status %s", m.Name))
 		}
 	}
 	if len(q.Topics) > 0 {

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -79,7 +80,8 @@ func planResume(m *site.Mirror, r mirrorjob.Resume) (all []retried, _ error) {
 	image := m.Image()
 	for _, name := range r.Topics {
 		if !site.In(image.Topics.ByName(name), m.Name, model.MirrorFollowing) {
-			return nil, fmt.Errorf("mirror %s does not copy a topic %.250q; chronik mirror status %[1]s lists its topics", m.Name, name)
+			return nil, fmt.Errorf("mirror %s does not copy a topic %.250q; %s lists its topics",
+				m.Name, name, printable.Command("chronik mirror status %s", m.Name))
 		}
 	}
 	var unsuited error

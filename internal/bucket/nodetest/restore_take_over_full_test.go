@@ -92,7 +92,7 @@ func TestATakeOverFreesAFullStore(t *testing.T) {
 		offsets.AddOffset("junk", 0, 7, -1)
 		_, err := c.admin.DeleteRecords(c.ctx(), offsets)
 		require.NoError(t, err)
-		lost.takeOverFails(c, true, `--accept "point:own"`)
+		lost.takeOverFails(c, true, `--accept point:own`)
 		c.takeOver(bucketjob.Restore{DeleteOldPoints: true, Accept: loss.Consent{"point:own"}})
 		c.awaitPoint()
 		c.wantSound()

@@ -121,7 +121,7 @@ func TestDeletingTheOldPointsIsAStepOfItsOwn(t *testing.T) {
 		c.takeOver(bucketjob.Restore{At: first})
 		r.Accept = loss.Consent{"partition:t-0"}
 		_, err = c.tryTakeOver(r)
-		wantError(t, err, `--accept "topic:brief"`)
+		wantError(t, err, `--accept topic:brief`)
 		wantWholeAt(t, store, folder, second)
 
 		r.Accept = append(r.Accept, "topic:brief")
@@ -156,7 +156,7 @@ func TestDeletingOldPointsNeedsConsentOnceNothingShowsWhichWasRestored(t *testin
 
 		r := bucketjob.Restore{Folder: between, DeleteOldPoints: true}
 		_, err := c.tryTakeOver(r)
-		wantError(t, err, `--accept "folder:`+folder)
+		wantError(t, err, `--accept folder:`+folder)
 		wantWholeAt(t, store, folder, second)
 		r.Accept = loss.Consent{"folder:" + folder}
 		c.takeOver(r)

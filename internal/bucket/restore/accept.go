@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // accept is `chronik cluster store accept`. It compares the configured store with the metadata, and then ends the
@@ -59,7 +60,7 @@ func (s *Service) accept(ctx context.Context, j *job, q bucketjob.Accept) (*buck
 		return nil, fmt.Errorf("%s\n%s", c.describeLost(), strings.Join(c.denied, "\n"))
 	case result.LostOffsets > 0 && len(others) > 0:
 		return nil, fmt.Errorf("%s\nThe later restore points may be the only way to them, so they cannot be discarded. On new nodes, run "+
-			"`chronik cluster restore --from %s --folder=%s`; or give this cluster another store", c.describeLost(), s.URL, result.Folder)
+			"`%s`; or give this cluster another store", c.describeLost(), printable.Command("chronik cluster restore --from %s --folder=%s", s.URL, result.Folder))
 	case result.LostOffsets > 0 && !q.AllowLoss:
 		return nil, fmt.Errorf("%s\nCopy the old store's objects here, or correct remote.storage.url. Only if they are gone for good, "+
 			"add --allow-loss", c.describeLost())

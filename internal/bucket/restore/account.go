@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // This file computes the account of a restore and of a take-over, without I/O. A restore deletes nothing in the store, and
@@ -208,7 +209,8 @@ func requireConsent(r bucketjob.Restore, account loss.Account) error {
 		text += "\nA take-over locks the old cluster out, and lets the sweep delete what the bucket has of this. Restore without " +
 			"--take-over, and first save what you need, from the old disks or from a spare cluster."
 	}
-	return fmt.Errorf("%s\nTo go on, accept each loss, as with --accept %.300q, or add --allow-loss for all", text, exceptions[0].Kind+":"+exceptions[0].Name)
+	return fmt.Errorf("%s\nTo go on, accept each loss, as with %s, or add --allow-loss for all", text,
+		printable.Command("--accept %s:%.300s", exceptions[0].Kind, exceptions[0].Name))
 }
 
 // listed returns a line for each of the first losses, and names the flags that show all.

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // This file tells the operator what a survey has found, and how to go on.
@@ -73,12 +74,12 @@ func (v *survey) notes() (notes []string) {
 
 // commandFor returns the command that restores exactly one point, with the other choices of a request.
 func commandFor(r bucketjob.Restore, name point.Name) string {
-	command := fmt.Sprintf("chronik cluster restore --from %s --folder=%s --at %s", r.From, name.Folder, formatTime(name.Time))
+	command := printable.Command("chronik cluster restore --from %s --folder=%s --at %s", r.From, name.Folder, formatTime(name.Time))
 	if r.WithoutUsers {
 		command += " --without-users"
 	}
 	for _, topic := range r.WithoutTopics {
-		command += " --without-topic " + topic
+		command += printable.Command(" --without-topic %s", topic)
 	}
 	if r.KeepExpired {
 		command += " --keep-expired"

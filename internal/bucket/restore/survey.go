@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // checksMax is the number of remote logs or tail objects that are checked concurrently.
@@ -191,7 +192,8 @@ func (p *plan) leaveOut(r bucketjob.Restore, cluster *meta.Image) error {
 			return fmt.Errorf("the internal topic %s cannot be left out, since other topics depend on it: move the objects that cannot "+
 				"be read out of the folder, and use --skip-damaged", name)
 		case cluster.Holds(t.ID):
-			return fmt.Errorf("an earlier run has restored topic %s: finish the restore without --without-topic %s, and then delete it", name, name)
+			return fmt.Errorf("an earlier run has restored topic %s: finish the restore without %s, and then delete it",
+				name, printable.Command("--without-topic %s", name))
 		}
 	}
 	p.without = r.WithoutTopics

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // A take-over lets this cluster's sweep delete in the folders that it was restored from:
@@ -167,7 +168,8 @@ func (s *Service) takeOver(ctx context.Context, progress *jobs.Tracker, store ob
 	if full && r.DeleteOldPoints {
 		remedy = s.makeRoom(ctx, progress, store, r, result.Fenced)
 	} else if full {
-		remedy = fmt.Errorf("raise its quota. Or see what making room would delete, with chronik cluster restore --from %s --delete-old-points --dry-run", r.From)
+		remedy = fmt.Errorf("raise its quota. Or see what making room would delete, with %s",
+			printable.Command("chronik cluster restore --from %s --delete-old-points --dry-run", r.From))
 	}
 	// A full store may have room for a take-over's small objects.
 	err := s.takeFolders(ctx, progress, store, r, result.Fenced)

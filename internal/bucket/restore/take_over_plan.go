@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // folderState is what a store shows about a folder and its cluster.
@@ -76,11 +77,11 @@ func (p *takeOverPlan) decide() error {
 			url = source.URL
 		case slices.Contains(p.untakenHere, f.id): // Owned would apply to a folder that was neither checked nor taken
 			objection = fmt.Errorf("this cluster would delete in folder %s at its own remote.storage.url, which a take-over at %s "+
-				"neither checks nor takes: take it over with --from %s first", f.id, r.From, p.ownURL)
+				"neither checks nor takes: take it over with %s first", f.id, r.From, printable.Command("--from %s", p.ownURL))
 			url = p.ownURL
 		case r.From != p.ownURL && r.From != source.URL:
-			objection = fmt.Errorf("this cluster does not read folder %s at %s, which may be a copy: take it over with --from %s",
-				f.id, r.From, source.URL)
+			objection = fmt.Errorf("this cluster does not read folder %s at %s, which may be a copy: take it over with %s",
+				f.id, r.From, printable.Command("--from %s", source.URL))
 			url = source.URL
 		case required || source.Owned:
 			objection = p.objection(f)
@@ -98,8 +99,8 @@ func (p *takeOverPlan) decide() error {
 			return objection
 		case f != nil || !source.Owned:
 			left = source.ID
-			p.notes = append(p.notes, fmt.Sprintf("Nothing is deleted in an earlier folder, since %s. Once no other cluster uses it, run: "+
-				"chronik cluster restore --from %s --folder=%s --take-over", objection, url, source.ID))
+			p.notes = append(p.notes, fmt.Sprintf("Nothing is deleted in an earlier folder, since %s. Once no other cluster uses it, run: %s",
+				objection, printable.Command("chronik cluster restore --from %s --folder=%s --take-over", url, source.ID)))
 		}
 	}
 	if len(p.taken) == 0 || r.Folder != "" && findFolder(p.taken, r.Folder) == nil {
@@ -149,7 +150,8 @@ func (p *takeOverPlan) addAccount() error {
 				"records that no cluster has").Uncounted()
 		case f.hold.Since != 0 && !p.request.DeleteOldPoints:
 			p.notes = append(p.notes, fmt.Sprintf("The restore points of folder %s stay until %s, with all their records. Until then, "+
-				"a spare cluster can restore them: chronik cluster restore --from %s --folder=%[1]s --at TIME", f.id, formatTime(until), p.request.From))
+				"a spare cluster can restore them: %s", f.id, formatTime(until),
+				printable.Command("chronik cluster restore --from %s --folder=%s --at TIME", p.request.From, f.id)))
 		}
 		for _, reader := range p.readersOf(f) {
 			account.Expect(kindFolder, reader.id,

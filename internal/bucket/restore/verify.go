@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/jobs"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 const (
@@ -224,7 +225,7 @@ func (v *verification) addDamageLocked(image *meta.Image, t *meta.Topic, d tieri
 		f.Remedy = "The disks have these records, and the partition's leader copies them again. Verify again in a moment."
 	default:
 		f.Remedy = "No disk has these records, and consumers stop at them. " + remedyRecover +
-			" Otherwise give up exactly these offsets: chronik cluster verify " + t.Name + " --accept-loss"
+			" Otherwise give up exactly these offsets: " + printable.Command("chronik cluster verify %s --accept-loss", t.Name)
 		if folderOf(d.Key) != image.Bucket.ID {
 			f.Remedy = "The object is in the folder of the cluster that this one was restored from, which may have deleted it. " +
 				"Check that every node can reach that folder. " + f.Remedy

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // confirm is sweep.confirm. It asks no other node, which would take a write: what the horizon does not need is garbage in any
@@ -95,8 +96,8 @@ func ConfirmSource(ctx context.Context, store objstore.Store, url, own string, s
 			return err
 		}
 		if len(c.Points) > 0 {
-			return fmt.Errorf("%w: folder %s was taken over at %s, but not here. If no other cluster uses it, run "+
-				"`chronik cluster restore --from %s --folder=%[2]s --take-over`", errKept, source.ID, source.URL, url)
+			return fmt.Errorf("%w: folder %s was taken over at %s, but not here. If no other cluster uses it, run `%s`",
+				errKept, source.ID, source.URL, printable.Command("chronik cluster restore --from %s --folder=%s --take-over", url, source.ID))
 		}
 	}
 	return tiering.TakeOver(ctx, store, source.ID, own, nil)

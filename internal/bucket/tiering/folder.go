@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -328,15 +329,15 @@ func (f *Folder) shared(later int64) error {
 		return fmt.Errorf("%w %s, so one of the two runs on a copy of the other's disks. Stop the copy for good, and then run "+
 			"`chronik cluster store accept`", ErrShared, id)
 	}
+	restore := printable.Command("chronik cluster restore --from %s --folder=%s", f.options.URL, id)
 	if generation := f.options.Image().Bucket.Generation; later < generation-tierpolicy.ReclaimGap/2 {
 		return fmt.Errorf("%w %s, or did: the folder has a later state than the one that `chronik-server recover` went on with. If the "+
-			"other nodes still run, stop this cluster. To get that state, start nodes with new data directories, and run `chronik cluster "+
-			"restore --from %s --folder=%s`. To give it up, run `chronik cluster store accept --discard-other-points`",
-			ErrShared, id, f.options.URL, id)
+			"other nodes still run, stop this cluster. To get that state, start nodes with new data directories, and run `%s`. "+
+			"To give it up, run `chronik cluster store accept --discard-other-points`", ErrShared, id, restore)
 	}
 	return fmt.Errorf("%w %s, and has written a later state, so one of the two runs on a copy of the other's disks. If these disks "+
 		"are the copy or an old snapshot, stop this cluster, and leave the store as it is. To get the later state back, start nodes "+
-		"with new data directories, and run `chronik cluster restore --from %s --folder=%s`; if it has no restore point, give it "+
+		"with new data directories, and run `%s`; if it has no restore point, give it "+
 		"up with `chronik cluster store accept --discard-other-points`. If this cluster is the original, stop the copy for good, and "+
-		"then run `chronik cluster store accept`", ErrShared, id, f.options.URL, id)
+		"then run `chronik cluster store accept`", ErrShared, id, restore)
 }

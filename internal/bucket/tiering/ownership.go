@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 const (
@@ -277,10 +278,10 @@ func (f *Folder) planReclaim(ctx context.Context, discardLater bool) (evidence t
 		return evidence, f.takenOver(by[0])
 	}
 	if evidence, err = f.examine(ctx, names); err == nil && evidence.Later > 0 && !discardLater {
-		err = fmt.Errorf("%w. If these disks are an old snapshot, get that state back on new nodes with `chronik cluster restore "+
-			"--from %s --folder=%s`. Only if a copy of this cluster wrote it and nobody needs its records, or if it has no restore point, "+
+		err = fmt.Errorf("%w. If these disks are an old snapshot, get that state back on new nodes with `%s`. "+
+			"Only if a copy of this cluster wrote it and nobody needs its records, or if it has no restore point, "+
 			"add --discard-other-points",
-			ErrBehind, f.options.URL, id)
+			ErrBehind, printable.Command("chronik cluster restore --from %s --folder=%s", f.options.URL, id))
 	}
 	return evidence, err
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/producers"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Errors of mirrored topics (ADR 36).
@@ -29,14 +30,14 @@ func CheckWritable(image *meta.Image, topic string, id model.TopicID, m *meta.To
 	case m == nil || m.Phase == model.MirrorPromoted:
 		return nil
 	case m.Phase == model.MirrorClosed && image.StateOf(image.Topics.ByID(id)) == meta.StateReturned:
-		return fmt.Errorf("%w: %s has gone back to the cluster at %s; write there, or see chronik mirror status %s",
-			ErrMirrored, topic, strings.Join(image.Mirrors.ByName(m.Name).Spec.Source, ","), m.Name)
+		return fmt.Errorf("%w: %s has gone back to the cluster at %s; write there, or see %s",
+			ErrMirrored, topic, strings.Join(image.Mirrors.ByName(m.Name).Spec.Source, ","), printable.Command("chronik mirror status %s", m.Name))
 	case m.Phase == model.MirrorHeld || m.Phase == model.MirrorClosed:
-		return fmt.Errorf("%w: the mirror %s is handing %s over; if that lasts, see chronik mirror status %s",
-			ErrHeld, m.Name, topic, m.Name)
+		return fmt.Errorf("%w: the mirror %s is handing %s over; if that lasts, see %s",
+			ErrHeld, m.Name, topic, printable.Command("chronik mirror status %s", m.Name))
 	}
-	return fmt.Errorf("%w: the mirror %s copies %s from another cluster; write there, or run chronik mirror promote %[2]s --topics %[3]s",
-		ErrMirrored, m.Name, topic)
+	return fmt.Errorf("%w: the mirror %s copies %s from another cluster; write there, or run %s",
+		ErrMirrored, m.Name, topic, printable.Command("chronik mirror promote %s --topics %s", m.Name, topic))
 }
 
 // ReadOnly reports whether only a mirror may write to the partition.

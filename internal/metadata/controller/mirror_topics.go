@@ -6,6 +6,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // ChangeMirrorState applies an event to topics of a mirror, all or none, and changes notes in the same batch. No other
@@ -49,7 +50,7 @@ func (c ChangeMirrorState) Decide(image *meta.Image, env Env) ([]meta.Record, an
 			return nil, nil, wire.Errorf(kerr.InvalidRequest, "topic %q belongs to mirror %q", t.Name, t.Mirror.Name)
 		case !allowed:
 			return nil, nil, wire.Errorf(kerr.InvalidRequest, "topic %q is in the state %q, which does not allow the step %q; "+
-				"see chronik mirror status %s", t.Name, from, c.Event, m.Name)
+				"see %s", t.Name, from, c.Event, printable.Command("chronik mirror status %s", m.Name))
 		case to == from:
 			continue
 		case item.Ends != nil && len(item.Ends) != len(t.Partitions):
@@ -113,8 +114,8 @@ func CheckNoDrill(image *meta.Image, t *meta.Topic) *wire.Error {
 	if !image.StateOf(t).InDrill() {
 		return nil
 	}
-	return wire.Errorf(kerr.PolicyViolation, "%s is in a drill of mirror %s, and only takes writes; chronik mirror drill end %[2]s ends it",
-		t.Name, t.Mirror.Name)
+	return wire.Errorf(kerr.PolicyViolation, "%s is in a drill of mirror %s, and only takes writes; %s ends it",
+		t.Name, t.Mirror.Name, printable.Command("chronik mirror drill end %s", t.Mirror.Name))
 }
 
 // MirrorTopics creates a mirror's topics, or adds partitions to them. Each topic succeeds or fails independently. The

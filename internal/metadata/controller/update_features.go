@@ -77,8 +77,7 @@ func unsupportedFeature(inForce meta.Version) string {
 	if inForce == meta.Newest {
 		return "It is not served, and all supported features are at their newest versions already."
 	}
-	return fmt.Sprintf("It is not served, and kafka-features upgrade --feature %s=%d raises all that is.",
-		meta.Feature, meta.Newest.Level())
+	return "It is not served, and " + meta.Newest.RaiseCommand() + " raises all that is."
 }
 
 // after returns the metadata version that results if the command succeeds.
@@ -135,9 +134,8 @@ func (u FeatureUpdate) checkDerived(f meta.DerivedFeature, v meta.Version) strin
 	case v >= f.Since:
 		return fmt.Sprintf("It is %d wherever %s is %s or later, and is not changed by itself.", f.Level, meta.Feature, f.Since)
 	}
-	return fmt.Sprintf("It follows from %s: when all nodes run release %s or later, "+
-		"raise that with kafka-features upgrade --feature %s=%d.",
-		meta.Feature, f.Since.Since(), meta.Feature, f.Since.Level())
+	return fmt.Sprintf("It follows from %s: when all nodes run release %s or later, raise that with %s.",
+		meta.Feature, f.Since.Since(), f.Since.RaiseCommand())
 }
 
 // checkNodesSupport returns which node keeps the cluster from moving to a version, as a message, or "".

@@ -3,6 +3,8 @@ package meta
 import (
 	"fmt"
 	"strconv"
+
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Version is a version of the metadata's record formats and their meaning: 1, 2 and so on. It is 0 in a cluster that
@@ -156,9 +158,13 @@ func (e *UnsupportedVersionError) Error() string {
 type VersionNeededError struct{ Needed, InForce Version }
 
 func (e *VersionNeededError) Error() string {
-	return fmt.Sprintf("%s %s is needed, and %s is in force: when all nodes run release %s or later, "+
-		"raise it with kafka-features upgrade --feature %s=%d",
-		Feature, e.Needed, e.InForce, e.Needed.Since(), Feature, e.Needed.Level())
+	return fmt.Sprintf("%s %s is needed, and %s is in force: when all nodes run release %s or later, raise it with %s",
+		Feature, e.Needed, e.InForce, e.Needed.Since(), e.Needed.RaiseCommand())
+}
+
+// RaiseCommand returns the command that raises a cluster to the version.
+func (v Version) RaiseCommand() string {
+	return printable.Command("kafka-features upgrade --feature %s=%d", Feature, v.Level())
 }
 
 // checkAllowed rejects a record that the version in force cannot hold.

@@ -3,7 +3,6 @@ package account
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -16,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Log is a partition that a command makes writable.
@@ -274,7 +274,8 @@ func (f *Facts) addGroups(mirror *meta.Mirror, source *loss.Side) (rewound loss.
 // A commit alone does not say that, since a trial read commits too.
 func (f *Facts) outcome(mirror *meta.Mirror, key site.GroupTopic, want, stored, end model.Offset, changesKind bool) (_, is model.Offset, cause string) {
 	const inUse = "it has members in this cluster, or an open transaction: stop them"
-	resume := fmt.Sprintf("chronik mirror resume %s --groups %q --topics %s copies the source's offsets again", mirror.Name, key.Group, key.Topic)
+	resume := printable.Command("chronik mirror resume %s --groups %s --topics %s", mirror.Name, printable.List(key.Group), key.Topic) +
+		" copies the source's offsets again"
 	switch moved := f.Local.HasMoved(key); {
 	case changesKind:
 		return want, model.NoOffset, "it is a share group on one side only: delete it here"

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/failover"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Job runs the commands of a drill, with the Job of its failover.
@@ -64,7 +65,7 @@ func (j Job) start(ctx context.Context, m *site.Mirror, d mirrorjob.Drill, progr
 		if len(m.InState(meta.StateDrillFollowing)) == len(topics) { // it was refused
 			return nil, errors.Join(err, m.Change(ctx, meta.EventEndDrill, topics))
 		}
-		return nil, fmt.Errorf("%w; or give the drill up with chronik mirror drill end %s", err, m.Name)
+		return nil, fmt.Errorf("%w; or give the drill up with %s", err, printable.Command("chronik mirror drill end %s", m.Name))
 	}
 	r.Account = startAccount(r)
 	m.Logger.Info("A drill has started", "topics", len(topics))
@@ -101,11 +102,13 @@ func selectTopics(m *site.Mirror, names []string) ([]*meta.Topic, error) {
 		return nil, wire.Errorf(kerr.UnsupportedVersion,
 			"a drill needs metadata.version %d: upgrade all nodes, and then raise it", meta.Version5.Level())
 	case len(running) > 0 && (len(m.InState(meta.StateDrillClosed, meta.StateDrillUndoing)) > 0 || !same):
-		return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q is in another drill; end it first with chronik mirror drill end %s", m.Name, m.Name)
+		return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q is in another drill; end it first with %s",
+			m.Name, printable.Command("chronik mirror drill end %s", m.Name))
 	case len(running) > 0:
 		return running, nil
 	case len(m.Topics(model.MirrorHeld)) > 0:
-		return nil, wire.Errorf(kerr.InvalidRequest, "an unfinished command holds topics of mirror %q; see chronik mirror status %s", m.Name, m.Name)
+		return nil, wire.Errorf(kerr.InvalidRequest, "an unfinished command holds topics of mirror %q; see %s",
+			m.Name, printable.Command("chronik mirror status %s", m.Name))
 	}
 	topics := m.Selected(names, model.MirrorFollowing)
 	for _, name := range names {
@@ -138,7 +141,7 @@ func Warnings(image *meta.Image, mirror *meta.Mirror) []mirrorjob.Condition {
 	}
 	return []mirrorjob.Condition{{Kind: "drill", Text: fmt.Sprintf(
 		"%d topics such as %s are in a drill: they are not copied, and what is written to them here will be discarded; "+
-			"end it with chronik mirror drill end %s", len(topics), topics[0].Name, mirror.Name)}}
+			"end it with %s", len(topics), topics[0].Name, printable.Command("chronik mirror drill end %s", mirror.Name))}}
 }
 
 // CheckNone fails if a mirror is in a drill. No topic may change its owner then, or the drill's records could become real.
@@ -146,6 +149,6 @@ func CheckNone(image *meta.Image, mirror *meta.Mirror) error {
 	if len(Topics(image, mirror)) == 0 {
 		return nil
 	}
-	return wire.Errorf(kerr.PolicyViolation, "mirror %q is in a drill: end it first with chronik mirror drill end %s, "+
-		"which discards the drill's records, and does not need the source", mirror.Name, mirror.Name)
+	return wire.Errorf(kerr.PolicyViolation, "mirror %q is in a drill: end it first with %s, "+
+		"which discards the drill's records, and does not need the source", mirror.Name, printable.Command("chronik mirror drill end %s", mirror.Name))
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/schema/serde"
 )
 
@@ -156,7 +157,7 @@ func (s *Service) whyStopped(p *partition.Partition) (following bool, why string
 		return false, "the topic does not follow a source"
 	}
 	if m := s.Relay.Image().Mirrors.ByName(role.Mirror.Name); m != nil && m.Spec.Paused {
-		return true, "the mirror is paused; run chronik mirror resume " + m.Name
+		return true, "the mirror is paused; run " + printable.Command("chronik mirror resume %s", m.Name)
 	}
 	return true, role.Mirrored.Halt
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // This file judges the topics that the source no longer shows. Nothing else does: the fetchers only keep trying.
@@ -168,8 +169,9 @@ func setAside(image *meta.Image, mirror string) []*meta.SoftDeletedTopic {
 func SetAside(image *meta.Image, mirror string) (all []loss.Entry) {
 	for _, t := range setAside(image, mirror) {
 		all = append(all, leftOutTopic(t.Name, fmt.Sprintf("the source has recreated it; the old copy, with the id %s, is kept until %s: "+
-			"to get it back, exclude the topic from the mirror, delete the new copy, and run chronik topic undelete %s --id %[1]s",
-			t.ID, controller.PurgeTime(image, t).Time().UTC().Format(time.RFC3339), t.Name)))
+			"to get it back, exclude the topic from the mirror, delete the new copy, and run %s",
+			t.ID, controller.PurgeTime(image, t).Time().UTC().Format(time.RFC3339),
+			printable.Command("chronik topic undelete %s --id %s", t.Name, t.ID))))
 	}
 	return all
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // SourceGroups holds the offsets of a source's groups in selected topics.
@@ -205,9 +206,10 @@ func (f Findings) GroupWarnings(image *meta.Image, mirror *meta.Mirror) (warning
 		if follows && site.RanAtSource(mirror, key, f.moved[key]) && len(warnings) < groupWarningsMax {
 			warnings = append(warnings, mirrorjob.Condition{Kind: "group", Text: fmt.Sprintf(
 				"group %q has moved here in topic %s, but has committed at the source since, which is not copied: "+
-					"copy its offsets again with chronik mirror resume %s --groups %[1]q --topics %[2]s, or stop it at the source "+
-					"and keep the offsets here with chronik mirror promote %[3]s --groups %[1]q --topics %[2]s --accept %[4]q",
-				key.Group, key.Topic, mirror.Name, "group:"+key.Group)})
+					"copy its offsets again with %s, or stop it at the source and keep the offsets here with %s", key.Group, key.Topic,
+				printable.Command("chronik mirror resume %s --groups %s --topics %s", mirror.Name, printable.List(key.Group), key.Topic),
+				printable.Command("chronik mirror promote %s --groups %s --topics %s --accept group:%s",
+					mirror.Name, printable.List(key.Group), key.Topic, key.Group))})
 		}
 	}
 	return warnings

@@ -20,6 +20,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/fence"
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // These settings are copied even if the source's topic only inherits them from its brokers.
@@ -54,7 +55,7 @@ func settingsFor(atSource site.Settings, local settings.Layers, overrides map[st
 			keepCurrent(wanted, local, s.Name)
 		} else if name, value, ok := validationEquivalent(s); ok {
 			if _, given := overrides[name]; !given && value != "" {
-				skipped[s.Name] = fmt.Sprintf("chronik's equivalent is --set %s=%.50s", name, value)
+				skipped[s.Name] = "chronik's equivalent is " + printable.Command("--set %s=%.50s", name, value)
 			}
 		} else if reason := settingSkipReason(s, local); reason != "" {
 			skipped[s.Name] = reason

@@ -21,6 +21,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -131,8 +132,8 @@ func (p *promotion) readGroups(ctx context.Context, topics []*meta.Topic, last [
 		case unstable || len(p.request.Groups) > 0:
 			return nil, fmt.Errorf("fetch the last offsets of group %q from the source: %w", id, err)
 		default:
-			return nil, fmt.Errorf("fetch the last offsets of group %q from the source: %w; --accept %q goes on without them",
-				id, err, loss.KindGroup+":"+id)
+			return nil, fmt.Errorf("fetch the last offsets of group %q from the source: %w; %s goes on without them",
+				id, err, printable.Command("--accept %s:%s", loss.KindGroup, id))
 		}
 	}
 	return s, nil
@@ -214,8 +215,8 @@ func (p *promotion) compareTopics(ctx context.Context, before *site.Description,
 		atSource := now.Topics[t.Name]
 		recreated := !t.Mirror.SourceID.IsZero() && atSource.ID != t.Mirror.SourceID
 		if atSource.Partitions != len(t.Partitions) || recreated {
-			return fmt.Errorf("topic %s has a different partition count or id at the source; see chronik mirror status %s",
-				t.Name, p.Name)
+			return fmt.Errorf("topic %s has a different partition count or id at the source; see %s",
+				t.Name, printable.Command("chronik mirror status %s", p.Name))
 		}
 	}
 	for name, t := range now.Topics {

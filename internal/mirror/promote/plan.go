@@ -19,6 +19,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 const (
@@ -290,12 +291,12 @@ func whyReversed(mirror *meta.Mirror, t *meta.Topic) string {
 	case meta.StateReturned:
 		return "it has gone back to the source, and is closed here; to move it again, delete it here, and the mirror copies it anew"
 	case meta.StateClosed, meta.StateReversing:
-		return fmt.Sprintf("its reversal is unfinished; finish it with chronik mirror reverse %s --topics %s, or add --reopen to give it up",
-			mirror.Name, t.Name)
+		return fmt.Sprintf("its reversal is unfinished; finish it with %s, or add --reopen to give it up",
+			printable.Command("chronik mirror reverse %s --topics %s", mirror.Name, t.Name))
 	case meta.StateTakenBack:
 		return "it has been reversed, and the old side has promoted it since; to move it again, run chronik mirror reverse there"
 	case meta.StateReversed:
-		return fmt.Sprintf("it has been reversed; chronik mirror status %s on the old side shows which cluster owns it", mirror.Name)
+		return fmt.Sprintf("it has been reversed; %s on the old side shows which cluster owns it", printable.Command("chronik mirror status %s", mirror.Name))
 	default:
 		return ""
 	}

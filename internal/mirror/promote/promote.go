@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
@@ -18,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 const (
@@ -146,12 +146,12 @@ func InterruptedAdvice(image *meta.Image, mirror *meta.Mirror) string {
 	if len(held) == 0 {
 		return ""
 	}
-	flags := ""
+	var named []string
 	if slices.ContainsFunc(image.Topics.OfMirror(mirror.Name), func(t *meta.Topic) bool { return t.Mirror.Phase == model.MirrorFollowing }) {
-		flags = " --topics " + strings.Join(held, ",")
+		named = printable.List(held...)
 	}
 	return fmt.Sprintf("a promotion was interrupted, and %d topics such as %s are neither copied nor writable: "+
-		"run chronik mirror promote %s%s again", len(held), held[0], mirror.Name, flags)
+		"run %s again", len(held), held[0], printable.Command("chronik mirror promote %s --topics %s", mirror.Name, named))
 }
 
 // selected returns the requested topics that are in one of the phases, without those that a reversal has taken.
@@ -200,7 +200,7 @@ func (p *promotion) promote(ctx context.Context) error {
 // checkCopying fails if the topics cannot catch up, because the mirror is paused or a partition is halted.
 func (p *promotion) checkCopying(topics []*meta.Topic) error {
 	if p.Meta().Spec.Paused {
-		return fmt.Errorf("the mirror is paused: run chronik mirror resume %s", p.Name)
+		return fmt.Errorf("the mirror is paused: run %s", printable.Command("chronik mirror resume %s", p.Name))
 	}
 	for l := range site.Logs(atSource(topics)...) {
 		if l.Halt != "" {

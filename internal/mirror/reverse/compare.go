@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
@@ -16,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Truncation is a range [From, To) of offsets that the reversal saves, and removes from the old side's log.
@@ -36,9 +36,9 @@ func (e *UncuttableError) Error() string {
 	for _, p := range e.Partitions {
 		topics[p.Topic] = true
 	}
-	return fmt.Sprintf("on the old side, %s; nothing was truncated. --exclude-topics '%.1000s' reverses the other topics. A log's start cannot "+
+	return fmt.Sprintf("on the old side, %s; nothing was truncated. %s reverses the other topics. A log's start cannot "+
 		"go back, so these can follow once their logs here start as late. Or read what you need there, and delete the topics there for a new copy",
-		e.Partitions[0].Reason, strings.Join(literals(slices.Sorted(maps.Keys(topics))), ","))
+		e.Partitions[0].Reason, printable.Command("--exclude-topics %.1000s", printable.List(literals(slices.Sorted(maps.Keys(topics)))...)))
 }
 
 // comparison is what has to change at the old side before the adopted topics can follow.

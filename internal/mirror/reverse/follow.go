@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // FollowPlan is the plan for an old side that becomes a mirror.
@@ -134,8 +135,9 @@ func (r *Reversal) planTopics(topics []kadm.TopicDetail) error {
 			plan.New = append(plan.New, name)
 			plan.retired = append(plan.retired, adoptionOf(oldTopic))
 			r.Plan.Account.Expect(loss.KindTopic, name, "it was deleted and recreated here, so the former topic is deleted there, "+
-				"and kept for delete.topic.grace.ms: exclude the name from the mirror there, delete the new copy, and run chronik topic undelete %s --id %s. "+
-				"If that time is 0, it stays and halts until you delete it there", name, model.TopicID(oldTopic.ID)).Uncounted().Side = loss.OldSide
+				"and kept for delete.topic.grace.ms: exclude the name from the mirror there, delete the new copy, and run %s. "+
+				"If that time is 0, it stays and halts until you delete it there",
+				printable.Command("chronik topic undelete %s --id %s", name, model.TopicID(oldTopic.ID))).Uncounted().Side = loss.OldSide
 		case status == nil || model.TopicID(oldTopic.ID) != cmp.Or(r.promoted.facts.SourceIDs[name], model.TopicID(t.ID)):
 			e := r.Plan.Account.Add(loss.KindTopic, name, "the old side has another topic of this name; delete it there to have this one copied")
 			e.Expected = status != nil // this cluster's mirror keeps it, and reports it

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse/copyback"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // selectTopics returns the promoted cluster's topics to reverse. These are the ones that Options.Topics names. Without
@@ -40,8 +41,9 @@ func (r *Reversal) selectTopics() (topics []kadm.TopicDetail, _ error) {
 		case named && other != "":
 			return nil, fmt.Errorf("topic %s belongs to mirror %s: reverse that mirror, or delete it first", t.Topic, other)
 		case r.wanted(t.Topic) && isCopied(status) && !isPrivate(t):
-			return nil, fmt.Errorf("topic %s is %s, and only promoted topics can be reversed: name those with --topics, or run "+
-				"chronik mirror promote %s --topics %[1]s, or chronik mirror failover %[3]s --topics %[1]s", t.Topic, status.Phase, r.options.Mirror)
+			return nil, fmt.Errorf("topic %s is %s, and only promoted topics can be reversed: name those with --topics, or run %s, or %s",
+				t.Topic, status.Phase, printable.Command("chronik mirror promote %s --topics %s", r.options.Mirror, t.Topic),
+				printable.Command("chronik mirror failover %s --topics %s", r.options.Mirror, t.Topic))
 		case named:
 			topics = append(topics, t)
 		case isPrivate(t), status == nil && !matches(t.Topic):

@@ -256,7 +256,7 @@ func (f *Follower) checkNotCircular(ctx context.Context, m *site.Mirror) (Findin
 	local, err := f.localReader.Read(ctx, localRegistry(m))
 	if err == nil && holderOf(local.Followed) == m.Name {
 		err = fmt.Errorf("the two registries follow each other, and neither takes writes: "+
-			"run chronik mirror update %s --no-schemas on the side that is to take them", m.Name)
+			"run %s on the side that is to take them", withoutSchemas(m.Name))
 	}
 	return Findings{}, err
 }
@@ -267,8 +267,8 @@ func (f *Follower) write(ctx context.Context, m *site.Mirror, atSource, local *s
 	if holder := holderOf(local.Followed); holder != m.Name {
 		found = allLeftOut(fmt.Sprintf("the registry follows the source of mirror %s", holder))
 		if other := m.Image().Mirrors.ByName(holder); other == nil || other.SourceID != m.Meta().SourceID {
-			found.Err = fmt.Errorf("%w: %s. Promote that mirror first, or run chronik mirror update %s --no-schemas",
-				ErrIncomplete, found.LeftOut[0].Reason, m.Name)
+			found.Err = fmt.Errorf("%w: %s. Promote that mirror first, or run %s",
+				ErrIncomplete, found.LeftOut[0].Reason, withoutSchemas(m.Name))
 		}
 		return found, nil
 	}
@@ -323,8 +323,8 @@ func incomplete(m *site.Mirror, problems []schemacopy.Problem, remedy string) (f
 	for _, p := range problems[:min(len(problems), leftOutMax)] {
 		found.LeftOut = append(found.LeftOut, loss.Entry{Kind: "schema", Name: p.Key.String(), Reason: p.Reason})
 	}
-	found.Err = fmt.Errorf("%w (%d problems, such as %s): %s, or skip the schemas with chronik mirror update %s --no-schemas",
-		ErrIncomplete, len(problems), strings.TrimSuffix(problems[0].String(), "."), remedy, m.Name)
+	found.Err = fmt.Errorf("%w (%d problems, such as %s): %s, or skip the schemas with %s",
+		ErrIncomplete, len(problems), strings.TrimSuffix(problems[0].String(), "."), remedy, withoutSchemas(m.Name))
 	return found
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/stored"
@@ -36,13 +37,19 @@ func ShouldFollow(image *meta.Image, name string) bool {
 	return !m.AnyPromoted() || slices.ContainsFunc(image.Topics.OfMirror(name), unpromoted)
 }
 
-// The lock's value is the message for users whose writes are rejected. It is stored, and parsed for the mirror's name
-// and the source's cluster id, so its form must not change.
-const (
-	lockPrefix = "mirror "
-	lockText   = lockPrefix + "%[1]s copies it%[2]s. Make the change at the source, or end that with chronik mirror promote %[1]s, " +
-		"or with chronik mirror update %[1]s --no-schemas."
-)
+const lockPrefix = "mirror "
+
+// lockText returns the lock's value, which is the message for users whose writes are rejected. It is stored, and parsed for
+// the mirror's name and the source's cluster id, so its form must not change.
+func lockText(mirror, sourceID string) string {
+	return fmt.Sprintf("%s%s copies it%s. Make the change at the source, or end that with %s, or with %s.", lockPrefix, mirror,
+		fromCluster(sourceID), printable.Command("chronik mirror promote %s", mirror), withoutSchemas(mirror))
+}
+
+// withoutSchemas returns the command after which a mirror copies no schemas.
+func withoutSchemas(mirror string) string {
+	return printable.Command("chronik mirror update %s --no-schemas", mirror)
+}
 
 // fromCluster returns the part of a lock's text that names the source cluster.
 func fromCluster(id string) string { return fmt.Sprintf(" from cluster %.64q", id) }
@@ -146,7 +153,7 @@ func (l *RegistryLock) acquire(ctx context.Context, m *site.Mirror, notes []note
 		return err
 	}
 	lock := stored.Entry{
-		Key: stored.Key{Kind: stored.KindFollowed}, Followed: fmt.Sprintf(lockText, m.Name, fromCluster(m.Meta().SourceID)),
+		Key: stored.Key{Kind: stored.KindFollowed}, Followed: lockText(m.Name, m.Meta().SourceID),
 	}
 	if err := schemacopy.Send(ctx, l.cluster.Registry, stored.Import{Entries: []stored.Entry{lock}}, false); err != nil {
 		return err

@@ -13,6 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/note"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/quota"
 )
@@ -54,10 +55,12 @@ func RightsWarnings(image *meta.Image, mirror *meta.Mirror) []mirrorjob.Conditio
 	case choice == model.RightsUnlimited:
 		return []mirrorjob.Condition{{Kind: "acl", Text: fmt.Sprintf(
 			"it copies wildcard and cluster-wide ACLs and default quotas, so the source's administrators decide on rights "+
-				"in this whole cluster; limit that with chronik mirror update %s --rights mirrored, or keep it with --rights all", mirror.Name)}}
+				"in this whole cluster; limit that with %s, or keep it with --rights all",
+			printable.Command("chronik mirror update %s --rights mirrored", mirror.Name))}}
 	case choice == model.RightsDefault && missing != "":
 		return []mirrorjob.Condition{{Kind: "acl", Text: fmt.Sprintf(
-			"%s; copy them with chronik mirror update %s --rights all, or do without them with --rights mirrored", missing, mirror.Name)}}
+			"%s; copy them with %s, or do without them with --rights mirrored",
+			missing, printable.Command("chronik mirror update %s --rights all", mirror.Name))}}
 	}
 	return nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
 	"github.com/chronik/chronik/internal/mirror/note"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -52,7 +53,8 @@ func (m *Mirror) Named(names []string) (topics []*meta.Topic, _ error) {
 		t := m.Image().Topics.ByName(name)
 		if t == nil || !t.MirroredBy(m.Name) {
 			return nil, wire.Errorf(kerr.InvalidRequest,
-				"mirror %s has no topic %.250q; chronik mirror status %[1]s lists its topics, and those that it leaves out", m.Name, name)
+				"mirror %s has no topic %.250q; %s lists its topics, and those that it leaves out",
+				m.Name, name, printable.Command("chronik mirror status %s", m.Name))
 		}
 		topics = append(topics, t)
 	}

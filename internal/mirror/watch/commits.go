@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 const (
@@ -112,8 +112,9 @@ func (c *check) commitWarnings(image *meta.Image, mirror *meta.Mirror) (warnings
 		warnings = append(warnings, mirrorjob.Condition{Kind: "group", Text: fmt.Sprintf(
 			"group %q has commits at the source that are not copied, in topics that are promoted (%d, such as %s), and may read those "+
 				"records again here: stop it there, correct its offsets here with chronik group seek, and end this warning with "+
-				"chronik group delete %[1]q --topic %[3]s --brokers %[4]s; if it is to stay there, add it to the mirror's --exclude-groups",
-			id, len(topics[id]), topics[id][0], strings.Join(mirror.Spec.Source, ","))})
+				"%s; if it is to stay there, add it to the mirror's --exclude-groups",
+			id, len(topics[id]), topics[id][0],
+			printable.Command("chronik group delete %s --topic %s --brokers %s", id, topics[id][0], printable.List(mirror.Spec.Source...)))})
 	}
 	return warnings
 }

@@ -4,13 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // lookForOwners asks a chronik source which of the topics that were reversed to it it has taken back, and changes their
@@ -74,14 +74,14 @@ func (c *check) ownerWarnings(image *meta.Image, mirror *meta.Mirror) (warnings 
 	if len(taken) > 0 {
 		warnings = append(warnings, mirrorjob.Condition{Kind: "topic", Text: fmt.Sprintf(
 			"the source has promoted reversed topics (%d, such as %s), so they are outdated here, and take writes unless it has fenced them: "+
-				"have them follow again with chronik mirror reverse %s --topics %[2]s --brokers %[4]s, or delete them here",
-			len(taken), taken[0], mirror.Name, strings.Join(mirror.Spec.Source, ","))})
+				"have them follow again with %s, or delete them here", len(taken), taken[0],
+			printable.Command("chronik mirror reverse %s --topics %s --brokers %s", mirror.Name, taken[0], printable.List(mirror.Spec.Source...)))})
 	}
 	if len(unknown) > 0 && c.ownersErr != nil {
 		warnings = append(warnings, mirrorjob.Condition{Kind: "source", Text: fmt.Sprintf(
 			"it is not known whether the source has promoted the reversed topics (%d, such as %s): %.500v. "+
-				"The mirror's login needs DESCRIBE on the cluster there; chronik mirror status %s at the source shows their owner",
-			len(unknown), unknown[0], c.ownersErr, mirror.Name)})
+				"The mirror's login needs DESCRIBE on the cluster there; %s at the source shows their owner",
+			len(unknown), unknown[0], c.ownersErr, printable.Command("chronik mirror status %s", mirror.Name))})
 	}
 	return warnings
 }

@@ -28,6 +28,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/site"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
@@ -235,8 +236,9 @@ func (w *Watcher) Report(image *meta.Image, mirror *meta.Mirror, status *mirrorj
 	if len(unchecked) > 0 {
 		status.Warnings = append(status.Warnings, mirrorjob.Condition{Kind: "source", Text: fmt.Sprintf(
 			"the source cannot be checked for writes to topics that are writable here (%d, such as %s): %.500v. "+
-				"Keep producers away from it; if it is gone for good, run chronik mirror delete %s",
-			len(unchecked), unchecked[0], cmp.Or(last.err, errors.New("it has not described them")), mirror.Name)})
+				"Keep producers away from it; if it is gone for good, run %s",
+			len(unchecked), unchecked[0], cmp.Or(last.err, errors.New("it has not described them")),
+			printable.Command("chronik mirror delete %s", mirror.Name))})
 	}
 	status.Warnings = slices.Concat(status.Warnings,
 		last.commitWarnings(image, mirror), last.newTopicWarnings(image, mirror, status.LeftOut), last.ownerWarnings(image, mirror))
@@ -274,9 +276,13 @@ func (c *check) newTopicWarnings(image *meta.Image, mirror *meta.Mirror, leftOut
 	if len(names) == 0 {
 		return nil
 	}
-	patterns := cmp.Or(strings.Join(mirror.Spec.Topics, ","), ".*")
+	patterns := mirror.Spec.Topics
+	if len(patterns) == 0 {
+		patterns = []string{".*"}
+	}
 	return []mirrorjob.Condition{{Kind: "topic", Text: fmt.Sprintf(
 		"the source has topics that match the mirror, but are not copied, since all of its topics are promoted (%d, such as %s): "+
-			"copy them by repeating its patterns with chronik mirror update %s --topics '%.1000s', or add them to its --exclude-topics",
-		len(names), strings.Join(names[:min(len(names), shown)], ", "), mirror.Name, patterns)}}
+			"copy them by repeating its patterns with %s, or add them to its --exclude-topics",
+		len(names), strings.Join(names[:min(len(names), shown)], ", "),
+		printable.Command("chronik mirror update %s --topics %.1000s", mirror.Name, printable.List(patterns...)))}}
 }

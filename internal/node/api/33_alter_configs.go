@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -89,7 +90,7 @@ func (c call) checkMirroredRetention(command controller.AlterConfigs, r *control
 	for _, name := range []string{"retention.ms", "retention.bytes"} {
 		if value, set := after[name]; set && value != before[name] {
 			return wire.Errorf(kerr.PolicyViolation, "the mirror %s decides the retention of %s: change it at the source, "+
-				"or with chronik mirror update %[1]s --set %[3]s=%[4]s", t.Mirror.Name, t.Name, name, value)
+				"or with %s", t.Mirror.Name, t.Name, printable.Command("chronik mirror update %s --set %s=%s", t.Mirror.Name, name, value))
 		}
 	}
 	return nil

@@ -163,7 +163,7 @@ func (s *Service) dispatch(ctx context.Context, q *request) (a answer) {
 	case failure == nil:
 	case inDoubt > 0:
 		a.Response = refusal(rest.Errorf(rest.TimedOut, "The change may or may not have been made: %v. Read the state, and repeat the "+
-			"request if necessary; chronik doctor shows whether %s has its replicas.", failure, store.Topic))
+			"request if necessary; `chronik doctor` shows whether %s has its replicas.", failure, store.Topic))
 	default:
 		a.Response = refusal(rest.Errorf(rest.NoLeader, "The schema registry is not available: %v. It needs the leader of %s, and a "+
 			"majority of the voters. Try again; chronik doctor finds a lasting cause.", failure, store.Topic))

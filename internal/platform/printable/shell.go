@@ -1,6 +1,7 @@
 package printable
 
 import (
+	"encoding/csv"
 	"fmt"
 	"slices"
 	"strconv"
@@ -15,9 +16,9 @@ import (
 //	Command("chronik group describe %s --members", "-x")     chronik group describe --members -- -x
 //	Command("chronik mirror promote dr --accept %s", list)   chronik mirror promote dr --accept a --accept b
 //
-// A word that follows a flag is that flag's value, so a flag without a value must not precede an operand. A []string
-// repeats its word, with the flag if there is one; an empty one leaves both out. The format "%s" only quotes: it is for
-// one word, or for a list of arguments that already has its flags. Verbs have no indexes.
+// A word that follows a flag is that flag's value. So write "--" between a flag without a value and an operand; it is
+// printed only if it is needed. A []string repeats its word, with the flag if there is one, and an empty one leaves both
+// out. The format "%s" only quotes: it is for one word, or for a whole list of arguments. Verbs have no indexes.
 func Command(format string, args ...any) string {
 	var line, operands []string // operands: from the first that the program would take for a flag
 	fields := strings.Split(format, " ")
@@ -26,9 +27,10 @@ func Command(format string, args ...any) string {
 		words := fill(field, args[:verbs])
 		args = args[verbs:]
 		switch {
+		case field == "--":
 		case i == 0 || strings.HasPrefix(field, "-"):
 			line = append(line, words...)
-		case strings.HasPrefix(fields[i-1], "-") && !strings.Contains(fields[i-1], "="):
+		case strings.HasPrefix(fields[i-1], "-") && fields[i-1] != "--" && !strings.Contains(fields[i-1], "="):
 			line = line[:len(line)-1]
 			for _, word := range words {
 				line = append(line, fields[i-1], word)
@@ -43,6 +45,17 @@ func Command(format string, args ...any) string {
 		line = append(append(line, "--"), operands...)
 	}
 	return strings.Join(line, " ")
+}
+
+// List returns the argument of Command for a flag that takes names with commas between them. Such a flag reads CSV, so a
+// name may itself have a comma. Without names, the flag is left out.
+func List(names ...string) []string {
+	if len(names) == 0 {
+		return nil
+	}
+	var b strings.Builder
+	_ = csv.NewWriter(&b).WriteAll([][]string{names}) // a Builder cannot fail
+	return []string{strings.TrimSuffix(b.String(), "\n")}
 }
 
 // fill returns the quoted words that one word of a format stands for.

@@ -62,6 +62,9 @@ func TestCommands(t *testing.T) {
 		{Command("chronik topic delete %s", []string{"a", "-\n"}), `chronik topic delete -- a $'-\012'`},
 		{Command("chronik promote dr --accept %s --yes", []string{"a b", "c"}), "chronik promote dr --accept 'a b' --accept c --yes"},
 		{Command("chronik promote dr --accept %s --yes", []string{}), "chronik promote dr --yes"},
+		{Command("chronik cluster elect --unclean -- %s", "t:0"), "chronik cluster elect --unclean t:0"},
+		{Command("chronik cluster elect --unclean -- %s", "-t:0"), "chronik cluster elect --unclean -- -t:0"},
+		{Command("chronik resume --groups %s --topics %s", List("a,b", `"`, "c"), List()), `chronik resume --groups '"a,b","""",c'`},
 		{Command("%s", []string{"chronik", "-b", "a b"}), "chronik -b 'a b'"},
 		{Command("chronik group delete %s", "billing\x00x"), `chronik group delete 'billing\x00x'`},
 	} {

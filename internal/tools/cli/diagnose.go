@@ -39,7 +39,7 @@ func (e *Env) noteChoice() {
 		e.Notef("%s has chosen profile %s. If you mean another cluster, unset that variable, or add -b HOST:PORT.", t.profileOrigin, t.profile)
 	case t.profile != "":
 		e.Notef("Profile %s is in use because it is the current one, in %s.\n"+
-			"If you mean another cluster, add -b HOST:PORT, or run chronik profile use NAME. chronik profile use --none returns to %s.",
+			"If you mean another cluster, add -b HOST:PORT, or run chronik profile use NAME. `chronik profile use --none` returns to %s.",
 			t.profile, profilesPath(), defaultBroker)
 	case t.origin == "" && !e.cluster.needsTLS:
 		e.Notef("No flag, variable or profile names a cluster. Name one with -b HOST:PORT, or start a node here with chronik-server.\n" +

@@ -14,6 +14,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/chronik/chronik/internal/platform/plaintext"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // profilesBytesMax has room for hundreds of profiles with certificates in them.
@@ -72,7 +73,7 @@ func LoadProfiles() (p Profiles, err error) {
 	case !info.Mode().IsRegular() || info.Size() > profilesBytesMax:
 		return p, fmt.Errorf("%s is no file of profiles; is CHRONIK_PROFILES_FILE right?", path)
 	case runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0:
-		return p, fmt.Errorf("profiles may hold passwords, and others have access to them: run chmod 600 %s", path)
+		return p, fmt.Errorf("profiles may hold passwords, and others have access to them: run %s", printable.Command("chmod 600 %s", path))
 	}
 	text, err := io.ReadAll(f)
 	if err == nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/platform/host"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 const defaultBroker = "localhost:9092"
@@ -167,7 +168,7 @@ func chooseProfile(name string, file naming) (string, Profile, error) {
 	}
 	p, err := all.Get(name)
 	if err == nil && len(p.Brokers) == 0 {
-		err = fmt.Errorf("profile %s has no brokers; set them with chronik profile alter %[1]s --brokers", name)
+		err = fmt.Errorf("profile %s has no brokers; set them with %s", name, printable.Command("chronik profile alter %s --brokers HOST:PORT", name))
 	}
 	return name, p, err
 }

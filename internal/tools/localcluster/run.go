@@ -205,7 +205,7 @@ func (c *cluster) survivor() string {
 		if !c.ready[n.id] {
 			continue
 		}
-		line := fmt.Sprintf("\nNode %d still runs: reach it with chronik -b %s", n.id, c.Plan.kafkaAddress(n.id))
+		line := fmt.Sprintf("\nNode %d still runs: reach it with %s", n.id, printable.Command("chronik -b %s", c.Plan.kafkaAddress(n.id)))
 		if n.console != "" {
 			line += ", and its console at " + n.console
 		}

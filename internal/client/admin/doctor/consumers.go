@@ -232,12 +232,8 @@ func checkDiscards(f *Facts, out *findings) {
 	var names []string
 	for _, group := range slices.Sorted(maps.Keys(byGroup)) {
 		names = append(names, strconv.Quote(group))
-		command := "chronik group config set %s share.retry.backoff.ms=5s"
-		if strings.HasPrefix(group, "-") {
-			command = "chronik group config set -- %s share.retry.backoff.ms=5s"
-		}
 		if len(names) <= survey.NamedMax {
-			finding.Commands = append(finding.Commands, run(command, group)...)
+			finding.Commands = append(finding.Commands, run("chronik group config set %s share.retry.backoff.ms=5s", group)...)
 		}
 	}
 	finding.What = fmt.Sprintf("records have used up their deliveries and were dropped by %s (records: %d)",

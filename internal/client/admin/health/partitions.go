@@ -162,7 +162,7 @@ func (e *examination) addOffline(o obstacle, cause *Finding, found partitions) {
 		f.Remedy = "All their nodes are up, but too few replicas are known to be complete, so waiting will not help. " +
 			"First check that no disk is merely not mounted. An unclean election then takes the best replica that is left, " +
 			"and loses the records that it lacks."
-		f.Commands = append(e.describe(found), survey.Commands("chronik cluster elect --unclean %s", unclean)...)
+		f.Commands = append(e.describe(found), survey.Commands("chronik cluster elect --unclean -- %s", unclean)...)
 	case electing:
 		f.Remedy, f.Commands = "An election takes a moment. If this lasts, read the logs of the nodes that hold the replicas.", []string{readLog}
 	}

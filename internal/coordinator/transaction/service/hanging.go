@@ -2,12 +2,12 @@ package service
 
 import (
 	"context"
-	"fmt"
 	"iter"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/producers"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // hangingCheckInterval is how often this node looks for hanging transactions. They have blocked consumers for a
@@ -66,7 +66,7 @@ func (c *Coordinator) logHanging(
 			c.logger.Warn("A transaction hangs, and consumers with read_committed get no further than its first record. "+
 				"If its producer is gone, abort it",
 				"partition", name, "producer_id", t.Producer, "offset", t.First, "open_for", since.Round(time.Second),
-				"abort", fmt.Sprintf("kafka-transactions --bootstrap-server … abort --topic %s --partition %d --start-offset %d",
+				"abort", printable.Command("kafka-transactions --bootstrap-server … abort --topic %s --partition %d --start-offset %d",
 					name.Topic, name.Partition, t.First))
 		}
 	}

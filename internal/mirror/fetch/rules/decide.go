@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Findings are the facts that a fetcher's divergence check has collected about one partition.
@@ -252,7 +253,7 @@ type Names struct{ Mirror, Topic string }
 func (n Names) Absent(cause model.HaltCause) string {
 	return map[model.HaltCause]string{
 		model.HaltDeleted: fmt.Sprintf("%s the copy is kept, and nothing needs to be done: %s makes it writable, "+
-			"and chronik topic delete %s frees its space", model.DeletedMark, n.command("failover"), n.Topic),
+			"and %s frees its space", model.DeletedMark, n.command("failover"), printable.Command("chronik topic delete %s", n.Topic)),
 		model.HaltRecreated: model.RecreatedMark + n.kept(),
 		model.HaltHidden:    model.HiddenMark + n.kept(),
 		model.HaltEmptied:   model.EmptiedMark + ", as if it had lost its disks" + n.kept(),
@@ -273,7 +274,7 @@ func (n Names) repairWith(flag, effect string) string {
 }
 
 func (n Names) command(verb string) string {
-	return fmt.Sprintf("chronik mirror %s %s --topics %s", verb, n.Mirror, n.Topic)
+	return printable.Command("chronik mirror %s %s --topics %s", verb, n.Mirror, n.Topic)
 }
 
 // Missed returns the reason for halting a partition whose source has compacted away something, such as "the tombstone of

@@ -8,7 +8,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -194,7 +193,7 @@ func AwaitQuiet(ctx context.Context, m *site.Mirror, topics []*meta.Topic, progr
 		for l := range site.Logs(topics...) {
 			switch s := states[l.ID]; {
 			case !s.Led || s.Phase != l.Topic.Mirror.Phase || s.HighWatermark < s.End:
-				obstacle = fmt.Errorf("%s has no ready leader, or is not fully replicated; see chronik cluster health %s", l.Name, s.Error)
+				obstacle = fmt.Errorf("%s has no ready leader, or is not fully replicated; see chronik cluster health. %s", l.Name, s.Error)
 			case s.Phase == model.MirrorClosed && s.LastStable < s.End:
 				obstacle = fmt.Errorf("%s has an open transaction; stop its producer, and see chronik txn list", l.Name)
 			default:
@@ -232,20 +231,18 @@ func Warnings(image *meta.Image, mirror *meta.Mirror) (warnings []mirrorjob.Cond
 	warn := func(format string, args ...any) {
 		warnings = append(warnings, mirrorjob.Condition{Kind: "reversal", Text: fmt.Sprintf(format, args...)})
 	}
-	command := func(topics []string) string {
-		return fmt.Sprintf("chronik mirror reverse %s --topics %s", mirror.Name, strings.Join(topics, ","))
+	reopen := func(topics []string) string {
+		return printable.Command("chronik mirror reverse %s --topics %s --reopen", mirror.Name, printable.List(topics...))
 	}
 	if len(copying) > 0 {
-		finish := command(copying)
-		for _, one := range slices.Compact(slices.Sorted(slices.Values(accept))) {
-			finish += printable.Command(" --accept %s", one)
-		}
+		finish := printable.Command("chronik mirror reverse %s --topics %s --accept %s",
+			mirror.Name, printable.List(copying...), slices.Compact(slices.Sorted(slices.Values(accept))))
 		warn("the way back of %d topics is unfinished, and the source may take writes to them; unless the command is running, "+
-			"finish it with %s, or undo it with %s --reopen", len(copying), finish, command(copying))
+			"finish it with %s, or undo it with %s", len(copying), finish, reopen(copying))
 	}
 	if len(undoing) > 0 {
 		warn("the way back of %d topics is given up, but not all is undone at the source, which may take writes to them; "+
-			"run %s --reopen, with --accept all if the source is gone", len(undoing), command(undoing))
+			"run %s, with --accept all if the source is gone", len(undoing), reopen(undoing))
 	}
 	if names := others[meta.StateReversing]; len(names) > 0 {
 		warn("the reversal of %d topics such as %s has not ended, and both sides may take writes to them; "+

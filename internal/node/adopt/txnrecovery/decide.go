@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // Partition describes the replica from which a partition continues after the adoption.
@@ -55,8 +56,8 @@ func (x Index) Decide(p Partition) (d Decision) {
 		outcome := "will be committed or aborted with the ongoing transaction"
 		switch {
 		case t == nil:
-			outcome = fmt.Sprintf("stay open, which stops consumers with read_committed, until the producer's next transaction here ends them. "+
-				"If the producer is gone, run: chronik txn abort --topic %s --partition %d --start-offset %d",
+			outcome = "stay open, which stops consumers with read_committed, until the producer's next transaction here ends them. " +
+				"If the producer is gone, run: " + printable.Command("chronik txn abort --topic %s --partition %d --start-offset %d",
 				p.Name.Topic, p.Name.Partition, o.Offset)
 		case t.complete():
 			m := Marker{

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 // ticketReuseMax is how long a service's ticket is used before the KDC is asked again, so that a client follows a
@@ -107,7 +109,7 @@ func (i *Initiator) fetchByCache(ctx context.Context, host string) (*ticket, err
 	}
 	client := tickets[0].client
 	if i.Client != nil && !i.Client.is(client) {
-		return nil, fmt.Errorf("the ticket cache %s is that of %s; run kinit %s", i.Cache, client, i.Client)
+		return nil, fmt.Errorf("the ticket cache %s is that of %s; run %s", i.Cache, client, printable.Command("kinit %s", i.Client))
 	}
 	granting := find(tickets, grantingService, client.Realm)
 	if granting != nil {

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/apply/manifest"
 	"github.com/chronik/chronik/internal/tools/cli/apply/plan"
@@ -72,7 +73,7 @@ func export(cmd *cobra.Command, env *cli.Env, sections []string, prefix string) 
 	}
 	if prefix != "" && len(exported.Objects.Of(manifest.User, manifest.Group, manifest.ACLs, manifest.Quota)) > 0 {
 		env.Notef("Warning: --prefix does not select users, groups, acls and quotas, so the file has those of the whole cluster. "+
-			"For a team's own file: %s", env.Suggest("chronik export topics consumer_groups schemas --prefix "+prefix))
+			"For a team's own file: %s", env.Suggest(printable.Command("chronik export topics consumer_groups schemas --prefix %s", prefix)))
 	}
 	var text bytes.Buffer
 	for _, omission := range exported.Omissions {

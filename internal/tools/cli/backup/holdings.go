@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/holdings"
 	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
 )
@@ -184,7 +185,7 @@ func leftBehind(from, to, unsaved loss.Holdings, given Parts, noGroups bool) los
 		}
 		switch flag, isGiven := given.flagOf(e.Kind); {
 		case flag != "" && unsaved.Has(e.Kind, e.Name):
-			account[i].Reason = "it is not in the backup; chronik backup " + flag + " saves it"
+			account[i].Reason = "it is not in the backup; " + printable.Command("chronik backup --%s", strings.TrimPrefix(flag, "--")) + " saves it"
 		case flag != "" && !isGiven:
 			account[i].Reason = "it is in the backup, and " + flag + " restores it"
 		case e.Kind == loss.KindGroup, e.Kind == loss.KindQueue, e.Kind == loss.KindGroupSetting && (noGroups || unsaved.Has(e.Kind, e.Name)):

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -16,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/client/schemacopy"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/backup/archive"
@@ -121,7 +121,7 @@ func (r *restorer) run(ctx context.Context, names []string) error {
 		if err := r.restoreTopics(ctx); err != nil {
 			if len(r.created) > 0 {
 				r.env.Notef("The restore is unfinished. Before the next try: %s",
-					r.env.Suggest("chronik topic delete "+strings.Join(r.created, " ")))
+					r.env.Suggest(printable.Command("chronik topic delete %s", r.created)))
 			}
 			return err
 		}
@@ -153,7 +153,8 @@ func (r *restorer) checkCluster(ctx context.Context) (err error) {
 		a := responses[t.Name]
 		switch err = cmp.Or(err, client.Explain(a.Err, a.ErrMessage)); {
 		case errors.Is(a.Err, kerr.TopicAlreadyExists):
-			return fmt.Errorf("topic %s exists, and restore overwrites nothing; delete it, or give --rename %s=NAME", t.Name, t.savedName)
+			return fmt.Errorf("topic %s exists, and restore overwrites nothing; delete it, or give %s",
+				t.Name, printable.Command("--rename %s=NAME", t.savedName))
 		case errors.Is(a.Err, kerr.InvalidReplicationFactor):
 			return fmt.Errorf("topic %s needs other --replicas: %w", t.Name, err)
 		case errors.Is(a.Err, kerr.InvalidConfig):

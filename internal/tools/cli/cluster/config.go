@@ -16,6 +16,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -213,8 +214,8 @@ func (s *configScope) alter(ctx context.Context, values map[string]*string) erro
 	}
 	for _, r := range rows {
 		if r.Origin == configs.Node && altered == configs.Cluster {
-			s.env.Notef("Node %d keeps its own value until: %s %s --node %[1]d",
-				r.Nodes[0], s.env.Suggest("chronik cluster config unset"), r.Name)
+			s.env.Notef("Node %d keeps its own value until: %s",
+				r.Nodes[0], s.env.Suggest(printable.Command("chronik cluster config unset %s --node %d", r.Name, r.Nodes[0])))
 		}
 	}
 	return s.env.Print(rows, rows.page)

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -29,7 +30,7 @@ func quorumCommand(env *cli.Env) *cobra.Command {
 	})
 	for _, change := range client.MemberChanges() {
 		c.AddCommand(&cobra.Command{
-			Use: change.Name + " ID", Short: change.Short, Example: "  chronik cluster quorum " + change.Name + " 4",
+			Use: change.Name + " ID", Short: change.Short, Example: "  " + printable.Command("chronik cluster quorum %s 4", change.Name),
 			Args: cobra.ExactArgs(1), ValidArgsFunction: CompleteNodes(env),
 			RunE: func(cmd *cobra.Command, args []string) error {
 				return changeMember(cmd.Context(), env, change, args[0])

@@ -2,7 +2,6 @@ package mirror
 
 import (
 	"cmp"
-	"fmt"
 	"reflect"
 
 	"github.com/spf13/cobra"
@@ -68,7 +67,7 @@ func createCommand(env *cli.Env) *cobra.Command {
 				p.Line("%s",
 					cli.Warn("No topic is copied yet. Check the patterns, and the DESCRIBE permission on the source's topics."))
 			}
-			p.Line("chronik mirror status %s shows its progress.", c.name)
+			p.Line("%s shows its progress.", printable.Command("chronik mirror status %s", c.name))
 		})
 		return err
 	})
@@ -183,7 +182,8 @@ func (c call) resume(r mirrorjob.Resume) error {
 			p.Line("%s %s: %s", cli.Warn("Not copied yet, and may halt again:"), l.Name, l.Reason)
 		}
 		if failed > 0 {
-			p.Line("Mirror %s is not paused. Partitions that do not follow the source: %d; see chronik mirror status %s.", c.name, failed, c.name)
+			p.Line("Mirror %s is not paused. Partitions that do not follow the source: %d; see %s.",
+				c.name, failed, printable.Command("chronik mirror status %s", c.name))
 		} else {
 			p.Line("Mirror %s is resumed.", c.name)
 		}
@@ -248,21 +248,21 @@ func deleteCommand(env *cli.Env) *cobra.Command {
 
 // liftCommands returns the commands that lift a fence without its mirror.
 func liftCommands(source string, f mirrorjob.Fence) (commands []string) {
-	add := func(format string, args ...any) {
-		commands = append(commands, printable.Command(format+" -b %s", append(args, source)...))
-	}
-	const deleteDenial = "chronik acl delete --deny --principal %s --host %s --operation write --topic %s --pattern literal"
 	if f.Setting && f.Previous == "" {
-		add("chronik topic alter %s --unset %s", f.Topic, fence.Setting)
+		commands = append(commands, printable.Command("chronik topic alter %s --unset %s -b %s", f.Topic, fence.Setting, source))
 	} else if f.Setting {
-		add("chronik topic alter %s -c %s", f.Topic, fmt.Sprintf("%s=%s", fence.Setting, f.Previous))
+		commands = append(commands, printable.Command("chronik topic alter %s -c %s=%s -b %s", f.Topic, fence.Setting, f.Previous, source))
 	}
 	denial := fence.Binding(f.Topic)
+	deleteDenial := func(principal string) {
+		commands = append(commands, printable.Command("chronik acl delete --deny --principal %s --host %s --operation write --topic %s "+
+			"--pattern literal -b %s", principal, denial.Host, f.Topic, source))
+	}
 	if f.ACL {
-		add(deleteDenial, denial.Principal, denial.Host, f.Topic)
+		deleteDenial(denial.Principal)
 	}
 	if f.Mark != "" {
-		add(deleteDenial, f.Mark, denial.Host, f.Topic)
+		deleteDenial(f.Mark)
 	}
 	return commands
 }

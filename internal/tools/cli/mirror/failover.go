@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -13,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -67,16 +67,13 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 // with the source, which promote would refuse.
 func warnOfLiveSource(env *cli.Env, name string, topics []string, r *mirrorjob.FailoverResult) {
 	const warning = "The source still answers. Stop its clients first, or both clusters accept writes"
-	promote := "chronik mirror promote " + name
-	if len(topics) > 0 {
-		promote += " --topics " + strings.Join(topics, ",")
-	}
+	promote := printable.Command("chronik mirror promote %s --topics %s --dry-run", name, printable.List(topics...))
 	switch {
 	case !slices.ContainsFunc(r.Partitions, func(p mirrorjob.FailoverPartition) bool { return !p.Deleted }):
 	case slices.ContainsFunc(r.Partitions, func(p mirrorjob.FailoverPartition) bool { return p.Deleted || p.Inconsistent != "" }):
 		env.Notef("%s.", warning)
 	default:
-		env.Notef("%s; %s shows whether a promotion would lose less.", warning, env.Suggest(promote+" --dry-run"))
+		env.Notef("%s; %s shows whether a promotion would lose less.", warning, env.Suggest(promote))
 	}
 }
 
@@ -233,7 +230,7 @@ func drillStartPage(p *cli.Page, name string, r *mirrorjob.DrillResult, planned 
 	p.Account(r.Account)
 	switch {
 	case !planned || r.Failover == nil:
-		p.Line("The drill runs, and its topics accept writes. End it with: chronik mirror drill end %s", name)
+		p.Line("The drill runs, and its topics accept writes. End it with: %s", printable.Command("chronik mirror drill end %s", name))
 	case len(r.BusyGroups) > 0:
 		p.Line("Nothing was changed. The drill needs --accept for the groups that consume here: %s.", joinNames(r.BusyGroups))
 	default:

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -117,8 +118,8 @@ func promotePage(p *cli.Page, name string, request mirrorjob.Promote, r *mirrorj
 	case len(r.Fences) >= len(atSource):
 		p.Line("The source refuses writes to the promoted topics.")
 	default:
-		p.Line("%s the source still accepts writes, which are not copied. chronik mirror status %s shows any, and --fence stops them.",
-			cli.Warn("Not fenced:"), name)
+		p.Line("%s the source still accepts writes, which are not copied. %s shows any, and --fence stops them.",
+			cli.Warn("Not fenced:"), printable.Command("chronik mirror status %s", name))
 	}
 }
 

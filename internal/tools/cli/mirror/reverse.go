@@ -255,18 +255,20 @@ func resultPage(p *cli.Page, plan reverse.Plan, r *reverse.Result) {
 		p.Line("The lost records are saved until you delete the files. Without --committed, these commands show aborted ones too.")
 	}
 	for _, s := range r.Saved {
-		const read = "chronik log dump --records --committed %s"
+		read := func(path string) string {
+			return printable.Command("chronik log dump --records --committed -- %s", path)
+		}
 		if s.Path != "" {
-			p.Line("  %s-%d, on the old side's node %d: %s", s.Topic, s.Partition, s.Node, printable.Command(read, s.Path))
+			p.Line("  %s-%d, on the old side's node %d: %s", s.Topic, s.Partition, s.Node, read(s.Path))
 		}
 		if s.Copy != "" {
-			p.Line("  %s-%d, on this machine: %s", s.Topic, s.Partition, printable.Command(read, s.Copy))
+			p.Line("  %s-%d, on this machine: %s", s.Topic, s.Partition, read(s.Copy))
 		}
 	}
 	if !slices.Equal(r.Offsets, plan.Follow.Offsets) {
 		offsetChangesPage(p, r.Offsets)
 	}
-	p.Line("The old side follows this cluster. Watch it with: chronik mirror status %s --brokers %s", plan.Mirror, plan.Old[0])
+	p.Line("The old side follows this cluster. Watch it with: %s", printable.Command("chronik mirror status %s --brokers %s", plan.Mirror, plan.Old[0]))
 }
 
 // copyPlanPage prints the plan of a reversal that produces the records to the old side.

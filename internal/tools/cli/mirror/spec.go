@@ -163,29 +163,29 @@ func given[T any](f *specFlags, flag string, value T) *T {
 // optionsOf formats a spec as command-line flags, without --source.
 func optionsOf(s model.MirrorSpec) string {
 	var words []string
-	add := func(wanted bool, word string) {
+	add := func(wanted bool, flag string, value ...string) {
 		if wanted {
-			words = append(words, word)
+			words = append(append(words, flag), value...)
 		}
 	}
-	add(len(s.Topics) > 0, "--topics "+strings.Join(s.Topics, ","))
-	add(len(s.ExcludedTopics) > 0, "--exclude-topics "+strings.Join(s.ExcludedTopics, ","))
-	add(len(s.Groups) > 0, "--groups "+strings.Join(s.Groups, ","))
-	add(len(s.ExcludedGroups) > 0, "--exclude-groups "+strings.Join(s.ExcludedGroups, ","))
-	add(s.ReplicationFactor > 0, fmt.Sprint("--replication-factor ", s.ReplicationFactor))
+	add(len(s.Topics) > 0, "--topics", printable.List(s.Topics...)...)
+	add(len(s.ExcludedTopics) > 0, "--exclude-topics", printable.List(s.ExcludedTopics...)...)
+	add(len(s.Groups) > 0, "--groups", printable.List(s.Groups...)...)
+	add(len(s.ExcludedGroups) > 0, "--exclude-groups", printable.List(s.ExcludedGroups...)...)
+	add(s.ReplicationFactor > 0, "--replication-factor", fmt.Sprint(s.ReplicationFactor))
 	for _, name := range slices.Sorted(maps.Keys(s.Settings)) {
-		add(true, "--set "+name+"="+s.Settings[name])
+		add(true, "--set", name+"="+s.Settings[name])
 	}
-	add(s.Rate > 0, fmt.Sprint("--rate ", s.Rate))
-	add(s.IntervalMs > 0, fmt.Sprint("--interval ", time.Duration(s.IntervalMs)*time.Millisecond))
+	add(s.Rate > 0, "--rate", fmt.Sprint(s.Rate))
+	add(s.IntervalMs > 0, "--interval", fmt.Sprint(time.Duration(s.IntervalMs)*time.Millisecond))
 	add(s.NoACLs, "--no-acls")
 	add(s.NoQuotas, "--no-quotas")
-	add(s.Rights.Chosen(), "--rights "+string(s.Rights))
-	add(s.SchemaRegistry != "", "--schema-registry "+s.SchemaRegistry)
-	add(s.SchemaTopic != "", "--schema-topic "+s.SchemaTopic)
+	add(s.Rights.Chosen(), "--rights", string(s.Rights))
+	add(s.SchemaRegistry != "", "--schema-registry", s.SchemaRegistry)
+	add(s.SchemaTopic != "", "--schema-topic", s.SchemaTopic)
 	add(s.NoSchemas, "--no-schemas")
 	add(s.SkipGaps, "--skip-gaps")
-	return strings.Join(words, " ")
+	return printable.Command("%s", words)
 }
 
 const checkDescription = `Check whether a cluster can be migrated by a mirror with these flags. The report shows the disk

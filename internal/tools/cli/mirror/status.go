@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 	"github.com/chronik/chronik/internal/tools/cli/cluster"
 )
@@ -373,12 +374,12 @@ func checkCanCatchUp(m mirrorjob.MirrorStatus) error {
 	case s.Halted > 0:
 		return errors.New("it has halted partitions")
 	case m.Spec.Paused && (s.Following > 0 || len(m.Topics) == 0):
-		return fmt.Errorf("it is paused; run chronik mirror resume %s", m.Name)
+		return fmt.Errorf("it is paused; run %s", printable.Command("chronik mirror resume %s", m.Name))
 	case held >= 0:
 		return fmt.Errorf("topic %s is held by a promotion, failover or reversal that has not ended", m.Topics[held].Name)
 	case leftOut >= 0:
-		return fmt.Errorf("topic %s is left out: %s; if that is intended, add it to chronik mirror update %s --exclude-topics",
-			m.LeftOut[leftOut].Name, m.LeftOut[leftOut].Reason, m.Name)
+		return fmt.Errorf("topic %s is left out: %s; if that is intended, add it to %s",
+			m.LeftOut[leftOut].Name, m.LeftOut[leftOut].Reason, printable.Command("chronik mirror update %s --exclude-topics", m.Name))
 	}
 	return nil
 }

@@ -2,13 +2,13 @@ package node
 
 import (
 	"context"
-	"fmt"
 	"math"
 	"net"
 	"slices"
 	"strconv"
 
 	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/platform/printable"
 )
 
 const startHint = `%s
@@ -51,8 +51,8 @@ func startCommand(id int32, peer survey.Node) string {
 	if peerHost == "localhost" || net.ParseIP(peerHost).IsLoopback() {
 		host, shift = peerHost, int(id)-int(peer.ID)
 	}
-	return fmt.Sprintf("chronik-server --node-id %d --advertised-addr %s --kafka-port %s --data-dir ./data/node%[1]d \\\n"+
-		"    raft-cluster --raft-addr %[4]s --peers %d@%s", id, host, shifted(port, shift),
+	return printable.Command("chronik-server --node-id %d --advertised-addr %s --kafka-port %s --data-dir ./data/node%d \\\n"+
+		"    raft-cluster --raft-addr %s --peers %d@%s", id, host, shifted(port, shift), id,
 		net.JoinHostPort(host, shifted(port, shift+raftPortDistance)), peer.ID, net.JoinHostPort(peerHost, shifted(port, raftPortDistance)))
 }
 

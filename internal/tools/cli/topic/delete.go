@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -107,10 +108,11 @@ func noteUndelete(ctx context.Context, env *cli.Env, c *client.Cluster, topics k
 		if t.Obstacle != "" || t.ID != model.UUID(topics[t.Name].ID).String() {
 			continue
 		}
-		command := "chronik topic undelete " + t.Name
+		var id []string
 		if namesakes[t.Name] > 1 {
-			command += " --id=" + t.ID
+			id = []string{t.ID}
 		}
+		command := printable.Command("chronik topic undelete %s --id=%s", t.Name, id)
 		env.Notef("To undo this until %s, unless a disk needs the space: %s", t.Until.Format(time.RFC3339), env.Suggest(command))
 	}
 }

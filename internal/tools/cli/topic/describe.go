@@ -148,7 +148,7 @@ func (d description) page(p *cli.Page) {
 	p.Field("Topic", d.Topic)
 	p.Field("ID", d.ID)
 	if m := d.Mirror; m != nil && m.ReadOnly {
-		p.Field("Mirror", fmt.Sprintf("%s (%s, read-only); see chronik mirror status %[1]s", m.Name, m.Phase))
+		p.Field("Mirror", fmt.Sprintf("%s (%s, read-only); see %s", m.Name, m.Phase, printable.Command("chronik mirror status %s", m.Name)))
 	} else if m != nil {
 		p.Field("Mirror", fmt.Sprintf("%s (%s)", m.Name, m.Phase))
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/groups"
 	"github.com/chronik/chronik/internal/client/admin/trim"
 	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -124,7 +125,7 @@ func withTrimRemedy(env *cli.Env, topic string, err error) error {
 		return fmt.Errorf("%w; write a time as @TIME, or delete everything with --all", err)
 	case errors.Is(err, trim.ErrCleanupPolicy): // retention must not delete more than the user wants
 		return fmt.Errorf("%w; allow trimming with: %s", err,
-			env.Suggest("chronik topic alter "+topic+" -c cleanup.policy=compact,delete -c retention.ms=-1 -c retention.bytes=-1"))
+			env.Suggest(printable.Command("chronik topic alter %s -c cleanup.policy=compact,delete -c retention.ms=-1 -c retention.bytes=-1", topic)))
 	}
 	return err
 }

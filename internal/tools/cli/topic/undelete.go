@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -129,7 +130,7 @@ func undelete(ctx context.Context, env *cli.Env, c *client.Cluster, topic model.
 	if err != nil {
 		return fmt.Errorf("%s is back, but not all partitions can be read yet: "+
 			"their nodes are down, still check them, or have lost them; "+
-			"see `chronik topic describe %[1]s` and the nodes' logs", topic.Name)
+			"see `%s` and the nodes' logs", topic.Name, printable.Command("chronik topic describe %s", topic.Name))
 	}
 	return nil
 }

@@ -1,13 +1,13 @@
 package txn
 
 import (
-	"fmt"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/client/position"
+	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
 
@@ -49,7 +49,7 @@ not see is reported as hanging.`,
 				rows := p.Table("partition", "producer", "last-record", "command")
 				for _, o := range all {
 					rows.Row(o.Place, o.ProducerID, formatMillis(o.LastMillis),
-						env.Suggest(fmt.Sprintf("chronik txn abort --topic %s --partition %d --start-offset %d",
+						env.Suggest(printable.Command("chronik txn abort --topic %s --partition %d --start-offset %d",
 							o.Topic, o.Partition, o.StartOffset)))
 				}
 			})
