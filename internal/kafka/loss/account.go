@@ -174,9 +174,6 @@ const exceptionsShown = 10
 
 // Covers reports whether an entry is Expected, or the operator has accepted it.
 func (c Consent) Covers(e Entry) bool {
-	if e.Kind == KindQueue && c.Covers(Entry{Kind: KindGroup, Name: e.Name}) { // as scripts for release 0.6 name it
-		return true
-	}
 	return e.Expected || slices.Contains(c, AcceptAll) || slices.Contains(c, e.Kind) || slices.Contains(c, e.Kind+":"+e.Name)
 }
 

@@ -23,3 +23,10 @@ func TestConsentHasToCoverEveryException(t *testing.T) {
 		}
 	}
 }
+
+func TestConsentForGroupsDoesNotCoverQueues(t *testing.T) {
+	queue := Entry{Kind: KindQueue, Name: "jobs"}
+	if (Consent{KindGroup, "group:jobs"}).Covers(queue) || !(Consent{"queue:jobs"}).Covers(queue) {
+		t.Error("a queue's loss needs a consent of its own kind")
+	}
+}

@@ -42,8 +42,7 @@ func (t *Target) markWeakerLevels(ctx context.Context, p *Plan) {
 		before := *cmp.Or(c.From, new(cmp.Or(config.CompatibilityLevel, string(stored.Backward)))) // the default, if it is not told
 		if isWeaker(*c.To, before) {
 			s.Warn(fmt.Sprintf("Versions that the level %s refuses will be accepted.", before))
-			// Scripts for 0.5 give a subject its first level together with a new version, and without --yes.
-			s.restricts = c.From != nil || len(s.Changes) == 1
+			s.restricts = true
 		}
 	}
 }
