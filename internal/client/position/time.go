@@ -42,10 +42,8 @@ func ParseTime(text string, now time.Time) (time.Time, error) {
 		}
 		return now.Add(-d), nil
 	}
-	for _, layout := range []string{time.RFC3339, "2006-01-02T15:04Z07:00", "2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
-		if t, err := time.ParseInLocation(layout, strings.Replace(text, " ", "T", 1), now.Location()); err == nil {
-			return t, nil
-		}
+	if t := units.ParseTime(text, now.Location()); t.HasDate {
+		return t.Time, nil
 	}
 	return time.Time{}, fmt.Errorf("%.60q is no time; write 2026-12-18, 2026-12-18T10:00, 2026-12-18T10:00:00Z, -1h, -7d or milliseconds "+
 		"since 1970", text)

@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/producer"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/serde"
 )
@@ -172,8 +173,10 @@ func (c *call) encodeV3(ctx context.Context, e *encoder, text []byte, out *produ
 	}
 	out.Partition, out.Timestamp = in.Partition, model.Timestamp(time.Now().UnixMilli())
 	if !isNull(in.Timestamp) {
-		var given time.Time
-		if given.UnmarshalJSON(in.Timestamp) != nil {
+		var text string
+		err := json.Unmarshal(in.Timestamp, &text)
+		given := units.ParseTime(text, time.UTC)
+		if err != nil || !given.Instant() {
 			return badRequest(`The timestamp is %.50s. Write a date and time with its zone, such as "2026-03-01T09:30:00Z".`, in.Timestamp)
 		}
 		out.Timestamp = model.Timestamp(given.UnixMilli())

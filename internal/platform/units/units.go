@@ -1,4 +1,4 @@
-// Package units parses durations and sizes as people write them, such as 7d and 20MiB, also in flags.
+// Package units parses durations, times and sizes as people write them, such as 7d and 20MiB, also in flags.
 package units
 
 import (

@@ -26,7 +26,7 @@ type finding struct {
 }
 
 // comparison applies the rules of Java's SchemaCompatibility, and ends each reason with Java's name for it. Unlike Java, it
-// does not count on a default that no reader can fill in.
+// does not count on a default that no reader can fill in, and it compares logical types.
 type comparison struct {
 	ctx context.Context
 	// pairs has the findings for a reader's and a writer's named type. It has nil while they are being compared, so
@@ -119,6 +119,9 @@ func (c *comparison) compare(reader, writer *node) (found *finding) {
 		return c.chooseBranch(reader, writer)
 	case reader.kind != writer.kind && !promotes(writer.kind, reader.kind):
 		return c.because("the reader's %s cannot read the writer's %s (TYPE_MISMATCH)", reader, writer)
+	case misreads(reader, writer):
+		return c.because("the reader's %s would give another meaning to the writer's %s: keep the logical type, or add a new field",
+			cmp.Or(reader.logical.String(), reader.kind.String()), cmp.Or(writer.logical.String(), writer.kind.String()))
 	case reader.items != nil:
 		return c.add(found, "[]", c.compare(reader.items, writer.items))
 	case reader.named():
@@ -137,12 +140,26 @@ func promotes(from, to kind) bool {
 	return kindInt <= from && from < to && to <= kindDouble || from == kindBytes && to == kindString || from == kindString && to == kindBytes
 }
 
-// chooseBranch looks for a branch that reads the writer. If one has its type and name, that branch's findings say more
-// than that none was found.
+// misreads reports whether a reader that can decode a value would take it for another, as 12.50 for 1.250, or milliseconds for
+// microseconds. A type may gain or lose a logical type, since the stored value stays what it is, and a decimal may get more digits.
+func misreads(reader, writer *node) bool {
+	r, w := reader.logical, writer.logical
+	if r.name == "" || w.name == "" {
+		return reader.kind != writer.kind && (r.name != "" || w.isDecimal())
+	}
+	return r.name != w.name || r.declared.scale != w.declared.scale || r.declared.precision < w.declared.precision
+}
+
+// chooseBranch looks for a branch that reads the writer. As in a reader, one with its type and name comes before one to
+// which it can be promoted.
 func (c *comparison) chooseBranch(union, writer *node) (closest *finding) {
+	var promoted *node
 	for _, branch := range union.branches {
-		if !c.spend(1) || promotes(writer.kind, branch.kind) {
+		if !c.spend(1) {
 			return nil
+		}
+		if promoted == nil && promotes(writer.kind, branch.kind) {
+			promoted = branch
 		}
 		if branch.kind != writer.kind || !c.sameName(branch, writer) {
 			continue
@@ -153,6 +170,9 @@ func (c *comparison) chooseBranch(union, writer *node) (closest *finding) {
 	}
 	if closest != nil {
 		return closest
+	}
+	if promoted != nil {
+		return c.compare(promoted, writer)
 	}
 	return c.because("the reader's %s has no branch for the writer's %s: add one (MISSING_UNION_BRANCH)", union, writer)
 }

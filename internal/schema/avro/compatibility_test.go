@@ -20,10 +20,31 @@ func TestReasonsNameThePlace(t *testing.T) {
 	}
 	enum := func(rest string) string { return `{"type":"enum","name":"E","symbols":` + rest + `}` }
 	fixed := func(rest string) string { return `{"type":"fixed","size":1,"name":` + rest + `}` }
+	decimal := func(precision, scale int) string {
+		return fmt.Sprintf(`{"type":"bytes","logicalType":"decimal","precision":%d,"scale":%d}`, precision, scale)
+	}
+	millis := logicalType("long", "timestamp-millis")
 	for _, c := range []struct{ reader, writer, want string }{
 		{`"double"`, `["int","long","float"]`, ""},
 		{`["null","bytes"]`, `"string"`, ""},
-		{logicalType("bytes", "decimal"), `{"type":"bytes","logicalType":"decimal","precision":4}`, ""},
+		{decimal(10, 3), decimal(10, 2), "the reader's decimal(10, 3) would give another meaning to the writer's decimal(10, 2)"},
+		{decimal(2000, 3), decimal(2000, 2), "another meaning"},
+		{decimal(9, 2), decimal(10, 2), "another meaning"},
+		{decimal(12, 2), decimal(10, 2), ""},
+		{fixed(`"F","logicalType":"decimal","precision":2,"scale":1`), fixed(`"F","logicalType":"decimal","precision":2`), "another meaning"},
+		{logicalType("bytes", "big-decimal"), decimal(10, 0), "another meaning"},
+		{decimal(10, 2), `"string"`, "another meaning"},
+		{`"string"`, decimal(10, 2), "another meaning"},
+		{logicalType("long", "timestamp-micros"), millis, "another meaning"},
+		{logicalType("long", "local-timestamp-millis"), millis, "another meaning"},
+		{`["double",` + logicalType("long", "timestamp-micros") + `]`, millis, "another meaning"},
+		{`["null",` + millis + `]`, logicalType("int", "date"), "another meaning"},
+		{logicalType("long", "time-micros"), logicalType("int", "time-millis"), "another meaning"},
+		{millis, `"int"`, "another meaning"},
+		{millis, `"long"`, ""},
+		{`["null",` + millis + `]`, millis, ""},
+		{`"long"`, logicalType("int", "date"), ""},
+		{logicalType("string", "uuid"), `"string"`, ""},
 		{`"int"`, `"long"`, "the reader's int cannot read the writer's long (TYPE_MISMATCH)"},
 		{`["null","int"]`, `["int","string"]`, "union [null, int] has no branch for the writer's string"},
 		{list(`"long"`), list(`"int"`), ""},

@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/chronik/chronik/internal/platform/units"
 )
 
 // uncheckedKey is that of the object {"unchecked": value}, in which a value need not be one that its logical type allows.
@@ -22,6 +24,8 @@ type logical struct {
 	layout           string
 	unit             time.Duration
 	precision, scale int // of a decimal that is shown as a number
+	// declared is the precision and the scale of any decimal.
+	declared struct{ precision, scale int }
 }
 
 const (
@@ -47,6 +51,7 @@ func logicalOf(n *node, v *value) logical {
 		if l.precision < 1 || l.scale < 0 || l.scale > l.precision {
 			return logical{}
 		}
+		l.declared.precision, l.declared.scale = l.precision, l.scale
 		if l.precision > digitsMax || n.size > digitsMax {
 			l.precision, l.scale = 0, 0
 		}
@@ -66,6 +71,16 @@ func logicalOf(n *node, v *value) logical {
 		return logical{}
 	}
 	return l
+}
+
+func (l logical) isDecimal() bool { return l.name == "decimal" || l.name == bigDecimal }
+
+// String describes the type in a message.
+func (l logical) String() string {
+	if l.declared.precision > 0 {
+		return fmt.Sprintf("decimal(%d, %d)", l.declared.precision, l.declared.scale)
+	}
+	return l.name
 }
 
 func (l logical) timeOfDay() bool { return strings.HasPrefix(l.layout, time.TimeOnly) }
@@ -97,11 +112,11 @@ func (l logical) appendInteger(dst []byte, count int64) []byte {
 
 // parseTime returns the count of units for a date or a time. Its fraction of a second may have any length.
 func (l logical) parseTime(v *value) (int64, *fault) {
-	seconds, fraction, _ := strings.Cut(l.layout, ".")
-	t, err := time.Parse(seconds+strings.TrimLeft(fraction, "0"), v.text)
-	if err != nil {
+	given := units.ParseTime(v.text, time.UTC)
+	if given.HasDate == l.timeOfDay() || given.HasClock == (l.unit == day) || given.HasZone != strings.Contains(l.layout, "Z") {
 		return 0, l.refuse(v)
 	}
+	t := given.Time
 	if l.timeOfDay() {
 		t = t.AddDate(1970, 0, 0)
 	}
@@ -109,19 +124,10 @@ func (l logical) parseTime(v *value) (int64, *fault) {
 	if l.unit != day {
 		count = t.Unix()*int64(time.Second/l.unit) + int64(t.Nanosecond())/int64(l.unit)
 	}
-	if back, ok := l.time(count); !ok || !back.Equal(t) || beyondNanoseconds(v.text) {
+	if back, ok := l.time(count); !ok || !back.Equal(t) || given.Truncated {
 		return 0, faultf("%s is beyond the precision or the range of %s", v, l.name)
 	}
 	return count, nil
-}
-
-// beyondNanoseconds reports whether a time has digits that time.Parse drops.
-func beyondNanoseconds(text string) bool {
-	_, fraction, _ := strings.Cut(strings.Replace(text, ",", ".", 1), ".")
-	if zone := strings.IndexAny(fraction, "Z+-"); zone >= 0 {
-		fraction = fraction[:zone]
-	}
-	return len(strings.TrimRight(fraction, "0")) > 9
 }
 
 // allowsCount is false of a count that stands for no time which can be shown, since it is likely of another unit. Those near

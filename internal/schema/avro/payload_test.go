@@ -173,7 +173,7 @@ func TestValuesThatWouldBeMisreadAreRefused(t *testing.T) {
 		{logicalType("string", "uuid"), `""|"not-a-uuid"|"095d71cf12556b9d5e330ad575b3df5d"`, "is no uuid"},
 		{`{"type":"fixed","name":"F","size":16,"logicalType":"uuid"}`, `"0123456789abcdef"`, "is no uuid"},
 		{logicalType("int", "date"), `"2026-02-30"|"02/01/2026"|"20260102"|"2026-01-02T00:00:00Z"|20260102|1767225600`, "is no date"},
-		{logicalType("int", "time-millis"), `-1|86400000|"24:00:00"|"10:00"|"10:00:00Z"`, "is no time-millis"},
+		{logicalType("int", "time-millis"), `-1|86400000|"24:00:00"|"10"|"10:00:00Z"`, "is no time-millis"},
 		{logicalType("long", "timestamp-millis"), `"2026-01-02T03:04:05"|"2026-01-02"|"1767225600000"|1767225600000000|1767225600000000000`, "is no timestamp-millis"},
 		{logicalType("long", "local-timestamp-micros"), `"2026-01-02T03:04:05Z"|"2026-01-02T03:04:05+01:00"`, "is no local-"},
 		{logicalType("long", "timestamp-nanos"), `"2300-01-01T00:00:00Z"|"2026-01-02T03:04:05.0000000001Z"`, "beyond the precision or the range"},

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/schema/jsondoc"
 )
 
@@ -14,7 +15,7 @@ type literal struct {
 	scalar
 	number, seconds      jsondoc.Decimal
 	isNumber, isDuration bool
-	moment               moment
+	moment               units.Time
 }
 
 func newLiteral(kind jsondoc.Kind, text string) literal {
@@ -96,7 +97,7 @@ func (c *condition) compare(v scalar) (order int, ok bool) {
 func (c *condition) compareByValue(v scalar) (int, bool) {
 	l := &c.literal
 	bothText, asText := v.kind == jsondoc.String && l.kind == jsondoc.String, bytes.Compare(v.text, l.text)
-	if l.isNumber || l.moment.valid() {
+	if l.isNumber || l.moment.Valid() {
 		number, isNumber := v.number()
 		switch {
 		case isNumber && l.isNumber && !bothText:
@@ -107,7 +108,7 @@ func (c *condition) compareByValue(v scalar) (int, bool) {
 				c.note("%v is compared as text. To compare numbers, leave out the quotes.", v)
 			}
 			return asText, true
-		case isNumber && l.moment.hasDate:
+		case isNumber && l.moment.HasDate:
 			return c.compareMoments(v, epochMoment(number), v)
 		}
 	}
@@ -120,10 +121,10 @@ func (c *condition) compareByValue(v scalar) (int, bool) {
 		}
 	}
 	switch m := parseMoment(v.text); {
-	case !m.valid():
-	case l.kind != jsondoc.String && m.hasDate:
+	case !m.Valid():
+	case l.kind != jsondoc.String && m.HasDate:
 		return c.compareMoments(v, m, l.scalar)
-	case l.moment.valid() && !l.isNumber:
+	case l.moment.Valid() && !l.isNumber:
 		return c.compareMoments(v, m, scalar{})
 	case bothText:
 		c.note("%v is no time, so it is compared letter by letter with %v. Write a time in that form.", l.scalar, v)
@@ -134,22 +135,22 @@ func (c *condition) compareByValue(v scalar) (int, bool) {
 func (c *condition) isOrdered() bool { return c.operator[0] == '<' || c.operator[0] == '>' }
 
 // compareMoments compares the moment of a value with the literal's. If one of the two was written as a number, that is epoch.
-func (c *condition) compareMoments(v scalar, m moment, epoch scalar) (int, bool) {
+func (c *condition) compareMoments(v scalar, m units.Time, epoch scalar) (int, bool) {
 	l := c.literal.moment
 	switch {
-	case !l.valid():
+	case !l.Valid():
 		c.note(`the field has %v, and the unit of %v is not certain. Write a time in quotes.`, v, epoch)
 		return 0, false
-	case !m.valid():
+	case !m.Valid():
 		c.note("the field has %v, whose unit is not certain. Compare it with a number.", v)
 		return 0, false
-	case m.hasDate != l.hasDate:
+	case m.HasDate != l.HasDate:
 		return 0, false
-	case m.hasClock && !l.hasClock && !c.isOrdered():
+	case m.HasClock && !l.HasClock && !c.isOrdered():
 		c.note("a date stands for its midnight in UTC, and the field has %v. For a whole day, use >= and < the next day.", v)
-	case m.hasZone && !l.hasZone:
+	case m.HasZone && !l.HasZone:
 		c.note("the time has no zone, so it is taken to be in UTC. For another zone, write it like 2026-12-01T00:00+01:00.")
-	case l.hasZone && !m.hasZone:
+	case l.HasZone && !m.HasZone:
 		c.note("the field has %v without a zone, which is taken to be in UTC.", v)
 	case epoch.kind != 0 && c.literal.isNumber:
 		c.note("%v is taken for %s.", epoch, l.Format(time.RFC3339Nano))

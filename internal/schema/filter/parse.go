@@ -222,7 +222,7 @@ func (p *parser) literal(unordered bool) literal {
 	word := p.word(".+")
 	var kind jsondoc.Kind
 	switch {
-	case parseMoment([]byte(p.word(".+:"))).valid():
+	case parseMoment([]byte(p.word(".+:"))).Valid():
 		p.failf("expected quotes around the time")
 	case numberSyntax().MatchString(word):
 		kind = jsondoc.Number

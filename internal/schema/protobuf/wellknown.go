@@ -4,7 +4,9 @@ import (
 	"bytes"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
+	"time"
 
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -15,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/fieldmaskpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 
+	"github.com/chronik/chronik/internal/platform/units"
 	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/jsondoc"
 )
@@ -200,8 +203,13 @@ func (e *encoder) wellKnown(m *message, v jsondoc.Value) error {
 	case m.form == asTypedValue, v.Is(jsondoc.Object):
 		return e.members(m, v, "")
 	}
-	known := m.ownText()
-	if protojson.Unmarshal(v.Raw(), known) != nil {
+	known, text := m.ownText(), v.Raw()
+	if m.form == asTimestamp { // the library reads only one way to write a zone
+		if t := units.ParseTime(strings.Trim(string(text), `"`), time.UTC); t.Instant() && !t.Truncated {
+			text = strconv.AppendQuote(nil, t.UTC().Format(time.RFC3339Nano))
+		}
+	}
+	if protojson.Unmarshal(text, known) != nil {
 		return mismatch(v, map[jsonForm]string{asTimestamp: `a time of the years 1 to 9999 such as "2026-01-02T03:04:05.006Z"`,
 			asDuration: `a duration in seconds such as "1.5s"`, asFieldMask: `paths such as "user.displayName,photo"`}[m.form])
 	}

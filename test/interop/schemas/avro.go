@@ -151,8 +151,13 @@ func answerAvro(c *harness.Check, sources [2]schema.Source) (answers [2]avroAnsw
 	var both []schema.Schema
 	for i, source := range sources {
 		if parsed, err := avro.Parse(c.Ctx, source); err == nil {
-			both, answers[i].Text = append(both, parsed), parsed.Print(schema.Stored)
+			answers[i].Text = parsed.Print(schema.Stored)
 			answers[i].ValidDefaults = parsed.(schema.DefaultsChecker).CheckDefaults() == nil
+			// Java's comparison does not look at logical types, and chronik's does.
+			source.Text = strings.ReplaceAll(source.Text, "logicalType", "formerType")
+			parsed, err = avro.Parse(c.Ctx, source)
+			c.NoError(err)
+			both = append(both, parsed)
 		}
 	}
 	if len(both) < 2 {

@@ -12,6 +12,8 @@ import (
 
 	"github.com/minio/minio-go/v7/pkg/credentials"
 	"gopkg.in/ini.v1"
+
+	"github.com/chronik/chronik/internal/platform/units"
 )
 
 // outputBytesMax bounds what is kept of a program's output.
@@ -88,12 +90,10 @@ func runProcess(ctx context.Context, line string) (none credentials.Value, expir
 		Version                                                int
 		AccessKeyID, SecretAccessKey, SessionToken, Expiration string
 	}
-	if err = json.Unmarshal(out, &answer); err == nil && answer.Expiration != "" {
-		if expires, err = time.Parse(time.RFC3339, answer.Expiration); err != nil {
-			expires, err = time.Parse("2006-01-02T15:04:05Z0700", answer.Expiration) // ISO 8601 allows it
-		}
-	}
-	if err != nil || answer.Version > 1 || answer.AccessKeyID == "" || answer.SecretAccessKey == "" {
+	err = json.Unmarshal(out, &answer)
+	until := units.ParseTime(answer.Expiration, time.UTC)
+	expires = until.Time
+	if err != nil || answer.Expiration != "" && !until.Instant() || answer.Version > 1 || answer.AccessKeyID == "" || answer.SecretAccessKey == "" {
 		return none, expires, fmt.Errorf("credential_process %s prints no credentials: it has to print JSON with Version 1, AccessKeyId, "+
 			"SecretAccessKey, and optionally SessionToken and an Expiration such as 2030-01-01T00:00:00Z", words[0])
 	}
