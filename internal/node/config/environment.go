@@ -150,6 +150,9 @@ func (v *variables) addKafka(variable, text string) (err error) {
 		if given.Text, err = unescape(given.Text); err != nil {
 			return fmt.Errorf("%s %w", variable, err)
 		}
+	} else if d, ok := lookup(strings.TrimSuffix(name, ".file")); ok && settings.IsProtective(d.Name) {
+		return fmt.Errorf("%s is not read: put the value into %s, or have a config provider read the file",
+			variable, strings.TrimSuffix(variable, "_FILE"))
 	}
 	if before, twice := v.kafka[name]; twice && bitnamis { // Bitnami's image lets KAFKA_ override KAFKA_CFG_
 		v.kafka[name], given = given, before

@@ -62,9 +62,11 @@ func TestNoVariableAboutSecurityMembershipOrDataIsIgnored(t *testing.T) {
 	// Apache and Confluent
 	f(plainContainer, "CLUSTER_ID="+id, "KAFKA_OPTS=-Djava.security.auth.login.config=/j", "EXTRA_ARGS=-Djava.security.auth.login.config=/j",
 		"KAFKA_OPTS=-Xmx1g -Djavax.net.ssl.trustStore=/t", "JAVA_TOOL_OPTIONS=-Djdk.tls.server.protocols=TLSv1.3",
-		"KAFKA_OPTS=-Dcom.sun.net.ssl.checkRevocation=true", "KAFKA_HEAP_OPTS=-Djava.security.properties=/p")
+		"KAFKA_OPTS=-Dcom.sun.net.ssl.checkRevocation=true", "KAFKA_HEAP_OPTS=-Djava.security.properties=/p",
+		"KAFKA_CONFLUENT_AUTHORIZER_ACCESS_RULE_PROVIDERS=CONFLUENT", "KAFKA_LDAP_JAVA_NAMING_PROVIDER_URL=ldap://l")
 	f(tlsContainer, "KAFKA_SSL_KEYSTORE_FILENAME=k", "KAFKA_SSL_TRUSTSTORE_FILENAME=t", "KAFKA_SSL_KEY_CREDENTIALS=c",
-		"KAFKA_SSL_KEYSTORE_CREDENTIALS=c", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS=c")
+		"KAFKA_SSL_KEYSTORE_CREDENTIALS=c", "KAFKA_SSL_TRUSTSTORE_CREDENTIALS=c", "KAFKA_LISTENER_NAME_SSL_SSL_KEYSTORE_FILENAME=k",
+		"KAFKA_SSL_KEYSTORE_PASSWORD_FILE=/p", "KAFKA_CFG_SSL_CLIENT_AUTH_FILE=/a", "KAFKA_TLS_OTHER_CLIENT_AUTH=required")
 	// Bitnami
 	f(plainContainer, "ALLOW_PLAINTEXT_LISTENER=no", "KAFKA_CFG_LISTENERS=SSL://:9092", "KAFKA_TLS_CLIENT_AUTH=required",
 		"KAFKA_CLUSTER_ID="+id, "KAFKA_KRAFT_CLUSTER_ID="+id, "KAFKA_KRAFT_CLUSTER_ID_FILE="+file(id), "KAFKA_LOGS_DIRS=/d",
