@@ -97,10 +97,13 @@ func (c *Config) CheckDynamic(name, text string) error {
 	if owner != "" && !slices.ContainsFunc(c.Listeners, applies) {
 		return fmt.Errorf("%s would do nothing: node %d has no such listener with that protocol", name, c.NodeID)
 	}
-	if name == clientAuthSetting && c.startup != nil {
-		if why := unaskedCertificates(merge(c.startup.given.values, layer{name: {Text: text, Origin: dynamicOrigin}}), c); why != "" {
-			return errors.New(why)
-		}
+	g := merge(cmp.Or(c.startup, new(startup)).given.values, layer{name: {Text: text, Origin: dynamicOrigin}})
+	if why := unaskedCertificates(g, c); why != "" {
+		return errors.New(why)
+	}
+	read := namesRead(g, slices.DeleteFunc(slices.Clone(c.Listeners), func(l Listener) bool { return !applies(l) }), setting)
+	if owner == "" && len(read) > 0 && !slices.Contains(read, name) {
+		return fmt.Errorf("%s would do nothing, since the node has started with %s; set that instead", name, read[0])
 	}
 	if setting != loginSetting {
 		return nil
@@ -109,6 +112,21 @@ func (c *Config) CheckDynamic(name, text string) error {
 		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
+}
+
+// namesRead returns the names under which some listeners and their mechanisms find a setting.
+func namesRead(g given, listeners []Listener, setting string) (names []string) {
+	for _, l := range listeners {
+		of := newSecurity(g, false).of(l.Name)
+		if !definition(setting).PerMechanism || l.SASL == nil {
+			names = append(names, of.name(setting))
+			continue
+		}
+		for _, of.mechanism = range l.SASL.Mechanisms {
+			names = append(names, of.name(setting))
+		}
+	}
+	return names
 }
 
 // FollowsDynamic reports whether the listeners take the settings that were set at run time.

@@ -141,8 +141,8 @@ func (c *ClusterTLS) Options() certificate.Options {
 	return o
 }
 
-// Trust returns the source of CAFile. It skips unparsable certificates, as released versions do.
+// Trust returns the source of CAFile.
 func (c *ClusterTLS) Trust() certificate.Source {
-	return certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile, SkipDamaged: true,
+	return certificate.Source{Setting: "cluster.ssl.ca.file", File: c.CAFile,
 		PasswordSetting: "cluster.ssl.truststore.password", StorePassword: c.CAPassword}
 }

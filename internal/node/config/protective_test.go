@@ -157,6 +157,23 @@ func TestAnUnknownVariableAboutSecurityIsRefused(t *testing.T) {
 	f(byScram, true, "CHRONIK_IN_IMAGE=true", "KAFKA_LISTENER_NAME_SASL__PLAINTEXT_SASL_ENABLED_MECHANISM=PLAIN")
 }
 
+func TestADynamicSettingThatNoListenerWouldReadIsRefused(t *testing.T) {
+	const own = "listener.name.sasl_ssl.plain.sasl.jaas.config"
+	c := mustLoad(t, user{file: "listeners=SASL_SSL://:1\nssl.keystore.location=/k\nsasl.enabled.mechanisms=PLAIN\n" +
+		own + "=" + plainLine + "user_a=b;"})
+	f := func(name, text, want string) {
+		t.Helper()
+		if err := c.CheckDynamic(name, text); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", name, err, want)
+		}
+	}
+	f(loginSetting, plainLine+"user_a=c;", "has started with "+own)
+	f(own, plainLine+"user_a=c;", "")
+	f(clientAuthSetting, "required", "does not apply to listener SASL_SSL")
+	f("listener.name.sasl_ssl.ssl.client.auth", "required", "")
+	f("ssl.enabled.protocols", "TLSv1.3", "")
+}
+
 func TestTheMetadataIsWhereItsSettingSays(t *testing.T) {
 	logs, metadata := t.TempDir(), t.TempDir()
 	u := user{file: "log.dirs=" + logs + "\nmetadata.log.dir=" + metadata}

@@ -157,17 +157,6 @@ func TestDamagedStoresAreRefused(t *testing.T) {
 	}
 }
 
-func TestDamagedAuthoritiesAreSkippedOnRequest(t *testing.T) {
-	const damaged = "-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n"
-	good := certtest.NewAuthority(t, "ca")
-	if pool, err := (Source{Text: damaged + good.PEM, SkipDamaged: true}).Authorities(); err != nil || !pool.Equal(good.Pool()) {
-		t.Errorf("beside a good one: %v", err)
-	}
-	if _, err := (Source{Text: damaged, SkipDamaged: true}).Authorities(); err == nil {
-		t.Error("no authority is left, and nobody is told")
-	}
-}
-
 func TestWhatIsNotTrustedIsLoggedWithTheReason(t *testing.T) {
 	good := contentOf(t, "ca.pem")
 	bundle := good + contentOf(t, "brainpool.pem") + strings.ReplaceAll(contentOf(t, "other.pem"), "CERT", "TRUSTED CERT")

@@ -26,8 +26,6 @@ type Source struct {
 	StorePassword string
 	// PasswordSetting names the setting of StorePassword, for errors. If it is empty, x.password is assumed for x.location.
 	PasswordSetting string
-	// SkipDamaged drops damaged CA certificates, as long as a good one remains.
-	SkipDamaged bool
 }
 
 // String leaves out the text and the password, which may be secrets.

@@ -40,7 +40,7 @@ func (s Source) Authorities() (*x509.CertPool, error) {
 }
 
 // Trust reads CA certificates. It drops those that Go cannot use, as bundles made for Java have some. A damaged one is
-// an error unless SkipDamaged is set, since with only part of a file clients could be locked out by mistake.
+// an error, since with only part of a file clients could be locked out by mistake.
 func (s Source) Trust() (Trust, error) {
 	all, t, err := s.trusted()
 	if err != nil {
@@ -51,16 +51,11 @@ func (s Source) Trust() (Trust, error) {
 		switch {
 		case err == nil:
 			t.Certificates = append(t.Certificates, c)
-			continue
 		case isWellFormed(der):
-			err = fmt.Errorf("%s: certificate %d is not supported: %w; have it issued again", s.where(), i+1, err)
+			t.Dropped = append(t.Dropped, fmt.Errorf("%s: certificate %d is not supported: %w; have it issued again", s.where(), i+1, err))
 		default:
-			err = fmt.Errorf("%s: one of the certificates is damaged (number %d): %w; export it again", s.where(), i+1, err)
-			if !s.SkipDamaged {
-				return Trust{}, err
-			}
+			return Trust{}, fmt.Errorf("%s: one of the certificates is damaged (number %d): %w; export it again", s.where(), i+1, err)
 		}
-		t.Dropped = append(t.Dropped, err)
 	}
 	switch {
 	case len(t.Certificates) > 0:
