@@ -76,25 +76,26 @@ func (s Surroundings) bitnamiDefaults(g given) (layer, error) {
 				"KAFKA_ variables, and run its other commands in an init container", found[0])
 		}
 	}
-	var protocols []string
+	var hasPlaintext, hasTLS, hasSASL bool
 	l := make(layer)
 	for _, name := range listenerNames(g) {
-		protocols = append(protocols, listenerProtocol(g, name))
+		p := g.protocolOf(name)
+		hasPlaintext = hasPlaintext || p == "PLAINTEXT"
+		hasTLS = hasTLS || p == "SSL" || p == "SASL_SSL"
+		hasSASL = hasSASL || p == "SASL_PLAINTEXT" || p == "SASL_SSL"
 	}
 	const allow = "ALLOW_PLAINTEXT_LISTENER"
-	if v := s.variable(allow); v.Text != "" && !slices.Contains([]string{"yes", "true", "1"}, strings.ToLower(v.Text)) &&
-		slices.Contains(protocols, "PLAINTEXT") {
+	if v := s.variable(allow); hasPlaintext && !slices.Contains([]string{"", "yes", "true", "1"}, strings.ToLower(v.Text)) {
 		return nil, fmt.Errorf("%s is not yes, and a listener speaks PLAINTEXT: give each listener SSL or SASL in "+
 			"KAFKA_CFG_LISTENER_SECURITY_PROTOCOL_MAP, or set %[1]s=yes", allow)
 	}
-	if slices.Contains(protocols, "SSL") || slices.Contains(protocols, "SASL_SSL") {
+	if hasTLS {
 		if err := l.addBitnamiTLS(s, g); err != nil {
 			return nil, err
 		}
 	} else if v := s.variable(kafkaPrefix + "CERTIFICATE_PASSWORD"); v.Text != "" {
 		l["ssl.key.password"] = v // which no listener uses
 	}
-	hasSASL := slices.ContainsFunc(protocols, func(protocol string) bool { return strings.HasPrefix(protocol, "SASL") })
 	return l, l.addBitnamiLogins(s, g, hasSASL)
 }
 
@@ -105,14 +106,4 @@ func listenerNames(g given) []string {
 		names[i], _, _ = strings.Cut(names[i], "://")
 	}
 	return names
-}
-
-// listenerProtocol returns a listener's protocol, from settings that are not validated yet.
-func listenerProtocol(g given, listener string) string {
-	for _, item := range items(strings.ToUpper(g.values[protocolMapSetting].Text)) {
-		if protocol, ok := strings.CutPrefix(item, listener+":"); ok {
-			return protocol
-		}
-	}
-	return listener
 }

@@ -97,7 +97,8 @@ type nodeRole struct {
 }
 
 func (r nodeRole) hasSASL(g given) bool {
-	return strings.HasPrefix(listenerProtocol(g, strings.ToUpper(strings.TrimSpace(r.listener))), "SASL")
+	p := g.protocolOf(strings.TrimSpace(r.listener))
+	return p == "SASL_PLAINTEXT" || p == "SASL_SSL"
 }
 
 // addNodeLogin adds the user with which nodes log in to each other in one role. plainUsers are the options for the clients

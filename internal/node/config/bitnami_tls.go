@@ -53,7 +53,7 @@ func (l layer) requireCertificates(g given) error {
 	controllers := items(strings.ToUpper(g.values["controller.listener.names"].Text))
 	for _, listener := range listenerNames(g) {
 		has := func(name string) bool { return g.hasAny(name, settings.ListenerName(listener, name)) }
-		if listenerProtocol(g, listener) != "SSL" || slices.Contains(controllers, listener) || has("ssl.client.auth") {
+		if g.protocolOf(listener) != "SSL" || slices.Contains(controllers, listener) || has("ssl.client.auth") {
 			continue
 		}
 		if !has("ssl.truststore.location") && !has("ssl.truststore.certificates") {
