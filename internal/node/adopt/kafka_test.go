@@ -73,5 +73,8 @@ func (k *kafka) options(fs vfs.FS, more ...string) Options {
 	}
 	c, err := config.Load(config.NewFlags(pflag.NewFlagSet("", pflag.ContinueOnError)), config.Surroundings{Environ: append(environ, more...)})
 	require.NoError(k.t, err)
+	if c.DataDir == c.KafkaMetadataDir { // Load looks for Kafka's directories on the real disk, and these are in memory
+		c.DataDir = c.LogDirs[0]
+	}
 	return Options{FS: fs, Config: c}
 }

@@ -19,7 +19,7 @@ func TestSecretSettingsAreNeitherDescribedNorQuotedInRefusals(t *testing.T) {
 	const canary = "canary"
 	names := []string{"delegation.token.secret.key", "sasl.jaas.config", "ssl.keystore.password", "ssl.truststore.password",
 		"listener.name.out.plain.sasl.jaas.config", "cluster.ssl.key.password"}
-	var given []string
+	given := []string{"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUT:SASL_SSL"}
 	for _, name := range names {
 		given = append(given, name+"="+canary)
 	}
