@@ -73,6 +73,12 @@ func (d *Directory) NoteBoot() error {
 	return d.writeLastRun(d.boot)
 }
 
+// ForgetBoot has the next start assume a reboot. It is for a run whose disk has failed: writes that were not synced may be lost although the
+// machine stays up. It syncs nothing, since a real reboot shows anyway.
+func (d *Directory) ForgetBoot() error {
+	return ignoreNotExist(d.fs.Remove(filepath.Join(d.Path, BootFile)))
+}
+
 // writeLastRun durably replaces the content of lastRunFile. A disk that has no room for a new file does without it.
 func (d *Directory) writeLastRun(text string) error {
 	path, data := filepath.Join(d.Path, lastRunFile), fmt.Appendf(nil, "%-*s\n", lastRunBytes-1, text)

@@ -456,6 +456,9 @@ func (b *Broker) stop(running *stages, clean bool) error {
 			errs = append(errs, err)
 		}
 	}
+	if b.diskErr() != nil {
+		_ = b.dir.ForgetBoot() // the disk may refuse even that
+	}
 	b.exposeDiskFailure()
 	errs = append(errs, running.stop())
 	if b.adminListener != nil {

@@ -10,6 +10,7 @@ import (
 	"syscall"
 	"testing"
 
+	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -19,7 +20,8 @@ import (
 func TestAScrapeSeesADiskThatHangsAndThenFails(t *testing.T) {
 	var broken atomic.Bool
 	failed := make(chan struct{})
-	fs := vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) error {
+	mem := vfs.NewMem()
+	fs := vfs.NewFaulty(mem, func(op vfs.Op) error {
 		if !broken.Load() || op.Kind != vfs.OpSyncData {
 			return nil
 		}
@@ -58,5 +60,11 @@ func TestAScrapeSeesADiskThatHangsAndThenFails(t *testing.T) {
 	interrupt()
 	if err := <-ended; !errors.Is(err, storage.ErrFenced) {
 		t.Errorf("it ended with %v", err)
+	}
+	// The failure may have cost writes that were not synced, as a reboot does.
+	next, err := datadir.Open(datadir.Options{FS: mem.Clone(), Data: b.config.DataDir, Node: b.config.NodeID, Logger: b.logger})
+	require.NoError(t, err)
+	if !next.Data.Rebooted || next.Clean() {
+		t.Error("the next start trusts what was not synced")
 	}
 }
