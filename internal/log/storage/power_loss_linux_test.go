@@ -2,6 +2,7 @@ package storage
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -22,8 +23,8 @@ type ext4Image struct {
 	file, dir string
 }
 
-func newExt4Image(t *testing.T) *ext4Image {
-	e := &ext4Image{t, filepath.Join(t.TempDir(), "image"), t.TempDir()}
+func newExt4Image(t *testing.T, in string) *ext4Image {
+	e := &ext4Image{t, filepath.Join(in, "image"), t.TempDir()}
 	out, err := exec.CommandContext(t.Context(), "mkfs.ext4", "-q", "-b", "4096", "-m", "0", e.file, "48m").CombinedOutput()
 	if err == nil {
 		out, err = e.mount()
@@ -118,7 +119,7 @@ func TestAcknowledgedRecordsSurviveAPowerLossOnExt4(t *testing.T) {
 		"closing, step 1": {closeAll, 1}, "closing, step 2": {closeAll, 2}, "closing, step 3": {closeAll, 3}, "a clean stop": {do: closeAll},
 	} {
 		t.Run(name, func(t *testing.T) {
-			image, syncs := newExt4Image(t), new(atomic.Int32)
+			image, syncs := newExt4Image(t, t.TempDir()), new(atomic.Int32)
 			m := newJournaledSet(t, vfs.NewFaulty(vfs.OS(), func(op vfs.Op) error {
 				if op.Kind == vfs.OpSyncVolume && syncs.Add(1) == c.cutAtSync {
 					return errors.Join(image.cutPower(), syscall.EIO)
@@ -152,6 +153,61 @@ func TestAcknowledgedRecordsSurviveAPowerLossOnExt4(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// newThinImage returns an image whose free blocks have no storage yet, as on a thin-provisioned volume. While its pool is exhausted, the first
+// write to a block fails, and the file system itself stays healthy.
+func newThinImage(t *testing.T) (e *ext4Image, setExhausted func(bool)) {
+	pool := t.TempDir()
+	if err := unix.Mount("none", pool, "tmpfs", 0, ""); err != nil {
+		t.Skipf("tmpfs cannot be mounted here: %v", err)
+	}
+	t.Cleanup(func() { require.NoError(t, unix.Unmount(pool, unix.MNT_DETACH)) })
+	e = newExt4Image(t, pool)
+	if out, err := exec.CommandContext(t.Context(), "sh", "-c", `fallocate -l 48m "$0" && fstrim "$1"`, e.file, e.dir).CombinedOutput(); err != nil {
+		t.Skipf("the image cannot be thinned here: %v: %s", err, out)
+	}
+	return e, func(exhausted bool) {
+		size := uint64(256 << 20)
+		if exhausted {
+			usage, err := vfs.OS().Usage(pool)
+			require.NoError(t, err)
+			size = usage.TotalBytes - usage.FreeBytes
+		}
+		require.NoError(t, unix.Mount("none", pool, "tmpfs", unix.MS_REMOUNT, fmt.Sprint("size=", size)))
+	}
+}
+
+// Goal: the real kernel behaves after a failed write as vfs.Mem does, and writing the bytes again is enough.
+func TestWhatAStartAcceptsAfterAFailedSyncSurvivesAPowerLossOnExt4(t *testing.T) {
+	require.NotShort(t)
+	image, setExhausted := newThinImage(t)
+	start := func() *Log { return newLogSet(t, vfs.OS(), image.dir, 1).logs[0] }
+	appendSynced := func(l *Log, records int) error {
+		_, err := l.Append(values(records, "v"), Append{Now: testNow})
+		l.commit()
+		return errors.Join(err, l.disk.Err())
+	}
+	l := start()
+	require.NoError(t, errors.Join(appendSynced(l, 1), l.fs.SyncDir(image.dir)))
+	setExhausted(true)
+	if err := appendSynced(l, 50_000); !errors.Is(err, ErrFenced) {
+		t.Fatalf("the disk has taken the write: %v", err)
+	}
+	abandon(l.disk)
+	setExhausted(false)
+
+	l = start()
+	require.NoError(t, appendSynced(l, 1))
+	want := (&fixture{t: t, log: l}).all()
+	require.NoError(t, image.cutPower())
+	abandon(l.disk)
+	image.restart()
+	l = start()
+	defer abandon(l.disk)
+	if got := (&fixture{t: t, log: l}).all(); !slices.Equal(got, want) {
+		t.Errorf("%d of %d records have survived", len(got), len(want))
 	}
 }
 

@@ -46,39 +46,58 @@ func inJournal(path string) bool {
 	return filepath.Base(path) == journal.Dir || filepath.Base(filepath.Dir(path)) == journal.Dir
 }
 
-// plannedFailure is an I/O error in one of a process's next changes to a journal. The process has to stop by itself then.
+// plannedFailure is an I/O error in one of a process's next changes of some kind. The process has to stop by itself then.
 type plannedFailure struct {
-	left  atomic.Int64 // changes until the error
-	power bool         // the machine loses power once the process has stopped
-	seed  uint64
+	counts func(vfs.Op) bool
+	left   atomic.Int64 // changes until the error
+	power  bool         // the machine loses power once the process has stopped
+	seed   uint64
 }
 
 // failJournal plans an I/O error of a node's journal.
 func (w *world) failJournal(a arguments) bool {
 	p := w.markFaulty(a).process
-	plan := &plannedFailure{power: a["power"] == 1, seed: w.nextNumber()}
+	plan := &plannedFailure{counts: func(op vfs.Op) bool { return inJournal(op.Name) }, power: a["power"] == 1, seed: w.nextNumber()}
 	plan.left.Store(int64(a["journal-operations"]))
 	p.failing.Store(plan)
 	return p.Running()
 }
 
+// failSyncs fails a sync of some file on every node, while a producer writes. The nodes start again without a reboot, so they can still
+// read what their disks lack. Once the producer's retry is acknowledged, they lose power.
+func (w *world) failSyncs(a arguments) bool {
+	w.heal()
+	for _, n := range w.nodes {
+		plan := &plannedFailure{counts: func(op vfs.Op) bool {
+			return (op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncData) && (a["segments"] == 0 || filepath.Ext(op.Name) == ".log")
+		}}
+		plan.left.Store(int64(a["syncs"]))
+		n.process.failing.Store(plan)
+	}
+	w.writeIdempotent(a)
+	w.quiesce()
+	failed := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.process.failed.Load() != nil })
+	w.heal()
+	w.writeIdempotent(arguments{"partition": a["partition"], "producer": a["producer"]})
+	return w.crashAll(arguments{"node": a["node"], "power": 1}) && failed
+}
+
 // injectFailure returns the planned error if an operation is the one that fails. A write that fails may be done in part.
 func (p *process) injectFailure(op vfs.Op) error {
 	plan := p.failing.Load()
-	if plan == nil || !inJournal(op.Name) {
+	if plan == nil || !plan.counts(op) {
 		return nil
 	}
 	if left := plan.left.Add(-1); left != 0 {
 		return nil
 	}
 	p.failed.Store(plan)
-	switch op.Kind {
-	case vfs.OpWrite:
+	switch {
+	case op.Kind == vfs.OpWrite:
 		p.watch.world.count(journalWriteFails)
 		return &vfs.ShortError{Bytes: int(plan.seed%4) * 512, Err: syscall.EIO}
-	case vfs.OpSyncData:
+	case op.Kind == vfs.OpSyncData && inJournal(op.Name):
 		p.watch.world.count(journalSyncFails)
-	default:
 	}
 	return syscall.EIO
 }

@@ -127,6 +127,7 @@ func operations() []*operation {
 func allOperations() []*operation {
 	return slices.Concat(operations(), addedOperations(),
 		[]*operation{policyOperation(), serveOperation(), outlastOperation(), preferRackOperation(), moveByHandOperation(), dedicateOperation()},
+		[]*operation{failSyncsOperation()},
 		plannedOperations(), diskOperations(), storeOperations(), schemaOperations(), mirrorOperations(),
 		stagedOperations(), sidesOperations())
 }
@@ -171,6 +172,11 @@ func serveOperation() *operation { return row("serve", 0, 0, (*world).serve) }
 func moveByHandOperation() *operation {
 	return row("move-by-hand", 0, 0, (*world).moveByHand,
 		oneOf("node", 1, 2, 3, 4, 5), oneOf("stop", cleanStop, kill, kill, powerLoss), oneOf("every", 1, 2, 3), oneOf("all", 0, 1))
+}
+
+func failSyncsOperation() *operation {
+	return row("fail-syncs", 0, 0, (*world).failSyncs, oneOf("syncs", 1, 1, 2, 3, 5), oneOf("segments", 1, 0),
+		oneOf("partition", 0, 1, 2), oneOf("producer", 0, 1), oneOf("kib", largeBatchKiB, largeBatchKiB, 0), oneOf("node", 1, 2, 3))
 }
 
 func outlastOperation() *operation {

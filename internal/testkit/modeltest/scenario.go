@@ -128,7 +128,7 @@ func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 && !Harmless(
 // Generate returns a seed's scenario. In one of three, settings of the nodes change now and then. If it is adopted, Kafka has
 // created its first topic. Half of the clusters with more than three nodes have racks, prefer one for leaders, and lose one.
 // One in four has topic policies. Where nodes have two log directories, an operator moves partitions between them by hand.
-// Some clusters hand the metadata quorum over to a dedicated controller.
+// Some clusters hand the metadata quorum over to a dedicated controller. In some, a sync fails on every node.
 func Generate(seed uint64) Scenario {
 	if Staged(seed) {
 		return generateStaged(seed)
@@ -183,6 +183,9 @@ func Generate(seed uint64) Scenario {
 		for range 1 + len(s.steps)/16 {
 			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(dedicateOperation()))
 		}
+	}
+	if !Mirrored(seed) && !Harmless(seed) && g.rand.IntN(3) == 0 {
+		s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(failSyncsOperation()))
 	}
 	return s
 }

@@ -26,6 +26,10 @@ func logs() []Mistake {
 		var err error
 		if took`},
 		),
+		tested("page-cache-believed", "accepts batches whose sync has failed, without writing them again",
+			storageDir, "TestARetryAfterAFailedSyncSurvivesAPowerLoss",
+			Edit{storageDir + "/recover_rewrite.go", `from == s.size.Load() || s.linked`, `true`},
+		),
 		tested("point-kept-at-cut", "keeps the recovery point beyond the end of a truncated log, so later records are not checked",
 			storageDir, "TestATruncatedLogIsOpenedAfterACrash",
 			Edit{storageDir + "/saved_state.go", `lower := to < st.recoveryPoint`, `lower := false`},
