@@ -9,6 +9,7 @@ import (
 	"syscall"
 	"time"
 
+	"github.com/chronik/chronik/internal/platform/retry"
 	"github.com/chronik/chronik/internal/tools/nodes/nets"
 	"github.com/chronik/chronik/test/faults/cluster"
 	"github.com/chronik/chronik/test/faults/disk"
@@ -175,10 +176,27 @@ func (s *injector) refuseSyncs(ctx context.Context, b activeFault, imp *impact) 
 	if _, err := killAll([]*cluster.Node{b.node}); err != nil {
 		return err
 	}
+	if err := b.node.RefuseSyncs(false); err != nil {
+		return err
+	}
+	imp.effective, imp.what = failed > 0, fmt.Sprintf("%d syncs failed; ", failed)
+	if b.rng.IntN(2) == 0 { // a start without a reboot can still read what the disk lacks
+		imp.what += "started again; "
+		if err := b.node.Up(); err != nil {
+			return err
+		}
+		_ = retry.Sleep(ctx, runsBeforeReboot) // at the end of the run the power goes at once
+		if _, err := killAll([]*cluster.Node{b.node}); err != nil {
+			return err
+		}
+	}
 	loss, err := b.node.LosePower(b.Seed)
-	imp.effective, imp.what = failed > 0, fmt.Sprintf("%d syncs failed; %s", failed, lost(loss))
-	return errors.Join(err, b.node.RefuseSyncs(false), b.node.Up())
+	imp.what += lost(loss)
+	return errors.Join(err, b.node.Up())
 }
+
+// runsBeforeReboot is how long a node whose fsyncs have failed gets to recover its logs and take records, before it loses power.
+const runsBeforeReboot = 3 * time.Second
 
 func lost(l disk.Loss) string {
 	return fmt.Sprintf("%d bytes of %d files and %d operations on names lost", l.Bytes, l.Files, l.Names)

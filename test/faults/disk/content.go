@@ -24,8 +24,10 @@ type content struct {
 	wroteAt  int64 // the offset of the last write
 	modified time.Time
 	journal  []edit // since the last sync, oldest first
-	// syncFailed is set by a failed fsync. After that, nothing of the file becomes durable.
-	syncFailed bool
+	// failed is how many of the journal's edits a failed fsync had to write. No later one does.
+	failed int
+	// unwritten has what the disk holds in place of the pages that those edits have changed, by their numbers, until they are written again.
+	unwritten map[int64][]byte
 }
 
 // edit is a write or a truncation, with what was there before.
@@ -147,16 +149,52 @@ func (c *content) sync() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.space.refuse.Load() {
-		c.syncFailed = c.syncFailed || len(c.journal) > 0
+		c.failed = len(c.journal)
 		c.space.unsynced.Add(1)
 		c.counter.count(func(n *JournalCounts) { n.FailedSyncs++ })
 		return syscall.EIO
 	}
 	c.counter.count(func(n *JournalCounts) { n.Syncs++ })
-	if !c.syncFailed {
-		c.journal = nil
+	if err := c.noteUnwritten(); err != nil {
+		return err
+	}
+	c.journal, c.failed = nil, 0
+	return nil
+}
+
+// noteUnwritten updates unwritten for an fsync that succeeds.
+func (c *content) noteUnwritten() error {
+	for i, e := range c.journal {
+		end := e.offset + e.bytes
+		if e.shortens() {
+			end = e.sizeBefore
+		}
+		for p := e.offset / pageBytes; p*pageBytes < end; p++ {
+			if i >= c.failed || e.shortens() {
+				delete(c.unwritten, p)
+			} else if c.unwritten[p] == nil {
+				page, err := c.pageBefore(i, p)
+				if err != nil {
+					return err
+				}
+				c.unwritten[p] = page
+			}
+		}
 	}
 	return nil
+}
+
+// pageBefore returns what a page held before an edit of the journal.
+func (c *content) pageBefore(i int, p int64) ([]byte, error) {
+	page, at := make([]byte, pageBytes), p*pageBytes
+	_, err := c.read(page, at)
+	within := func(offset int64) int64 { return min(max(offset-at, 0), pageBytes) }
+	for _, e := range slices.Backward(c.journal[i:]) {
+		clear(page[within(e.offset):within(e.offset+e.zeros)])
+		copy(page[within(e.offset):], e.before[min(max(at-e.offset, 0), int64(len(e.before))):])
+		clear(page[within(e.sizeBefore):])
+	}
+	return page, err
 }
 
 // undo takes the last edit back.

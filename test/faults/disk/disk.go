@@ -138,7 +138,7 @@ func (d *Disk) makeLocked(mode, uid, gid uint32) (*node, error) {
 		if err != nil {
 			return nil, syscall.EIO
 		}
-		n.content = &content{backing: backing, space: &d.faults}
+		n.content = &content{backing: backing, space: &d.faults, unwritten: map[int64][]byte{}}
 	case syscall.S_IFLNK:
 	default:
 		return nil, syscall.EPERM
@@ -268,8 +268,8 @@ func (d *Disk) Fill(left int64) { d.faults.free.Store(left) }
 // Empty removes the limit that Fill has set.
 func (d *Disk) Empty() { d.faults.free.Store(unlimited) }
 
-// RefuseSyncs makes every fsync fail with EIO, or succeed again. Data whose fsync failed never becomes durable, even after a
-// later fsync, because the kernel has marked its pages clean.
+// RefuseSyncs makes every fsync fail with EIO, or succeed again. Data whose fsync failed becomes durable only if it is
+// written again, because the kernel has marked its pages clean.
 func (d *Disk) RefuseSyncs(refuse bool) { d.faults.refuse.Store(refuse) }
 
 // AllFiles stands for the ids of all files, also of those that are made later.

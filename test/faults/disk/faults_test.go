@@ -4,6 +4,7 @@ package disk
 
 import (
 	"os"
+	"strings"
 	"syscall"
 	"testing"
 
@@ -57,7 +58,24 @@ func TestAFailedSyncIsFinal(t *testing.T) {
 		if d.ErrorCounts().Unsynced != 2 {
 			t.Errorf("error counts %+v", d.ErrorCounts())
 		}
-	}, "", "a", "\x00")
+	}, "\x00")
+}
+
+func TestOnlyThePagesThatAreWrittenAgainAfterAFailedSyncBecomeDurable(t *testing.T) {
+	page := func(letter string) string { return strings.Repeat(letter, pageBytes) }
+	wantOutcomes(t, func(d *Disk, file uint64) {
+		require.NoError(t, d.SyncDir(RootID))
+		d.put(t, file, "aa", 0)
+		require.NoError(t, d.Sync(file))
+		d.put(t, file, page("b")[1:]+page("c"), 1)
+		d.RefuseSyncs(true)
+		if err := d.Sync(file); err != syscall.EIO {
+			t.Errorf("sync: %v", err)
+		}
+		d.RefuseSyncs(false)
+		d.put(t, file, "c", pageBytes)
+		require.NoError(t, d.Sync(file))
+	}, "aa"+page("\x00")[2:]+page("c"))
 }
 
 // A file is freed once no directory or process refers to it, and no power failure can bring it back.

@@ -118,7 +118,19 @@ func (d *Disk) loseBelow(dir *node, surviving map[*node]bool, rng *rand.Rand, lo
 func (c *content) losePower(rng *rand.Rand) (int64, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	defer func() { c.journal, c.syncFailed, c.reserved = nil, false, 0 }()
+	lost, err := c.loseEdits(rng)
+	for p, page := range c.unwritten {
+		page = page[:max(0, min(pageBytes, c.size-p*pageBytes))]
+		_, failed := c.backing.WriteAt(page, p*pageBytes)
+		lost, err = max(lost, 0)+int64(len(page)), errors.Join(err, failed)
+	}
+	c.journal, c.failed, c.reserved = nil, 0, 0
+	clear(c.unwritten)
+	return lost, err
+}
+
+// loseEdits is losePower for the edits since the last fsync that succeeded.
+func (c *content) loseEdits(rng *rand.Rand) (int64, error) {
 	if len(c.journal) == 0 {
 		return -1, nil
 	}

@@ -28,7 +28,7 @@ const (
 	FromController Kind = "from-controller"
 	// DiskFull leaves hardly any space.
 	DiskFull Kind = "disk-full"
-	// SyncErrors makes fsyncs fail, followed by a power loss.
+	// SyncErrors makes fsyncs fail, followed by a power loss. In half of the cases the node starts once more before that.
 	SyncErrors Kind = "sync-errors"
 	// PowerOne and PowerAll kill processes and discard what was not fsynced.
 	PowerOne Kind = "power-loss"
