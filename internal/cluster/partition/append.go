@@ -31,6 +31,8 @@ type Append struct {
 	// Origin tells a client's batches from those of this cluster's coordinators.
 	Origin producers.Origin
 	Acks   Acks
+	// Numbering decides what proves that a batch is a retry.
+	Numbering producers.Numbering
 	// Epoch is the leader epoch that the caller expects, or NoLeaderEpoch for any.
 	Epoch model.LeaderEpoch
 	Now   model.Timestamp
@@ -97,6 +99,7 @@ func (p *Partition) append(batches []byte, a Append) (pending Pending, followers
 	appended, err := p.log().Append(batches, storage.Append{
 		LeaderEpoch:        state.LeaderEpoch,
 		Origin:             a.Origin,
+		Numbering:          a.Numbering,
 		Now:                a.Now,
 		User:               a.User,
 		Verified:           a.Verified,

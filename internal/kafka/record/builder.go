@@ -119,8 +119,14 @@ func (b *Builder) AppendAt(offset model.Offset, ts model.Timestamp, key, value [
 	b.append(b.deltaOf(offset), ts, key, value, headers, nil)
 }
 
-// Copy is AppendAt for a record of a Reader. It keeps headers that were skipped.
+// Copy is AppendAt for a record of a Reader. It keeps headers that were skipped, and under LogAppendTime the producer's
+// timestamp, for Likeness.
 func (b *Builder) Copy(r Record) {
+	if b.options.LogAppendTime {
+		b.append(b.deltaOf(r.Offset), r.created, r.Key, r.Value, r.Headers, r.skipped)
+		b.max = r.Timestamp
+		return
+	}
 	b.append(b.deltaOf(r.Offset), r.Timestamp, r.Key, r.Value, r.Headers, r.skipped)
 }
 

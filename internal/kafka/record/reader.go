@@ -24,7 +24,8 @@ type Record struct {
 	Headers     []Header
 	Size        int // of the record with its length, uncompressed
 
-	skipped []byte // under SkipHeaders: the headers with their count, as the batch has them
+	created model.Timestamp // the producer's timestamp, which a batch keeps under LogAppendTime too
+	skipped []byte          // under SkipHeaders: the headers with their count, as the batch has them
 }
 
 // Reader reads the records of a batch one after the other.
@@ -62,6 +63,25 @@ func (b Batch) Records(l Limits) (*Reader, error) {
 	}
 	r.flate, r.cursor = f, f.cursor()
 	return r, nil
+}
+
+// EachRecord calls do for each record until that fails. It skips the headers.
+func (b Batch) EachRecord(l Limits, do func(Record) error) error {
+	l.SkipHeaders = true
+	records, err := b.Records(l)
+	if err != nil {
+		return err
+	}
+	defer records.Close()
+	for {
+		r, more, err := records.Next()
+		if err != nil || !more {
+			return err
+		}
+		if err := do(r); err != nil {
+			return err
+		}
+	}
 }
 
 var errClosed = errors.New("record reader is closed")
@@ -162,6 +182,7 @@ func (r *Reader) read() (Record, problem) {
 	}
 	rec.Size = int(r.cursor.consumed() - start)
 	rec.Offset = r.batch.BaseOffset() + model.Offset(rec.OffsetDelta)
+	rec.created = rec.Timestamp
 	if r.batch.Attributes().LogAppendTime() {
 		rec.Timestamp = r.batch.MaxTimestamp()
 	}

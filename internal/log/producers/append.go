@@ -17,10 +17,24 @@ const (
 	FromCoordinator
 )
 
+// Numbering says what is known of the way in which a client's library gives out sequence numbers. It decides what proves a retry
+// (storage's retries.go).
+type Numbering int8
+
+const (
+	// NumbersRarelyReused holds for most libraries: they use a number again only after a call such as a purge.
+	NumbersRarelyReused Numbering = iota
+	// NumbersNeverReused says that a number stands for one record, as the protocol demands.
+	NumbersNeverReused
+	// NumbersOftenReused says that any failed request can give used numbers to other records.
+	NumbersOftenReused
+)
+
 // Append has the arguments for appending as a leader.
 type Append struct {
 	LeaderEpoch model.LeaderEpoch // stamped into every batch
 	Origin      Origin
+	Numbering   Numbering
 	Now         model.Timestamp // the broker's clock; 0: time.Now
 	// User is who a new producer counts for in the Budget. Without one it is never refused.
 	User *model.Principal
@@ -36,7 +50,7 @@ type Append struct {
 	// Shared is set in a log that was mirrored.
 	Shared SharedIDs
 	// AmbiguousBelow is the exclusive upper bound of the producer ids that two clients may have. Their batches count as
-	// retries only if the timestamps are the same too.
+	// retries only with more proof.
 	AmbiguousBelow model.ProducerID
 }
 

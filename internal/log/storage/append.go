@@ -34,7 +34,7 @@ func (l *Log) Append(batches []byte, a Append) (Appended, error) {
 		return appended, err
 	}
 	if b := record.Batch(batches); a.Origin == producers.FromClient {
-		switch *original, err = l.proveRetry(b, *original, b.ProducerID() < a.AmbiguousBelow, c); {
+		switch *original, err = l.proveRetry(b, *original, &a, c); {
 		case errors.Is(err, errNewRecords):
 			appended, _, err = l.appendIfNew(b.WithoutProducer(), a, c)
 			return appended, err

@@ -136,7 +136,7 @@ func TestARetryOfAnAmbiguousProducerNeedsTheSameRecords(t *testing.T) {
 		}
 		f(batch(2, 1, "one"), true)
 		f(batch(2, 1, "other"), false)
-		f(batch(2, 2, "one"), rewrites)
+		f(batch(2, 2, "one"), false)
 		f(batch(0, 1, "other"), false)
 	}
 }

@@ -31,7 +31,8 @@ func (p *cleanPass) clean(b record.Batch) (kept record.Batch, ended *segment.Txn
 	horizon := p.horizonFor(b, f.tombstones)
 	switch {
 	case f.keeps == 0 && p.lastOfProducer(b):
-		return b.WithoutRecords(), nil, true, nil
+		kept, err = b.Emptied(p.config.limits())
+		return kept, nil, true, err
 	case f.keeps == 0:
 		return nil, nil, true, nil
 	case f.keeps == int(b.Count()) && horizon == 0:
@@ -108,7 +109,7 @@ func (f *filter) keep(r record.Record) bool {
 
 // decide counts the records that stay, and notes whether tombstones are among them.
 func (f *filter) decide() error {
-	return eachRecord(f.batch, f.pass.config.limits(), func(r record.Record) error {
+	return f.batch.EachRecord(f.pass.config.limits(), func(r record.Record) error {
 		if f.keep(r) {
 			f.keeps++
 			f.tombstones = f.tombstones || r.Value == nil && !f.all && r.Offset < f.pass.newest.end
@@ -129,7 +130,7 @@ func (f *filter) rebuild(horizon model.Timestamp) (record.Batch, error) {
 	} else {
 		f.pass.builder.Reset(o)
 	}
-	err := eachRecord(f.batch, f.pass.config.limits(), func(r record.Record) error {
+	err := f.batch.EachRecord(f.pass.config.limits(), func(r record.Record) error {
 		if f.keep(r) {
 			f.pass.builder.Copy(r)
 		}

@@ -145,7 +145,7 @@ func (p *cleanPass) noteBatch(b record.Batch) error {
 	if p.txns.data(b) { // what was aborted supersedes nothing
 		return nil
 	}
-	return eachRecord(b, p.config.limits(), func(r record.Record) error {
+	return b.EachRecord(p.config.limits(), func(r record.Record) error {
 		if r.Key == nil || r.Offset < max(p.start, p.dirty) {
 			return nil
 		}
@@ -155,24 +155,6 @@ func (p *cleanPass) noteBatch(b record.Batch) error {
 		}
 		return nil
 	})
-}
-
-func eachRecord(b record.Batch, limits record.Limits, do func(record.Record) error) error {
-	limits.SkipHeaders = true
-	records, err := b.Records(limits)
-	if err != nil {
-		return err
-	}
-	defer records.Close()
-	for {
-		r, more, err := records.Next()
-		if err != nil || !more {
-			return err
-		}
-		if err := do(r); err != nil {
-			return err
-		}
-	}
 }
 
 // groupMax is how many segments are merged into one at a time. Appends wait while the files of

@@ -78,7 +78,7 @@ func table(t tester, b *fixture) map[string]string {
 			if batch.Attributes().Transactional() && open[batch.ProducerID()] {
 				continue
 			}
-			require.NoError(t, eachRecord(batch, record.Limits{}, func(r record.Record) error {
+			require.NoError(t, batch.EachRecord(record.Limits{}, func(r record.Record) error {
 				if r.Value == nil {
 					delete(out, string(r.Key))
 				} else {
@@ -198,7 +198,7 @@ func TestTombstonesStayForDeleteRetentionAfterTheFirstPass(t *testing.T) {
 			r, err := b.log.Read(Read{From: from, To: b.log.EndOffset(), MaxBytes: 1 << 20})
 			b.must(err)
 			for _, batch := range splitBatches(t, r.Batches) {
-				b.must(eachRecord(batch, record.Limits{}, func(r record.Record) error {
+				b.must(batch.EachRecord(record.Limits{}, func(r record.Record) error {
 					if r.Value == nil {
 						n++
 					}

@@ -173,7 +173,7 @@ func recordsFrom(t tester, batches []byte, from model.Offset) []string {
 	var out []string
 	for _, b := range splitBatches(t, batches) {
 		require.NoError(t, b.CheckCRC())
-		require.NoError(t, eachRecord(b, record.Limits{}, func(r record.Record) error {
+		require.NoError(t, b.EachRecord(record.Limits{}, func(r record.Record) error {
 			if r.Offset >= from && !b.Attributes().Control() {
 				out = append(out, fmt.Sprintf("%d=%s", r.Offset, r.Value))
 			}

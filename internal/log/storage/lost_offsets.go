@@ -205,7 +205,7 @@ func fillerMarker(m record.Marker) (record.Batch, error) {
 	o := record.OptionsOf(plain)
 	o.Producer.BaseSequence = fillerSequence
 	b := record.NewBuilder(o)
-	if err := eachRecord(plain, record.Limits{}, func(r record.Record) error { b.Copy(r); return nil }); err != nil {
+	if err := plain.EachRecord(record.Limits{}, func(r record.Record) error { b.Copy(r); return nil }); err != nil {
 		return nil, err
 	}
 	return b.Build(), nil

@@ -136,7 +136,7 @@ func isSubset(some, all []model.Offset) bool {
 	return !slices.ContainsFunc(some, func(o model.Offset) bool { return !slices.Contains(all, o) })
 }
 
-// A retry of deleted records is never appended again, after a restart and on a follower of the trimmed log. Within the window its
+// A retry of deleted records is not appended again, after a restart and on a follower of the trimmed log. Within the window its
 // timestamp proves it. Before that nothing does, and it is refused, as by Kafka.
 func TestARetryOfDeletedRecordsIsRecognizedByAFollower(t *testing.T) {
 	leader := newFixture(t, vfs.NewMem(), compacted())
@@ -153,7 +153,9 @@ func TestARetryOfDeletedRecordsIsRecognizedByAFollower(t *testing.T) {
 		b.expectRetry("before the window", batch(1), model.NoOffset)
 		b.expectRetry("within it", batch(5), 5)
 	}
-	follower.expectRetry("later records with its numbers", sentAt(5, testNow+1, "new"), model.NoOffset)
+	if got := follower.mustAppend(sentAt(5, testNow+1, "new"), Append{}); got.Duplicate {
+		t.Errorf("later records with its numbers: %+v", got)
+	}
 }
 
 func TestTheRemovalOfATombstoneIsRecorded(t *testing.T) {

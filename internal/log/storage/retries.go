@@ -1,28 +1,38 @@
 package storage
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"math"
-	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/producers"
 )
 
-// A sequence number does not prove that a batch is a retry. Sarama gives the numbers of failed batches to new records, franz-go starts
-// again at 0 after a purge, and two clusters may have given one id to different producers. Acknowledging such a batch would lose its
-// records. So a batch counts as a retry only if the log has the same records. Otherwise it is out of order, and the client reports
-// an error, or sends the records again with a new epoch.
+// A sequence number does not prove that a batch is a retry. KafkaJS and older Sarama give the numbers of failed batches to new records,
+// franz-go and librdkafka reuse numbers after a purge, and two clusters may have given one id to different producers. Acknowledging
+// such a batch would lose its records. But neither does a retry have the bytes of its original: KafkaJS and older Sarama renew its
+// timestamps, and a proxy that encrypts records changes its values and headers.
 //
-// But Kafka acknowledges any batch with the numbers of one of the producer's last five, and KafkaJS never gets past a refusal there.
-// So such records are stored, without their producer: its state stays what it would be in Kafka.
+// So a batch is compared with the stored one, and is a retry if it has the same keys, and:
 //
-// Kafka refuses a retry from before the producer's last five batches. Here it is looked up: a leader that is cut off may have
-// replicated a batch without answering, and Java's producer sends that again after a timeout, many batches later. If it were
-// refused, the producer would repeat it until its delivery.timeout.ms.
+//	                                     among the last five batches   before them   id that two clients may have
+//	the same contents and timestamps     yes                           yes           yes
+//	the same contents, new timestamps    yes                           no            no
+//	other contents, the same timestamps  unless NumbersOftenReused     only if NumbersNeverReused
+//
+// New records with the keys and timestamps of the old ones look exactly like a retry through a proxy, so in the last row the client's
+// library decides. Among the last five batches, NumbersNeverReused needs no comparison at all.
+//
+// A batch that is no retry is out of order: the client reports an error, or sends the records again with a new epoch. But Kafka
+// acknowledges any batch with the numbers of one of the last five, and KafkaJS never gets past a refusal there. So outside a
+// transaction such records are stored, without their producer, whose state stays what it would be in Kafka. That is also the fate of
+// a retry that nothing proves: it is better stored twice than taken for granted.
+//
+// Kafka refuses a retry from before the last five batches. Here it is looked up: a leader that is cut off may have replicated a batch
+// without answering, and Java's producer sends that again after a timeout, many batches later. If it were refused, the producer
+// would repeat it until its delivery.timeout.ms.
 
 const (
 	// retrySearchBytesMax bounds what is read to find the original of a retry. Beyond it the retry is refused.
@@ -30,38 +40,44 @@ const (
 	retrySearchStep     = 32 << 10
 )
 
-// errNewRecords says that a batch has the sequence numbers of one of its producer's last five, and other records.
+// errNewRecords says that a batch has the sequence numbers of one of its producer's last five, and is not known to be its retry.
 var errNewRecords = errors.New("new records with used sequence numbers")
 
-// proveRetry returns where the log has the records of b, whose sequence numbers its producer has used. If it does not have them, the
-// error is errNewRecords or producers.ErrOutOfOrderSequence.
-//
-// Sarama and KafkaJS give a retry new timestamps. So those are compared only where more proof is needed: for an ambiguous producer
-// id, and before the producer's last five batches. It holds no lock, since it may read from the disk.
-func (l *Log) proveRetry(b record.Batch, original producers.Original, ambiguous bool, c *Config) (producers.Original, error) {
+// proveRetry returns where the log has the records of b, whose sequence numbers its producer has used. If b is no retry, the error is
+// errNewRecords or producers.ErrOutOfOrderSequence. It holds no lock, since it may read from the disk.
+func (l *Log) proveRetry(b record.Batch, original producers.Original, a *Append, c *Config) (producers.Original, error) {
 	recent := original.Base != model.NoOffset
+	likely := recent && b.ProducerID() >= a.AmbiguousBelow
+	if likely && a.Numbering == producers.NumbersNeverReused {
+		return original, nil
+	}
 	search := retrySearch{log: l, retry: b}
 	logged, err := search.find(original)
-	same := false
+	var like record.Likeness
 	switch {
 	case err != nil:
-	case logged != nil && logged.Count() > 0:
+	case logged != nil && (logged.Count() > 0 || logged.HasDigest()):
 		original = producers.Original{Base: logged.BaseOffset(), End: logged.NextOffset(), Timestamp: logged.MaxTimestamp()}
-		same, err = hasRecordsOf(b, logged, ambiguous || !recent, c.limits())
-		if err == nil && !same && recent && !ambiguous && !b.Attributes().Transactional() {
-			return original, errNewRecords
-		}
-	case recent: // retention or compaction has removed the records
-		same, err = hasTimestamp(b, original.Timestamp, c.limits())
+		like, err = b.Likeness(logged, c.limits())
+	case recent: // only the producer's state is left, with one timestamp
+		err = b.EachRecord(c.limits(), func(r record.Record) error {
+			if r.Timestamp == original.Timestamp && a.Numbering != producers.NumbersOftenReused {
+				like = record.Likeness{Contents: true, Times: true}
+			}
+			return nil
+		})
 	}
+	timesSuffice := a.Numbering == producers.NumbersNeverReused || likely && a.Numbering == producers.NumbersRarelyReused
 	switch {
 	case err != nil:
 		return original, fmt.Errorf("compare sequence %d of producer %d with the log: %w", b.BaseSequence(), b.ProducerID(), err)
-	case !same:
-		return original, fmt.Errorf("producer %d has used sequence %d before, and the log does not have these records there: %w",
-			b.ProducerID(), b.BaseSequence(), producers.ErrOutOfOrderSequence)
+	case like.Contents && (like.Times || likely), like.Times && timesSuffice:
+		return original, nil
+	case likely && !b.Attributes().Transactional():
+		return original, errNewRecords
 	}
-	return original, nil
+	return original, fmt.Errorf("producer %d has used sequence %d before, and the log does not have these records there: %w",
+		b.ProducerID(), b.BaseSequence(), producers.ErrOutOfOrderSequence)
 }
 
 // retrySearch finds the batch in a log that has the producer, epoch and sequence numbers of a retry.
@@ -118,53 +134,4 @@ func (s *retrySearch) first(from, to model.Offset) (record.Batch, error) {
 		}
 	}
 	return nil, nil
-}
-
-// hasRecordsOf reports whether b has each record of a batch in the log, at the same position, and if sameTimes is set with the same
-// timestamp. The log may have recompressed or compacted that one, or replaced its timestamps.
-func hasRecordsOf(b, logged record.Batch, sameTimes bool, limits record.Limits) (bool, error) {
-	sent, err := b.Records(limits)
-	if err != nil {
-		return false, err
-	}
-	defer sent.Close()
-	kept, err := logged.Records(limits)
-	if err != nil {
-		return false, err
-	}
-	defer kept.Close()
-	for {
-		want, more, err := kept.Next()
-		if !more {
-			return err == nil, err
-		}
-		got, more, err := sent.Next()
-		for more && got.OffsetDelta < want.OffsetDelta {
-			got, more, err = sent.Next()
-		}
-		if !more || !sameContent(got, want) || sameTimes && got.Timestamp != want.Timestamp && !logged.Attributes().LogAppendTime() {
-			return false, err
-		}
-	}
-}
-
-func sameContent(a, b record.Record) bool {
-	same := func(x, y []byte) bool { return bytes.Equal(x, y) && (x == nil) == (y == nil) }
-	return same(a.Key, b.Key) && same(a.Value, b.Value) &&
-		slices.EqualFunc(a.Headers, b.Headers, func(x, y record.Header) bool { return x.Key == y.Key && same(x.Value, y.Value) })
-}
-
-// hasTimestamp reports whether one of b's records has a timestamp.
-func hasTimestamp(b record.Batch, t model.Timestamp, limits record.Limits) (bool, error) {
-	records, err := b.Records(limits)
-	if err != nil {
-		return false, err
-	}
-	defer records.Close()
-	for {
-		r, more, err := records.Next()
-		if !more || r.Timestamp == t {
-			return more, err
-		}
-	}
 }

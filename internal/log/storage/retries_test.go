@@ -60,7 +60,7 @@ func TestNewRecordsWithRecentSequenceNumbersAreStored(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), c)
 	b.mustAppend(sentAt(0, 1, "a"), Append{})
 	b.mustAppend(sentAt(1, 1, "b"), Append{})
-	if got := b.mustAppend(sentAt(0, 1, "new"), Append{}); got.Duplicate || got.BaseOffset != 2 {
+	if got := b.mustAppend(sentAt(0, 2, "new"), Append{}); got.Duplicate || got.BaseOffset != 2 {
 		t.Errorf("got %+v", got)
 	}
 	b.sync()

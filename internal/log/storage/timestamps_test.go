@@ -32,7 +32,7 @@ func readable(b *fixture) []record.Record {
 			break
 		}
 		for _, batch := range splitBatches(b.t, r.Batches) {
-			b.must(eachRecord(batch, record.Limits{}, func(r record.Record) error {
+			b.must(batch.EachRecord(record.Limits{}, func(r record.Record) error {
 				if r.Offset >= from {
 					all = append(all, record.Record{Offset: r.Offset, Timestamp: r.Timestamp})
 				}

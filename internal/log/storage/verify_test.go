@@ -347,7 +347,7 @@ func (w *txnModel) check(n *txnNode) {
 			continue
 		}
 		name := txnName{producer: id}
-		n.must(eachRecord(b, record.Limits{}, func(r record.Record) error {
+		n.must(b.EachRecord(record.Limits{}, func(r record.Record) error {
 			_, err := fmt.Sscan(string(r.Value), &name.number)
 			return err
 		}))

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/wire"
@@ -190,8 +192,20 @@ func (c call) appendPartition(
 		}
 	}
 	a.Origin, a.Acks, a.Epoch = producers.FromClient, acks, model.NoLeaderEpoch
-	a.User = &c.Conn.Principal
+	a.User, a.Numbering = &c.Conn.Principal, numberingOf(c.Software(), c.ClientID)
 	return p.Append(records, a)
+}
+
+// numberingOf says how a client's library gives out sequence numbers. Sarama reuses none from 1.61.1 on, and says "dev" if it does not
+// know its release. KafkaJS, and Sarama with a low Config.Version, name no software, and are known only by their default client ids.
+func numberingOf(software server.Software, clientID string) producers.Numbering {
+	switch name := cmp.Or(software.Name, clientID); {
+	case software.Name == "apache-kafka-java":
+		return producers.NumbersNeverReused
+	case name == "kafkajs", name == "sarama" && (software.Version == "dev" || nodeinfo.CompareVersions(software.Version, "v1.61.1") < 0):
+		return producers.NumbersOftenReused
+	}
+	return producers.NumbersRarelyReused
 }
 
 // checkProducedBatch validates what the Produce version requires of the records. The log checks the rest.

@@ -44,7 +44,7 @@ func (w *world) watchLeaders(n *node) {
 		defer conn.Close()
 		for range loadWrites {
 			time.Sleep(hop)
-			if _, err := exchange(observed, &kmsg.MetadataRequest{Version: 12}); err != nil {
+			if _, err := exchange(observed, clientID, &kmsg.MetadataRequest{Version: 12}); err != nil {
 				return
 			}
 		}

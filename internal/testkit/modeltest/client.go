@@ -1,6 +1,7 @@
 package modeltest
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -30,8 +31,11 @@ var (
 	errNoAnswer = errors.New("no answer")
 )
 
+const clientID = "model"
+
 // requester sends one request at a time and never retries, because the model has to know of each attempt.
 type requester struct {
+	id    string // the client id, if it is not the usual one
 	host  *inprocess.Host
 	conns [inprocess.Machines]net.Conn
 	to    [inprocess.Machines]*process // at the other end of conns
@@ -51,7 +55,7 @@ func ask[Response kmsg.Response](w *world, n *node, version int16, req kmsg.Requ
 		c.conns[n.id], c.to[n.id] = w.observer.Wrap(conn), n.process
 	}
 	req.SetVersion(version)
-	body, err := exchange(c.conns[n.id], req)
+	body, err := exchange(c.conns[n.id], cmp.Or(c.id, clientID), req)
 	if err != nil {
 		c.conns[n.id].Close()
 		c.to[n.id] = nil
@@ -79,16 +83,16 @@ func (w *world) send(n *node, version int16, req kmsg.Request) {
 	req.SetVersion(version)
 	go func() {
 		defer conn.Close()
-		_, _ = exchange(w.observer.Wrap(conn), req)
+		_, _ = exchange(w.observer.Wrap(conn), clientID, req)
 	}()
 }
 
 // exchange sends a request, and returns the body of its response.
-func exchange(conn net.Conn, req kmsg.Request) ([]byte, error) {
+func exchange(conn net.Conn, id string, req kmsg.Request) ([]byte, error) {
 	if err := conn.SetDeadline(time.Now().Add(clientTimeout)); err != nil {
 		return nil, err
 	}
-	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID("model")).AppendRequest(nil, req, 0)); err != nil {
+	if _, err := conn.Write(kmsg.NewRequestFormatter(kmsg.FormatterClientID(id)).AppendRequest(nil, req, 0)); err != nil {
 		return nil, err
 	}
 	var size [4]byte

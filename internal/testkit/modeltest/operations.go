@@ -81,7 +81,7 @@ func operations() []*operation {
 		row("write-idempotent", 50, 5, (*world).writeIdempotent, with(batch, oneOf("producer", 0, 1))...),
 		row("raise-epoch", 20, 1, (*world).raiseEpoch, oneOf("producer", 0, 1)),
 		row("resend", 40, 2, (*world).resend, partition, oneOf("back", 0, 1, 2, 4, 7)),
-		row("reuse-sequence", 10, 2, (*world).reuseSequence, partition, oneOf("back", 0, 1, 2, 4, 7)),
+		row("reuse-sequence", 10, 2, (*world).reuseSequence, partition, oneOf("back", 0, 1, 2, 4, 7), oneOf("alike", 0, 1)),
 		row("write-txn", 60, 6, (*world).writeInTransaction, with(batch, txn, oneOf("end", leaveOpen, leaveOpen, commit, abort))...),
 		row("offsets-txn", 30, 2, (*world).commitInTransaction, txn, group, partition),
 		row("end-txn", 70, 3, (*world).endTransaction, txn, oneOf("end", commit, abort)),

@@ -231,7 +231,8 @@ func (w *world) resend(a arguments) bool {
 }
 
 // reuseSequence sends new records with the sequence numbers of an acknowledged batch, once. If they are acknowledged, they must be
-// in the log like those of a producer that is not idempotent.
+// in the log like those of a producer that is not idempotent. They may have that batch's keys and timestamps. Nothing in them then
+// differs from a retry through a proxy, so they come from a library that is known to reuse numbers.
 func (w *world) reuseSequence(a arguments) bool {
 	used := w.acknowledgedBatch(a)
 	return used != nil && used.txn == nil && w.atLeader(used.partition, func(l leader) error {
@@ -239,6 +240,18 @@ func (w *world) reuseSequence(a arguments) bool {
 			return errTooOld
 		}
 		b := w.newBatch(used.partition, arguments{"records": len(used.entries)}, used.producer, nil)
+		if a["alike"] == 1 {
+			for i, e := range used.entries {
+				b.entries[i].key, b.entries[i].timestamp = e.key, e.timestamp
+			}
+			b.bytes = b.rewritten(func(*entry) {}).bytes
+		}
+		if slices.ContainsFunc(b.entries, func(e *entry) bool {
+			return slices.ContainsFunc(used.entries, func(old *entry) bool { return old.timestamp == e.timestamp })
+		}) {
+			w.client.id = "sarama"
+			defer func() { w.client.id = "" }()
+		}
 		b.producer = nil
 		err := w.produce(l, b, -1)
 		b.refused = b.attempts == 0
@@ -309,7 +322,24 @@ func (w *world) checkProducers(l leader, p *partition, agreed map[model.Producer
 	}
 }
 
-// probeProducer sends batches that must not change the log: a retry of the producer's last batch, one of the oldest
+// encrypt gives a record another value and another header. The value stays valid for its schema.
+func encrypt(e *entry) {
+	e.id += "~"
+	if !e.tombstone {
+		e.value = append(slices.Clone(e.value[:len(e.value)-1]), '~')
+	}
+}
+
+// keepsTraceOf reports whether each replica's disk must have a batch, or what compaction leaves of it.
+func (p *partition) keepsTraceOf(b *batch) bool {
+	limited := func(s *settings) bool {
+		return s.deletes() && max(s.args["retention-ms"], s.args["retention-bytes"]) >= 0
+	}
+	return !b.adopted && !b.deleteAsked && b.entries[0].offset >= max(p.start, p.deleteBelow) && !p.topic.tiered &&
+		!slices.ContainsFunc(p.topic.settings, limited)
+}
+
+// probeProducer sends batches that must not change the log: retries of the producer's last batch, one of the oldest
 // batch that may have been in flight with it, and a batch that leaves a sequence gap.
 func (w *world) probeProducer(l leader, last *batch, fenced bool, who string) {
 	expect := func(b *batch, what string, want error) {
@@ -334,6 +364,12 @@ func (w *world) probeProducer(l leader, last *batch, fenced bool, who string) {
 		})
 	}
 	expect(last, "its last batch again", nil)
+	if last.producer.ID >= w.image().Mirrors.Producers().AmbiguousBelow() {
+		expect(last.rewritten(encrypt), "its last batch through a proxy", nil)
+		if last.partition.keepsTraceOf(last) {
+			expect(last.rewritten(func(e *entry) { e.timestamp += time.Second.Milliseconds() }), "its last batch with new timestamps", nil)
+		}
+	}
 	if oldest := last.partition.oldestInFlightWith(last); oldest != last {
 		expect(oldest, "one of its last batches again", nil)
 	}

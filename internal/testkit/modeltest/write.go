@@ -68,12 +68,29 @@ func (w *world) newBatch(p *partition, a arguments, producer *record.Producer, t
 			e.value, b.schema = w.encode(p.topic, e.id+strings.Repeat("_", b.padding), flaw)
 			b.flawed = flaw != 0
 		}
-		builder.Append(model.Timestamp(e.timestamp), []byte(e.key), e.value, record.Header{Key: "id", Value: []byte(e.id)})
+		e.appendTo(builder)
 		b.entries, w.records[e.id] = append(b.entries, e), e
 	}
 	b.bytes = builder.Build()
 	p.batches = append(p.batches, b)
 	return b
+}
+
+// rewritten returns another attempt at a batch, in which a function has changed each record.
+func (b *batch) rewritten(change func(*entry)) *batch {
+	builder := record.NewBuilder(record.BuildOptions{Producer: b.producer, Transactional: b.txn != nil})
+	for _, original := range b.entries {
+		e := *original
+		change(&e)
+		e.appendTo(builder)
+	}
+	attempt := *b
+	attempt.bytes = builder.Build()
+	return &attempt
+}
+
+func (e *entry) appendTo(builder *record.Builder) {
+	builder.Append(model.Timestamp(e.timestamp), []byte(e.key), e.value, record.Header{Key: "id", Value: []byte(e.id)})
 }
 
 // produce sends a batch once, and records where it is if it is acknowledged by all.

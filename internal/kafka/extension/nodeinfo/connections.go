@@ -134,7 +134,7 @@ func (q *ConnectionQuery) compare(a, b Connection) (order int) {
 	case "listener":
 		order = strings.Compare(a.Listener, b.Listener)
 	case "software":
-		order = cmp.Or(strings.Compare(a.SoftwareName, b.SoftwareName), compareVersions(a.SoftwareVersion, b.SoftwareVersion))
+		order = cmp.Or(strings.Compare(a.SoftwareName, b.SoftwareName), CompareVersions(a.SoftwareVersion, b.SoftwareVersion))
 	case "node":
 		order = cmp.Compare(a.Node, b.Node)
 	case "since":
@@ -157,8 +157,8 @@ func (q *ConnectionQuery) compare(a, b Connection) (order int) {
 	return order
 }
 
-// compareVersions compares part by part, the shorter part first, so that 2.9 comes before 2.10.
-func compareVersions(a, b string) (order int) {
+// CompareVersions compares part by part, the shorter part first, so that 2.9 comes before 2.10.
+func CompareVersions(a, b string) (order int) {
 	for order == 0 && a != b {
 		var x, y string
 		x, a, _ = strings.Cut(a, ".")
