@@ -42,6 +42,7 @@ func (s subject) id() string {
 type load struct {
 	partitions []int // in turn; none: it sends nothing
 	overwrite  bool  // each partition has one key, where otherwise each record has its own
+	oneKey     bool  // all records are sent with one key, in a topic that is not compacted
 	terms
 }
 
@@ -63,6 +64,9 @@ type client struct {
 	inTransaction    bool
 	hang, hanging    bool // the next transaction is to be left open; it is
 	mayBeFenced      bool // it may give up until it is replaced, as after its transaction has timed out
+	// unprovable says that its retries look like new records to any broker. They may be stored again, or in a transaction be refused.
+	// The application then replaces the producer.
+	unprovable, outOfOrder bool
 }
 
 // locked runs a function with the client's lock.
@@ -177,6 +181,12 @@ func (c *client) answer(acknowledged bool, text string) {
 	switch {
 	case !acknowledged:
 		c.sends[value].outcome = failed
+		if strings.Contains(strings.ToLower(text), "sequence") {
+			c.outOfOrder = true
+			if c.sends[value].once && !c.unprovable {
+				c.add(refusedRetry, text)
+			}
+		}
 	case c.transactional:
 		c.sends[value].outcome = written
 	default:
@@ -213,6 +223,9 @@ func (c *client) sendNext() {
 		s.key = fmt.Sprint("shared-", s.partition)
 	}
 	c.sends = append(c.sends, s)
+	if c.oneKey {
+		s.key = "one" // the history has keys only to know what compaction may remove
+	}
 	c.tell("send %s %d %s %d", c.id(), s.partition, s.key, value)
 }
 
@@ -244,7 +257,9 @@ func (c *client) transact(ctx context.Context, replies <-chan bool, abort bool) 
 	whole, hung := c.fill(ctx, first)
 	commit := whole && (hung || !abort)
 	committed := commit && control("commit")
-	if !committed && !control("abort") {
+	var replace bool
+	c.locked(func() { replace, c.outOfOrder = c.unprovable && c.outOfOrder, false })
+	if !committed && (!control("abort") || replace) {
 		control("reopen")
 	}
 	c.locked(func() {

@@ -100,7 +100,7 @@ func eventNames() (names []string) {
 func allSubjects() (all []subject) {
 	for _, l := range libraries.All() {
 		all = append(all, subject{Library: l})
-		if l.Idempotence && !slices.Contains([]string{"java", "franz-go", "kafka-python"}, l.Name) {
+		if l.Idempotence && !l.IdempotentByDefault() {
 			all = append(all, subject{Library: l, idempotent: true})
 		}
 	}
@@ -146,7 +146,9 @@ func (o *options) install(ctx context.Context, subjects []subject) (err error) {
 // runEvent returns an event's cells, and reports those that count against the target.
 func (o *options) runEvent(ctx context.Context, e event, subjects []subject) map[string]cell {
 	onKafka := o.target == "kafka"
-	subjects = slices.DeleteFunc(slices.Clone(subjects), func(s subject) bool { return e.transactions && (!s.Transactions || s.idempotent) })
+	subjects = slices.DeleteFunc(slices.Clone(subjects), func(s subject) bool {
+		return e.transactions && (!s.Transactions || s.idempotent) || e.idempotence && !s.idempotent && !s.IdempotentByDefault()
+	})
 	if len(subjects) == 0 || onKafka && e.onlyChronik {
 		return nil
 	}

@@ -33,6 +33,8 @@ type event struct {
 	clientRack   bool      // clients that can name a rack name that of node 3
 	proxies      bool      // the clients' connections go through the site's network
 	nodeProxies  bool      // so do those between nodes
+	encrypts     bool      // the clients' proxies change the records of each attempt
+	idempotence  bool      // only idempotent producers take part
 	bucket       bool      // the topics are tiered
 	transactions bool      // producers write transactions; only libraries that can take part
 	onlyChronik  bool      // Kafka has nothing like it
@@ -79,7 +81,7 @@ func events() []event {
 			run: droppedConnections, proxies: true, transactions: true},
 		{name: "transaction-timeout", what: "A transaction times out before its commit.", run: transactionTimeout, transactions: true,
 			options: []string{"transaction.timeout.ms=10000"}},
-	}, slices.Concat(coordinatorEvents(), slowReadEvents())...)
+	}, slices.Concat(coordinatorEvents(), slowReadEvents(), retryEvents())...)
 }
 
 // settings returns the event's settings for the nodes.
@@ -161,6 +163,11 @@ func moves(t *trial) {
 
 func droppedConnections(t *trial) {
 	t.begin()
+	t.loseResponses()
+}
+
+// loseResponses discards what clients are sent for a while, and then breaks their connections, five times.
+func (t *trial) loseResponses() {
 	var dropped int
 	for range 5 {
 		t.network.block(func(_, to int) bool { return to == clients })

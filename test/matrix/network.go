@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"os"
@@ -22,6 +23,8 @@ const clients = 0
 // network is a set of proxies on loopback, through which the clients and the nodes reach each node. Unlike network namespaces it
 // needs no root, and several can exist at once.
 type network struct {
+	encrypts bool // clients' records pass an encrypter
+
 	// sockets is the last result of socketOwners, which is costly, and serves all connections that were accepted before it.
 	sockets struct {
 		sync.Mutex
@@ -45,8 +48,8 @@ type link struct {
 	broken    bool       // it has lost bytes
 }
 
-func newNetwork() *network {
-	return &network{targets: map[string]string{}, pids: map[int]int{}, links: map[*link]bool{}}
+func newNetwork(encrypts bool) *network {
+	return &network{encrypts: encrypts, targets: map[string]string{}, pids: map[int]int{}, links: map[*link]bool{}}
 }
 
 // dialDirectly connects to a node past its proxy, so that the driver is never blocked with the clients.
@@ -100,8 +103,12 @@ func (n *network) forward(near net.Conn, node int, target string, fromNodes bool
 func (n *network) pass(l *link, source, sink net.Conn, direction func() (from, to int)) {
 	buffer := make([]byte, 32<<10)
 	var discards bool
+	var sent io.Reader = source
+	if n.encrypts && source == l.near && l.dialer() == clients {
+		sent = &encrypter{client: source}
+	}
 	for {
-		size, err := source.Read(buffer)
+		size, err := sent.Read(buffer)
 		n.mu.Lock()
 		blocked, delays := n.blocked, n.delays
 		n.mu.Unlock()

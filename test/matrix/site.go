@@ -48,7 +48,7 @@ func kafkaSettings() []string {
 func (t *trial) newSite(settings ...string) *site {
 	nodes, err := cluster.Bare()
 	t.NoError(err)
-	s := &site{Site: sites.Site{Cluster: nodes}, network: newNetwork()}
+	s := &site{Site: sites.Site{Cluster: nodes}, network: newNetwork(t.event.encrypts)}
 	t.sites = append(t.sites, s)
 	specs, err := cluster.NewSpecs(cluster.Size, nodes.Dir)
 	t.NoError(err)
@@ -318,7 +318,7 @@ func (t *trial) readLog(topic string) (log []record) {
 	for p, partition := range partitions {
 		for _, line := range partition.Committed {
 			r, key := record{partition: p}, ""
-			_, err := fmt.Sscanf(line, `%d %q "%d"`, &r.offset, &key, &r.value)
+			_, err := fmt.Sscanf(line, `%d %q "%d`, &r.offset, &key, &r.value) // an encrypter's suffix may follow
 			t.NoError(err)
 			log = append(log, r)
 		}

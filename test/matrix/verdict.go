@@ -29,6 +29,7 @@ type send struct {
 type terms struct {
 	expendable bool // the event may remove it
 	forbidden  bool // it must be refused or aborted
+	once       bool // its retries must be acknowledged, and not be stored again
 	handover   bool // it is sent during a planned handover
 }
 
@@ -52,6 +53,8 @@ type faultKind string
 const (
 	lost          faultKind = "lost acknowledged records"
 	leaked        faultKind = "kept refused or aborted records"
+	duplicated    faultKind = "stored records twice"
+	refusedRetry  faultKind = "retry refused"
 	skipped       faultKind = "consumer skipped records"
 	rewound       faultKind = "consumer started over"
 	loops         faultKind = "consumer loops"
@@ -117,10 +120,13 @@ func (h *history) judge(log []record) []fault {
 		}
 	}
 	stored, newest, delivered := map[int]bool{}, map[string]int{}, h.delivered() // newest has each key's last value
+	var missing, kept, twice, unread []int
 	for _, r := range log {
+		if stored[r.value] && h.sends[r.value].once {
+			twice = append(twice, r.value)
+		}
 		stored[r.value], newest[h.sends[r.value].key] = true, r.value
 	}
-	var missing, kept, unread []int
 	for value, s := range h.sends {
 		// A retry can bring an earlier record behind this one, and then it is also answered later.
 		last, exists := newest[s.key]
@@ -137,6 +143,7 @@ func (h *history) judge(log []record) []fault {
 	}
 	count(lost, missing)
 	count(leaked, kept)
+	count(duplicated, twice)
 	switch {
 	case h.has(consumerStuck, gaveUp, crashed):
 	case !h.reachedEnd(log):

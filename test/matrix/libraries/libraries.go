@@ -5,6 +5,7 @@ package libraries
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/chronik/chronik/test/interop/harness/toolchain"
 )
@@ -16,6 +17,7 @@ type Library struct {
 	Transactions     bool // transactional=, transaction.timeout.ms= and isolation=
 	Idempotence      bool // idempotent=
 	ConsumerProtocol bool // protocol=consumer (KIP-848)
+	RenewsTimestamps bool // a retry after a broken connection has new timestamps
 
 	install installer
 }
@@ -41,10 +43,11 @@ func All() []Library {
 			install: golang("franz")},
 		{Name: "franz-go", Version: "1.18.0", Racks: true, Transactions: true, Idempotence: true, install: olderGolang("franz")},
 		{Name: "sarama", Version: "1.63.0", Racks: true, Transactions: true, Idempotence: true, install: golang("sarama")},
-		{Name: "sarama", Version: "1.45.2", Racks: true, Transactions: true, Idempotence: true, install: olderGolang("sarama")},
+		{Name: "sarama", Version: "1.45.2", Racks: true, Transactions: true, Idempotence: true, RenewsTimestamps: true,
+			install: olderGolang("sarama")},
 		{Name: "kafka-go", Version: "0.4.51", install: golang("kafkago")},
 		{Name: "kafka-go", Version: "0.4.47", install: olderGolang("kafkago")},
-		{Name: "kafkajs", Version: "2.2.4", Racks: true, Transactions: true, Idempotence: true, install: kafkaJS},
+		{Name: "kafkajs", Version: "2.2.4", Racks: true, Transactions: true, Idempotence: true, RenewsTimestamps: true, install: kafkaJS},
 		{Name: "kafka-python", Version: "3.0.13", Racks: true, Transactions: true, Idempotence: true, install: python(newestPython, kafkaPython)},
 		{Name: "kafka-python", Version: "2.0.6", install: python(olderPython, kafkaPython)},
 		{Name: "aiokafka", Version: "0.15.0", Racks: true, Transactions: true, Idempotence: true, install: python(newestPython, aiokafka)},
@@ -54,6 +57,11 @@ func All() []Library {
 
 // ID returns a name such as "sarama-1.45.2", which is valid in the names of topics and groups.
 func (l Library) ID() string { return l.Name + "-" + l.Version }
+
+// IdempotentByDefault reports whether the library's producer is idempotent without the option.
+func (l Library) IdempotentByDefault() bool {
+	return l.Idempotence && slices.Contains([]string{"java", "franz-go", "kafka-python"}, l.Name)
+}
 
 // Install builds or installs the library's program below the tools' cache, which is cheap if that was done before. Like all
 // installers, it must not run concurrently with another one on the same tools.
