@@ -63,6 +63,6 @@ func isSafeToOmit(g given, name, text string) bool {
 func namesSecureListener(g given) bool {
 	return slices.ContainsFunc(items(strings.ToUpper(g.values["listeners"].Text)), func(listener string) bool {
 		name, _, _ := strings.Cut(listener, "://")
-		return secureProtocol.MatchString(g.protocolOf(name))
+		return g.protocolOf(name).HasTLS() || g.protocolOf(name).HasSASL()
 	})
 }

@@ -65,7 +65,7 @@ func (s *security) borrowCredentials(c *Config) (err error) {
 	cluster, between := c.Cluster, interNodeListeners(s.given)
 	ownSettings := cluster.TLS != nil || cluster.Secrets != nil
 	for _, listener := range between {
-		of, protocol := s.of(listener), protocolOf(s.given, listener)
+		of, protocol := s.of(listener), s.given.protocolOf(listener)
 		if protocol.HasSASL() && cluster.Secrets == nil {
 			if cluster.Secrets, err = of.nodeLogin(c, true); err != nil {
 				return err

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
-	"github.com/chronik/chronik/internal/node/server"
 )
 
 // interNodeSettings name the listeners on which Kafka's nodes talk to each other.
@@ -23,7 +22,7 @@ func nodeProtection(g given) []string {
 	}
 	between := interNodeListeners(g)
 	for _, listener := range between {
-		if protocol := protocolOf(g, listener); protocol.HasTLS() || protocol.HasSASL() {
+		if protocol := g.protocolOf(listener); protocol.HasTLS() || protocol.HasSASL() {
 			asked = append(asked, fmt.Sprintf("listener %s speaks %s", listener, protocol))
 		}
 	}
@@ -60,17 +59,6 @@ func interNodeListeners(g given) []string {
 		}
 	}
 	return names
-}
-
-// protocolOf returns the protocol of a listener, which need not be one of this node. A name that is not in the map is its own protocol.
-func protocolOf(g given, listener string) server.Protocol {
-	protocol := listener
-	for _, item := range settings.SplitList(strings.ToUpper(g.text("listener.security.protocol.map"))) {
-		if name, mapped, _ := strings.Cut(item, ":"); strings.TrimSpace(name) == listener {
-			protocol = strings.TrimSpace(mapped)
-		}
-	}
-	return server.Protocol(protocol)
 }
 
 // asksForProtection reports whether a per-listener setting, named without its prefix, asks for TLS or authentication.

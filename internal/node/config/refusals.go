@@ -86,7 +86,7 @@ func unwrittenAudit(g given, c *Config) string {
 // unaskedCertificates refuses an ssl.client.auth=required that applies to no listener. As in Kafka, it is only for those with the
 // protocol SSL, which may be a controller's.
 func unaskedCertificates(g given, c *Config) string {
-	speaksSSL := func(name string) bool { return g.protocolOf(name) == string(server.SSL) }
+	speaksSSL := func(name string) bool { return g.protocolOf(name) == server.SSL }
 	if g.text(clientAuthSetting) != "required" || len(c.Listeners) == 0 ||
 		slices.ContainsFunc(items(g.text("controller.listener.names")), speaksSSL) ||
 		slices.ContainsFunc(c.Listeners, func(l Listener) bool { return l.Protocol == server.SSL }) {
@@ -174,12 +174,12 @@ func otherListeners(g given) []string {
 }
 
 // protocolOf returns the protocol of a listener, from settings that need not be validated yet.
-func (g given) protocolOf(listener string) string {
+func (g given) protocolOf(listener string) server.Protocol {
 	listener = strings.ToUpper(listener)
 	for _, item := range slices.Backward(items(strings.ToUpper(g.values[protocolMapSetting].Text))) {
 		if name, protocol, _ := strings.Cut(item, ":"); name == listener {
-			return protocol
+			return server.Protocol(protocol)
 		}
 	}
-	return listener
+	return server.Protocol(listener)
 }
