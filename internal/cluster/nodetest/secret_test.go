@@ -14,8 +14,8 @@ func TestARunningClusterGetsASecretAndChangesItNodeByNode(t *testing.T) {
 	t.Parallel()
 	const first, second = "the first secret of all", "the second secret of all"
 	c := brokertest.StartCluster(t, brokertest.Logger(t), []int{1, 2, 3})
-	client := c.Client()
-	client.CreateTopic("orders", 1, 3)
+
+	c.Client().CreateTopic("orders", 1, 3)
 	var want []string
 	for _, step := range [][]string{
 		{"cluster.secret=" + first, "cluster.ssl.required=false"},
@@ -28,7 +28,7 @@ func TestARunningClusterGetsASecretAndChangesItNodeByNode(t *testing.T) {
 			c.Stop(id)
 			c.Start(id)
 			want = append(want, string(rune('a'+len(want))))
-			client.Write("orders", want[len(want)-1])
+			c.Client().Write("orders", want[len(want)-1]) // a restarted node has a new port for clients
 		}
 	}
 	if got := c.Client(kgo.ConsumeTopics("orders")).ReadSorted(len(want)); !slices.Equal(got, want) {
