@@ -251,6 +251,30 @@ func TestAnEarlyProducersBatchIsNoDuplicate(t *testing.T) {
 	})
 }
 
+func TestWithoutASecretUsersAreLeftOutAndARestoreSaysSo(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		f := func(users ...kadm.UpsertSCRAM) {
+			t.Helper()
+			store := memstore.New()
+			old := startNode(t, store)
+			old.kafka.CreateTopic("t", 1, 1)
+			altered, err := old.admin.AlterUserSCRAMs(old.ctx(), nil, users)
+			require.NoError(t, errors.Join(err, altered.Error()))
+			old.awaitPoint()
+			old.Stop()
+
+			c := startNode(t, store)
+			r := c.restore(bucketjob.Restore{})
+			says := strings.Contains(fmt.Sprint(r.Account), "had no remote.restore.secret.key")
+			if got := c.Image().Users.Names(); got != nil || says != (users != nil) {
+				t.Errorf("the users are %v, and the account is %v", got, r.Account)
+			}
+		}
+		f(kadm.UpsertSCRAM{User: "alice", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "x"})
+		f()
+	})
+}
+
 func TestAccessComesBackAndKeepsTheOperatorIn(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		store := memstore.New()

@@ -184,6 +184,9 @@ func (p *plan) account(withoutUsers bool) loss.Account {
 	account := slices.Concat(p.ofAmendments, p.defaults.account(p.topics))
 	if withoutUsers {
 		account.Expect(loss.KindUser, "*", "--without-users leaves out all users and tokens")
+	} else if p.point.UsersLeftOut {
+		account.Expect(loss.KindUser, "*", "the restore point has no users and tokens, because its cluster had no remote.restore.secret.key; "+
+			"chronik user create adds them")
 	}
 	return account
 }

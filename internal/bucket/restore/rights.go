@@ -21,9 +21,16 @@ func (q *sequel) changesIn(p *point.Point) (account loss.Account) {
 	}
 	later, errLater := p.WithSecrets(q.secret)
 	restored, errRestored := q.restored.WithSecrets(q.secret)
-	if errLater != nil || errRestored != nil {
+	const unknown = ", so it is unknown which were deleted or changed after the restore point"
+	switch {
+	case q.restored.UsersLeftOut: // plan.account says that all are lost
+		later = p.Image
+	case errLater != nil || errRestored != nil:
 		later, restored = p.Image, q.restored.Image
-		account.Expect(loss.KindUser, "*", "the users cannot be decrypted, so it is unknown which were deleted or changed after the restore point")
+		account.Expect(loss.KindUser, "*", "the users cannot be decrypted"+unknown)
+	case p.UsersLeftOut:
+		restored = q.restored.Image
+		account.Expect(loss.KindUser, "*", "later restore points leave the users out"+unknown)
 	}
 	was, is := later.Holdings(), restored.Holdings()
 	side := loss.Side{Intent: loss.Intent{loss.Anything: ""}}

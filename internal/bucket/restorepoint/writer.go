@@ -31,6 +31,8 @@ type pointWriter struct {
 	clock     rules.ExpiryClock
 	announced bool          // see announce
 	copyTime  time.Duration // how long the leaders last took to copy ahead, or 0
+	// warnedOfUsers says that this node has logged that its points leave the users out.
+	warnedOfUsers bool
 	// failingSince is when the first of the failed attempts in a row began, or zero.
 	failingSince time.Time
 	// successorsAsked is when this node last looked for a node to hand the controller over to.
@@ -144,6 +146,11 @@ func (w *pointWriter) write(ctx context.Context, sched schedule) error {
 			"partitions", is, "error", p.HeldBack[0].Reason)
 	} else if is == 0 && was > 0 {
 		w.Logger.Info("Restore points hold no partition back any more")
+	}
+	if w.Secret == "" && !w.warnedOfUsers && len(image.Users.Names()) > 0 {
+		w.warnedOfUsers = true
+		w.Logger.Warn("Restore points leave the users out, because nothing would encrypt their keys; " +
+			"give all nodes the same remote.restore.secret.key")
 	}
 	w.inventory = inventoryOf(p, p.Image, image.Bucket.Generation+1)
 	w.doubtsAtPoint = w.doubts

@@ -63,7 +63,7 @@ func (b *Broker) storeReporter() func() *nodeinfo.Store {
 			}
 		}
 		image := b.quorum.Image()
-		s.PlainSecrets = s.URL != "" && s.LagMax >= 0 && b.config.Remote.SecretKey == "" && len(image.Users.Names()) > 0
+		s.UsersLeftOut = s.URL != "" && s.LagMax >= 0 && b.config.Remote.SecretKey == "" && len(image.Users.Names()) > 0
 		return s
 	}
 }

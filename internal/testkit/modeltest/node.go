@@ -110,6 +110,7 @@ func configure(id int, cluster arguments, s *store, defaults map[string]any) (*c
 			"remote.log.cache.bytes":          cluster["cache-bytes"],
 			"remote.log.copy.interval.ms":     cluster["copy-ms"],
 			"remote.storage.lag.max.ms":       cluster["bucket-lag-ms"],
+			"remote.restore.secret.key":       "the secret of all sides",
 			"remote.restore.retention.ms":     cluster["points-ms"],
 			"log.retention.check.interval.ms": cluster["retention-check-ms"], // it also paces evictions
 			"delete.topic.grace.ms":           cluster["grace-ms"],

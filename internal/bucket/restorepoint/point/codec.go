@@ -34,14 +34,19 @@ const (
 	windowBytes = 256 << 10
 )
 
-// Encode serializes a point. If secret is not empty, the image's users and delegation tokens are encrypted with it.
-func (p *Point) Encode(secret string) ([]byte, error) {
-	secrets, err := sealSecrets(p.Image, secret)
-	if err != nil {
-		return nil, err
-	}
+// Encode serializes a point. The image's users and delegation tokens are encrypted with secret (remote.restore.secret.key),
+// or left out if that is empty.
+func (p *Point) Encode(secret string) (_ []byte, err error) {
+	hasUsers := p.Image.Tokens.Len() > 0 || len(p.Image.Users.Names()) > 0
 	stored := *p
-	if stored.Image, err = p.storedImage(); err != nil {
+	stored.UsersLeftOut = hasUsers && secret == ""
+	var secrets []byte
+	if hasUsers && secret != "" {
+		if secrets, err = sealSecrets(p.Image, secret); err != nil {
+			return nil, err
+		}
+	}
+	if stored.Image, err = stored.storedImage(); err != nil {
 		return nil, err
 	}
 	body := stored.encodeBody(secrets)
@@ -239,21 +244,14 @@ var (
 		"on all nodes to the value of the cluster that wrote it")
 )
 
-// sealSecrets encodes an image's users and delegation tokens as a metadata snapshot, or returns nil if there are none.
-// The snapshot is encrypted unless secret (remote.restore.secret.key) is empty.
+// sealSecrets encodes an image's users and delegation tokens as a metadata snapshot, and encrypts that.
 func sealSecrets(image *meta.Image, secret string) ([]byte, error) {
-	if image.Tokens.Len() == 0 && len(image.Users.Names()) == 0 {
-		return nil, nil
-	}
 	snapshot := meta.EncodeSnapshot(&meta.Image{Version: image.Version, Users: image.Users, Tokens: image.Tokens})
-	if secret == "" {
-		return sealing.Clear(snapshot), nil
-	}
 	return sealing.Key{Secret: secret, Purpose: purpose}.Seal(snapshot)
 }
 
-// WithSecrets returns a decoded point's image including the users and delegation tokens. secret is needed only if they
-// were stored encrypted.
+// WithSecrets returns a decoded point's image including the users and delegation tokens that it has. secret is needed only
+// if they were stored encrypted.
 func (p *Point) WithSecrets(secret string) (*meta.Image, error) {
 	if len(p.secrets) == 0 {
 		return p.Image, nil

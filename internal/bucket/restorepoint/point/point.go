@@ -27,8 +27,10 @@ type Point struct {
 	HeldBack []HeldBack
 	// Base is set if the point NeedsBase, unless the store had lost what it is made from.
 	Base *Base
+	// UsersLeftOut is set by Decode if the cluster had users or delegation tokens, and no secret to encrypt them with.
+	UsersLeftOut bool
 
-	secrets []byte // the users and tokens as stored, possibly encrypted
+	secrets []byte // the users and tokens as stored: encrypted, or in clear in the points of earlier releases
 }
 
 // TransactionTopic is the log of the transaction coordinators.
@@ -131,16 +133,17 @@ func DefaultsOf(static map[string]string) map[string]string {
 	return defaults
 }
 
-// A stored image holds the Defaults, HeldBack and Base as settings of brokers that cannot exist. So releases that do not know
-// them can read the point, and ignore them like the settings of any single node.
+// A stored image holds the Defaults, HeldBack, Base and UsersLeftOut as settings of brokers that cannot exist. So releases that do
+// not know them can read the point, and ignore them like the settings of any single node.
 const (
 	defaultsBroker = "static"
 	heldBackBroker = "held-back"
 	heldBackName   = "partitions" // its value is JSON
 	baseName       = "base"       // likewise
+	leftOutName    = "users"      // it exists if UsersLeftOut
 )
 
-// storedImage returns the image without secrets, and with the Defaults, HeldBack and Base.
+// storedImage returns the image without secrets, and with the Defaults, HeldBack, Base and UsersLeftOut.
 func (p *Point) storedImage() (*meta.Image, error) {
 	public := *p.Image
 	public.Configs = public.Configs.WithoutSecrets() // secret settings belong to individual nodes, and are not restored
@@ -154,6 +157,9 @@ func (p *Point) storedImage() (*meta.Image, error) {
 		base, _ := json.Marshal(p.Base) // likewise
 		records = append(records, settingRecords(heldBackBroker, map[string]string{baseName: string(base)}, false)...)
 	}
+	if p.UsersLeftOut {
+		records = append(records, settingRecords(heldBackBroker, map[string]string{leftOutName: "left out"}, false)...)
+	}
 	return public.After(records, public.Index)
 }
 
@@ -161,6 +167,7 @@ func (p *Point) storedImage() (*meta.Image, error) {
 func (p *Point) setStoredImage(image *meta.Image) (err error) {
 	p.Defaults = image.Configs.Of(meta.Resource{Type: meta.BrokerResource, Name: defaultsBroker})
 	held := image.Configs.Of(meta.Resource{Type: meta.BrokerResource, Name: heldBackBroker})
+	_, p.UsersLeftOut = held[leftOutName]
 	if list, ok := held[heldBackName]; ok && json.Unmarshal([]byte(list), &p.HeldBack) != nil {
 		return fmt.Errorf("%w: the list of the partitions that are held back is invalid", ErrCorrupt)
 	}

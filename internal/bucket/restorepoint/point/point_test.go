@@ -167,15 +167,22 @@ func TestSecrets(t *testing.T) {
 		body, err := decompress(data[headerBytes : len(data)-checksumBytes])
 		must(t, err)
 		for _, secret := range [][]byte{[]byte("alice"), keys.StoredKey, p.Image.Users.Seed()} {
-			if bytes.Contains(body, secret) != (written == "") {
-				t.Errorf("%q is in clear: %t", secret, written != "")
+			if bytes.Contains(body, secret) {
+				t.Errorf("%q is in clear", secret)
 			}
 		}
 		read, err := Decode(p.Key, data)
 		must(t, err)
 		image, err := read.WithSecrets(given)
-		if !errors.Is(err, want) || err == nil && !bytes.Equal(meta.EncodeSnapshot(image), meta.EncodeSnapshot(p.Image)) {
+		kept := *p.Image
+		if written == "" {
+			kept.Users = meta.Users{}
+		}
+		if !errors.Is(err, want) || err == nil && !bytes.Equal(meta.EncodeSnapshot(image), meta.EncodeSnapshot(&kept)) {
 			t.Errorf("got %v, want %v and the same image", err, want)
+		}
+		if read.UsersLeftOut != (written == "") {
+			t.Errorf("with the secret %q, UsersLeftOut is %t", written, read.UsersLeftOut)
 		}
 	}
 	f("", "", nil)
@@ -183,6 +190,15 @@ func TestSecrets(t *testing.T) {
 	f("secret", "secret", nil)
 	f("secret", "", ErrSecretMissing)
 	f("secret", "other", ErrSecretWrong)
+
+	// Up to release 0.7, a point without a secret had the users in clear.
+	old, err := decodeBody(p.Name, emptyPoint(t, 1).encodeBody(append([]byte{0}, meta.EncodeSnapshot(p.Image)...)))
+	must(t, err)
+	for _, given := range []string{"", "needless"} {
+		if image, err := old.WithSecrets(given); err != nil || old.UsersLeftOut || !slices.Equal(image.Users.Names(), []string{"alice"}) {
+			t.Errorf("the users of an old point are not read: %v", err)
+		}
+	}
 }
 
 func TestNewestIsFoundIfListingOrPointerIsOutOfDate(t *testing.T) {

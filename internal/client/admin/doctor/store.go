@@ -75,14 +75,14 @@ func (f *Facts) spansHosts() bool {
 	return len(hosts) > 1
 }
 
-// checkRestore reports what a restore from the object store would lack, and what the restore points give away.
+// checkRestore reports what a restore from the object store would lack.
 func checkRestore(f *Facts, out *findings) {
 	store := f.Store()
 	eachStore(f, out, func(n *Node, s *nodeinfo.Store) {
-		if s.PlainSecrets {
+		if s.UsersLeftOut {
 			out.add(Finding{
-				Status: Warning, What: "restore points have the users' SCRAM keys, unencrypted",
-				Meaning:  "Whoever can read the bucket can guess passwords offline, and pose as the cluster to its clients.",
+				Status: Warning, What: "restore points leave the users out",
+				Meaning:  "Nothing would encrypt their SCRAM keys. After a restore, every user would need a new password.",
 				Remedy:   "Restart every node with the same long, random remote.restore.secret.key. Keep a copy: a restore needs it.",
 				Commands: run("systemctl restart chronik"),
 			}, n.ID)

@@ -69,7 +69,7 @@ func TestRestore(t *testing.T) {
 			n.Report.Store.LagMax = -1
 		}
 	})
-	f(Warning, "unencrypted", func(_ testFacts, s *nodeinfo.Store) { s.PlainSecrets = true })
+	f(Warning, "leave the users out", func(_ testFacts, s *nodeinfo.Store) { s.UsersLeftOut = true })
 	f(Note, "--from s3://old --take-over", func(_ testFacts, s *nodeinfo.Store) { s.Borrowed = []string{"s3://old"} })
 	f(Warning, "waits for a restore", func(_ testFacts, s *nodeinfo.Store) { s.RestoringSince = 1 })
 	f(Note, "have the copy checked", func(_ testFacts, s *nodeinfo.Store) { s.Borrowed, s.TakenOver = []string{"s3://old"}, true })

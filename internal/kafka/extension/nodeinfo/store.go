@@ -67,8 +67,8 @@ type Store struct {
 	OldestPoint int64 `json:"oldest_point,omitempty"`
 	// LagMax is remote.storage.lag.max.ms. It is negative if no restore points are written.
 	LagMax int64 `json:"lag_max_ms"`
-	// PlainSecrets is set if restore points have users' keys, and do not encrypt them.
-	PlainSecrets bool `json:"plain_secrets,omitempty"`
+	// UsersLeftOut is set if the cluster has users, and the node has no secret to encrypt their keys in restore points.
+	UsersLeftOut bool `json:"users_left_out,omitempty"`
 	// LostMillis is the time span of writes that a restore might lose now. LostRecords counts the offsets that the
 	// newest restore point lacks of the partitions that the node leads.
 	LostMillis  int64 `json:"lost_ms"`
