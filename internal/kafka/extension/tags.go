@@ -96,7 +96,7 @@ func Table() []Field {
 		Tag: SCRAMKeysTag, In: "DescribeUserScramCredentials", Purpose: "Backup of SCRAM keys", Source: "kafka/model",
 		Request:  "Empty.",
 		Response: "A JSON array with each credential's salt, stored key and server key.",
-		Notes:    "Needs ALTER on the cluster, and is audited.",
+		Notes:    "Only a super user who has logged in gets keys, which is audited.",
 	}, {
 		Tag: SCRAMKeysTag, In: "each upsertion of AlterUserScramCredentials", Purpose: "Restore of SCRAM keys", Source: "kafka/model",
 		Request: "One credential of a backup as JSON. It replaces the upsertion's salt, salted password and iterations.",

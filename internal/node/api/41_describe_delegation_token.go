@@ -16,11 +16,12 @@ import (
 
 // DescribeDelegationToken (key 41), v0–v3 (KIP-48).
 //
-// Behaviour: returns tokens with their HMACs: all, or those whose owner, requester or renewer is one of the named
+// Behaviour: returns tokens: all, or those whose owner, requester or renewer is one of the named
 // principals. A client sees the tokens of which it is the owner, the requester or a renewer. For others it needs
 // Describe on the DelegationToken, or DescribeTokens on the User who owns it; without an authorizer it sees all. It has
 // to have authenticated by something other than a token.
 // Versions: v2 flexible; v3 the requester (KIP-373).
+// Divergence: a token's HMAC is a password, so only its owner, requester and renewers, and super users, get it. For others it is empty.
 
 func (h *Handler) describeDelegationToken(ctx context.Context, c call, r *kmsg.DescribeDelegationTokenRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeDelegationTokenResponse()
@@ -42,9 +43,9 @@ func (h *Handler) describeDelegationToken(ctx context.Context, c call, r *kmsg.D
 		if r.Owners != nil && !tokenConcerns(t, asked) {
 			continue
 		}
-		if tokenConcerns(t, own) || c.hasRight(acl.Describe, acl.DelegationToken, t.ID) ||
-			c.hasRight(acl.DescribeTokens, acl.User, t.Owner.String()) {
-			resp.TokenDetails = append(resp.TokenDetails, h.describeToken(t))
+		withHMAC := tokenConcerns(t, own) || c.maySeeKeys()
+		if withHMAC || c.hasRight(acl.Describe, acl.DelegationToken, t.ID) || c.hasRight(acl.DescribeTokens, acl.User, t.Owner.String()) {
+			resp.TokenDetails = append(resp.TokenDetails, h.describeToken(t, withHMAC))
 		}
 	}
 	return resp, nil
@@ -72,12 +73,15 @@ func tokenConcerns(t *credential.Token, among map[model.Principal]bool) bool {
 	return among[t.Owner] || among[t.Requester] || slices.ContainsFunc(t.Renewers, func(p model.Principal) bool { return among[p] })
 }
 
-func (h *Handler) describeToken(t *credential.Token) kmsg.DescribeDelegationTokenResponseTokenDetail {
+func (h *Handler) describeToken(t *credential.Token, withHMAC bool) kmsg.DescribeDelegationTokenResponseTokenDetail {
 	out := kmsg.NewDescribeDelegationTokenResponseTokenDetail()
 	out.PrincipalType, out.PrincipalName = t.Owner.Type, t.Owner.Name
 	out.TokenRequesterPrincipalType, out.TokenRequesterPrincipalName = t.Requester.Type, t.Requester.Name
 	out.IssueTimestamp, out.ExpiryTimestamp, out.MaxTimestamp = int64(t.Issued), int64(t.Expiry), int64(t.Max)
-	out.TokenID, out.HMAC = t.ID, h.Tokens.HMAC(t.ID)
+	out.TokenID = t.ID
+	if withHMAC {
+		out.HMAC = h.Tokens.HMAC(t.ID)
+	}
 	for _, p := range t.Renewers {
 		out.Renewers = append(out.Renewers,
 			kmsg.DescribeDelegationTokenResponseTokenDetailRenewer{PrincipalType: p.Type, PrincipalName: p.Name})

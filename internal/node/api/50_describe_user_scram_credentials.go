@@ -18,7 +18,7 @@ import (
 //
 // Behaviour: returns the mechanisms and iterations of the named users, or of all. A user without a credential is
 // RESOURCE_NOT_FOUND, and one that is named twice DUPLICATE_RESOURCE.
-// Divergence: the tagged field 10030 also asks for salts and keys, for a backup. It needs ALTER on the CLUSTER, and is audited.
+// Divergence: the tagged field 10030 also asks for salts and keys, for a backup. Only a super user gets them, which is audited.
 
 func (h *Handler) describeUserSCRAMCredentials(
 	ctx context.Context, c call, r *kmsg.DescribeUserSCRAMCredentialsRequest,

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"math"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -63,7 +64,7 @@ func TestTokensOfOthersNeedRights(t *testing.T) {
 		t.Helper()
 		got := responseTo[*kmsg.DescribeDelegationTokenResponse](n, loggedIn(who),
 			&kmsg.DescribeDelegationTokenRequest{Owners: of}).TokenDetails
-		if (len(got) > 0) != sees || sees && !bytes.Equal(got[0].HMAC, token.HMAC) {
+		if (len(got) > 0) != sees || sees && bytes.Equal(got[0].HMAC, token.HMAC) == strings.HasPrefix(who, "of-") {
 			t.Errorf("%s sees %+v", who, got)
 		}
 	}

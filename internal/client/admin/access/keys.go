@@ -20,7 +20,7 @@ type Users struct {
 	Keys []model.SCRAMKeys
 }
 
-// ExportUsers returns the named users that exist, or all, with their keys. It needs ALTER on the cluster.
+// ExportUsers returns the named users that exist, or all, with their keys. Only a super user gets keys.
 func ExportUsers(ctx context.Context, c kmsg.Requestor, names ...string) (users Users, _ error) {
 	request := kmsg.NewPtrDescribeUserSCRAMCredentialsRequest()
 	for _, name := range names {

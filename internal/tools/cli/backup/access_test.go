@@ -33,12 +33,12 @@ type secured struct {
 	command []string // the flags with which a command logs in as root
 }
 
-func startSecured(t *testing.T) secured {
+func startSecured(t *testing.T, settings ...string) secured {
 	const jaas = `org.apache.kafka.common.security.plain.PlainLoginModule required `
-	b := brokertest.Start(t, t.TempDir(), "listeners=SASL_PLAINTEXT://127.0.0.1:0",
+	b := brokertest.Start(t, t.TempDir(), append([]string{"listeners=SASL_PLAINTEXT://127.0.0.1:0",
 		"sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512", "connection.failed.authentication.delay.ms=0",
-		"listener.name.sasl_plaintext.plain.sasl.jaas.config="+jaas+`user_root="secret";`,
-		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:root")
+		"listener.name.sasl_plaintext.plain.sasl.jaas.config=" + jaas + `user_root="secret";`,
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:root"}, settings...)...)
 	file := filepath.Join(t.TempDir(), "root.properties")
 	require.NoError(t, os.WriteFile(file, []byte("security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n"+
 		"sasl.jaas.config="+jaas+`username="root" password="secret";`), 0o600))
@@ -158,11 +158,34 @@ func TestKeysAreNeitherGivenNorTakenWithoutSupport(t *testing.T) {
 func TestAnExportOfKeysIsAudited(t *testing.T) {
 	t.Parallel()
 	log := filepath.Join(t.TempDir(), "audit.log")
-	b := brokertest.Start(t, t.TempDir(), "audit.log.destination=file", "audit.log.file="+log)
-	secured{t: t, root: b.Client()}.setPassword("alice", "a", kadm.ScramSha256)
-	runCommand(t, b.Addr, 0, "checks no ACLs", "backup", t.TempDir(), "--no-topics", "--users", "--acls")
-	b.Stop()
+	s := startSecured(t, "audit.log.destination=file", "audit.log.file="+log)
+	s.setPassword("alice", "a", kadm.ScramSha256)
+	s.run(0, "Keep it secret", "backup", t.TempDir(), "--no-topics", "--users")
+	s.Stop()
 	if text, err := os.ReadFile(log); err != nil || !strings.Contains(string(text), "Credentials exported") {
 		t.Errorf("the audit log has %s, %v", text, err)
+	}
+}
+
+func TestOnlyASuperUserWhoHasLoggedInSavesKeys(t *testing.T) {
+	t.Parallel()
+	const refusal, authorizer = "Only a super user who has logged in", "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer"
+	for _, settings := range [][]string{nil, {authorizer, "super.users=User:ANONYMOUS"}} {
+		b := brokertest.Start(t, t.TempDir(), settings...)
+		runCommand(t, b.Addr, 0, "", "backup", t.TempDir(), "--no-topics", "--users") // there are no keys yet
+		secured{t: t, root: b.Client()}.setPassword("alice", "a", kadm.ScramSha256)
+		runCommand(t, b.Addr, 1, refusal, "backup", t.TempDir(), "--no-topics", "--users")
+		if settings == nil {
+			runCommand(t, b.Addr, 0, "checks no ACLs", "backup", t.TempDir(), "--no-topics", "--acls")
+		}
+	}
+	s := startSecured(t, "allow.everyone.if.no.acl.found=true")
+	s.setPassword("alice", "a", kadm.ScramSha256)
+	alice := s.Client(kgo.SASL(scram.Auth{User: "alice", Pass: "a"}.AsSha256Mechanism()))
+	if users, err := access.ExportUsers(t.Context(), alice); err == nil || !strings.Contains(err.Error(), refusal) {
+		t.Errorf("with every right, alice gets %+v, %v", users, err)
+	}
+	if users, err := access.ExportUsers(t.Context(), alice, ""); err != nil || users.Keys == nil {
+		t.Errorf("alice does not learn that she can import keys: %v", err)
 	}
 }

@@ -31,9 +31,9 @@ consistent state within --wait, it fails. The backup also has the positions of s
 settings of groups, and all schemas of the cluster's registry. The command lists anything else that
 the cluster holds and the backup lacks.
 
-Users, ACLs and quotas are saved only with --users, --acls and --quotas. Keep a backup with --users
-secret, because its keys let an attacker guess passwords. From Apache Kafka, --users saves only the
-users' names.`,
+Users, ACLs and quotas are saved only with --users, --acls and --quotas. --users needs the login of a
+super user. Keep such a backup secret, because its keys let an attacker guess passwords. From Apache
+Kafka, --users saves only the users' names.`,
 		Example: `  chronik backup monday
   chronik backup only-orders orders --rate 20
   chronik backup everything --users --acls --quotas`,
