@@ -4,8 +4,8 @@ package settings
 var processTable = inScope(ProcessScope, []Definition{
 	{Name: "admin.addr", Type: String, Default: "localhost:19092",
 		Doc: "The admin listener, as host:port, which serves metrics, health checks and debug pages; none disables it. " +
-			"By default it is on loopback, 10000 above the port of the first listener. It is open to all who reach it, " +
-			"unless admin.token.file or admin.ssl.truststore.location is set. It also serves the console, which has its own access rules."},
+			"By default it is on loopback, 10000 above the port of the first listener. With security on, other machines get only " +
+			"health and metrics. admin.token.file or admin.ssl.truststore.location protects all pages. It also serves the console, which has its own access rules."},
 	{Name: "admin.allowed.hosts", Type: List, Default: "",
 		Doc: "Further host names under which browsers may read metrics and debug pages, if admin.addr is on loopback and has neither " +
 			"TLS nor a token; * allows all. The node's advertised names and that of console.url need not be listed."},
@@ -117,7 +117,7 @@ var processTable = inScope(ProcessScope, []Definition{
 			"Start a node with false if they lock you out, and unset them."},
 	{Name: "http.addr", Type: String, Null: true,
 		Doc: "The HTTP listener, as host:port, which serves the Schema Registry and records. If unset or none, there is none. " +
-			"For several ports of one host, list the addresses with commas."},
+			"Separate several addresses with commas. One that begins with schemas:// or records:// serves only that."},
 	{Name: "http.anonymous.enable", Type: Boolean, Null: true,
 		Doc: "Whether http.addr serves requests without a login, as User:ANONYMOUS. If unset, it does unless a listener " +
 			"authenticates its clients or http.ssl.truststore.location is set."},
@@ -179,7 +179,8 @@ var processTable = inScope(ProcessScope, []Definition{
 		Doc: "The memory for records that are read from the object store. -1 means an eighth of the available memory, " +
 			"between 32 and 512 MiB."},
 	{Name: "remote.restore.secret.key", Type: Password, Null: true, Sensitive: true,
-		Doc: "A secret that encrypts users' SCRAM keys in restore points. Use the same value on all nodes, and keep it elsewhere too: " +
+		Doc: "A secret that encrypts users' SCRAM keys in restore points. Without it, restore points leave the users out. " +
+			"Use the same value on all nodes, and keep it elsewhere too: " +
 			"the cluster that restores needs it."},
 	{Name: "remote.storage.addressing", Type: String, Default: "auto", rule: oneOf("auto", "path", "virtual"),
 		Doc: "Whether S3 requests name the bucket in the path or in the host name (virtual). auto means the host name for Amazon, " +

@@ -102,11 +102,11 @@ func options(t testing.TB) Options {
 	var err error
 	o.Metrics, err = metrics.New(metrics.Sources{
 		Node: 1, Incarnation: incarnation, Version: "1", Image: o.Image, Quorum: o.Quorum, Partitions: o.Partitions,
-		Server:    func() server.Stats { return server.Stats{} },
-		Requests:  func() api.Stats { return api.Stats{} },
-		Groups:    func() group.Stats { return group.Stats{} },
-		Shares:    func() share.Stats { return share.Stats{} },
-		Commits:   func() storage.CommitStats { return storage.CommitStats{} },
+		Server:   func() server.Stats { return server.Stats{} },
+		Requests: func() api.Stats { return api.Stats{} },
+		Groups:   func() group.Stats { return group.Stats{} },
+		Shares:   func() share.Stats { return share.Stats{} },
+		Commits:  func() storage.CommitStats { return storage.CommitStats{} },
 		Clients: func(time.Time) telemetry.Stats {
 			return telemetry.Stats{Clients: 1, Pushers: []telemetry.Pusher{{Client: telemetry.Client{User: "User:ann"}}}}
 		},

@@ -112,7 +112,7 @@ type Server struct {
 	// registryCalls bounds the requests that are at the registry.
 	registryCalls memory.Turns
 	logins        *logins
-	requests [len(services)]counters
+	requests      [len(services)]counters
 }
 
 // New returns a Server. It starts nothing.

@@ -78,7 +78,9 @@ type connKey struct{}
 type listenerKey struct{}
 
 // ListenerOf returns the one of Options.Listeners at which a request has arrived.
-func ListenerOf(r *http.Request) net.Listener { return r.Context().Value(listenerKey{}).(listener).Listener }
+func ListenerOf(r *http.Request) net.Listener {
+	return r.Context().Value(listenerKey{}).(listener).Listener
+}
 
 // Attribute says whose request it is. If a request must make room for a new connection, it is one of the user who has the most.
 func (s *Server) Attribute(r *http.Request, user string) {

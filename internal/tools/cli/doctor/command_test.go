@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http"
 	"net/http/httptest"
 	"regexp"
 	"strings"
@@ -80,6 +81,12 @@ func TestWhatACLsHideIsUnchecked(t *testing.T) {
 	expectText(t, b, nil, 3, `^CHECK.*\n(\S+ +ok .*\n)+\n\d+ of the checks .* lack of rights: .*DESCRIBE on the cluster.*\nNo problem .*\n$`)
 	// An admin listener that fails is no matter of rights.
 	expectText(t, b, []string{"--admin", "http://127.0.0.1:" + brokertest.FreePort(t)}, 3, `UNCHECKED node \d+: /debug/host`, `\n\d+ checks: `)
+}
+
+func TestANodeThatKeepsItsDebugPagesIsAskedOverKafka(t *testing.T) {
+	closed := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
+	defer closed.Close()
+	expect(t, brokertest.Start(t, t.TempDir()), []string{"--admin", closed.URL}, 0, ` unchecked=0 `)
 }
 
 // writeExpiringCertificate writes a self-signed certificate that expires in days, and its key.
