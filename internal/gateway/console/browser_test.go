@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,8 @@ type browser struct {
 	log     *bytes.Buffer
 	cookies map[string]*http.Cookie
 	noToken bool // requests lack the admin listener's token
+	// userChanges stands in for the node's knowledge of its users: add to it after a change.
+	userChanges *atomic.Int64
 }
 
 // noBroker is for a console whose routes never connect.
@@ -38,16 +41,21 @@ func open(t *testing.T, config consoleconfig.Config, broker string) *browser {
 	ready, log := make(chan struct{}), new(bytes.Buffer)
 	close(ready)
 	config.Sessions = consoleconfig.Lifetime{Idle: time.Hour, Max: time.Hour}
+	changes := new(atomic.Int64)
+	watch := func(string) func() bool {
+		seen := changes.Load()
+		return func() bool { return changes.Load() == seen }
+	}
 	c, err := console.New(consoleconfig.Options{
 		Memory: memory.NewBudget(1 << 30),
-		Config: config, Node: 1, Self: login.Self{Advertised: broker, Bound: broker}, Ready: ready,
+		Config: config, Node: 1, Self: login.Self{Advertised: broker, Bound: broker, Watch: watch}, Ready: ready,
 		Tickets: new(forward.Tickets), HasHostACLs: func(principal string) bool { return principal == boundToHosts },
 		ClusterID: func() string { return "test" },
 		Logger:    slog.New(slog.NewTextHandler(log, nil)),
 	})
 	require.NoError(t, err)
 	t.Cleanup(c.Close)
-	return &browser{t: t, console: c, log: log, cookies: make(map[string]*http.Cookie)}
+	return &browser{t: t, console: c, log: log, cookies: make(map[string]*http.Cookie), userChanges: changes}
 }
 
 func anonymous(a consoleconfig.Anonymous) consoleconfig.Config {

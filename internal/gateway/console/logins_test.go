@@ -7,7 +7,6 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -82,12 +81,13 @@ func TestLogoutEndsTheSessionAndItsStreams(t *testing.T) {
 func TestAChangedPasswordEndsTheSession(t *testing.T) {
 	address, setPassword := securedBroker(t)
 	setPassword("ann", "old", kadm.ScramSha512)
-	config := withPasswords()
-	config.Listener.ReauthMax = map[string]time.Duration{"SCRAM-SHA-512": 1}
-	b := open(t, config, address)
+	b := open(t, withPasswords(), address)
 	b.expect(b.logIn("ann", "old"), 200, "")
+	setPassword("ann", "other", kadm.ScramSha256)
+	b.userChanges.Add(1)
 	b.expect(b.ask("GET session", ""), 200, `"ready"`)
 	setPassword("ann", "new", kadm.ScramSha512)
+	b.userChanges.Add(1)
 	b.expectOfAllRoutes(401, "has ended")
 }
 

@@ -34,8 +34,6 @@ type Listener struct {
 	Name, Protocol string
 	// Passwords lists its password-based SASL mechanisms, in the order in which they are tried.
 	Passwords []string
-	// ReauthMax is connections.max.reauth.ms, by mechanism.
-	ReauthMax map[string]time.Duration
 	// Trust lists the truststores for the certificates of other nodes. An empty Source means the system's CAs.
 	Trust []certificate.Source
 }
@@ -50,6 +48,8 @@ type Self struct {
 	Proxies proxy.Trusted
 	// Mechanisms, if not nil, returns the SASL mechanisms that the listener offers now. They replace Listener.Passwords.
 	Mechanisms func() []string
+	// Watch returns a function that reports whether a user's passwords are unchanged since. ByPassword needs it.
+	Watch func(user string) (unchanged func() bool)
 }
 
 // Identity is a user whom the cluster has authenticated.

@@ -1,19 +1,14 @@
 package login
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/sasl"
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 )
-
-// recheckEvery is how long a session can outlive its password. Without a recheck, its open connections would keep working.
-const recheckEvery = 30 * time.Second
 
 // TakesPasswords reports whether ByPassword can succeed.
 func (g *Gate) TakesPasswords() bool { return len(g.passwords()) > 0 }
@@ -40,10 +35,11 @@ func (g *Gate) ByPassword(ctx context.Context, user, password string) (Identity,
 	case <-ctx.Done():
 		return Identity{}, ctx.Err()
 	}
+	unchanged := g.self.Watch(user) // before the login, so that it misses no change
 	for _, name := range g.passwords() {
 		mechanism := withPassword(name, user, password)
 		if err := g.try(ctx, mechanism); err == nil {
-			return Identity{Principal: "User:" + user, Options: g.options(mechanism), Check: g.recheck(mechanism)}, nil
+			return Identity{Principal: "User:" + user, Options: g.options(mechanism), Check: g.recheck(user, mechanism, unchanged)}, nil
 		} else if !errors.Is(err, ErrRefused) {
 			return Identity{}, err
 		}
@@ -61,16 +57,16 @@ func withPassword(mechanism, user, password string) sasl.Mechanism {
 	return plain.Auth{User: user, Pass: password}.AsMechanism()
 }
 
-// recheck returns an Identity.Check that authenticates again every recheckEvery, or connections.max.reauth.ms if that is less.
-func (g *Gate) recheck(mechanism sasl.Mechanism) func(context.Context) error {
-	last, every := time.Now(), min(recheckEvery, cmp.Or(g.listener.ReauthMax[mechanism.Name()], recheckEvery))
+// recheck returns an Identity.Check that authenticates again after each change of the user.
+func (g *Gate) recheck(user string, mechanism sasl.Mechanism, unchanged func() bool) func(context.Context) error {
 	return func(ctx context.Context) error {
-		if time.Since(last) < every {
+		if unchanged() {
 			return nil
 		}
+		next := g.self.Watch(user)
 		err := g.try(ctx, mechanism)
 		if err == nil {
-			last = time.Now()
+			unchanged = next
 		}
 		return err
 	}

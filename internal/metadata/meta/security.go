@@ -127,3 +127,8 @@ func (t *Tokens) index(token *credential.Token, sign int) {
 func (i *Image) hasSecurityRecords() bool {
 	return i.Users.byName != nil || i.ACLs.Len()+len(i.Users.seed)+i.Quotas.Len()+i.Tokens.Len() > 0
 }
+
+// HasLoginsOf reports, in constant time, whether an image certainly has the same users and delegation tokens as another.
+func (i *Image) HasLoginsOf(other *Image) bool {
+	return i.Users.byName == other.Users.byName && i.Tokens == other.Tokens
+}

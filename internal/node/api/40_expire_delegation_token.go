@@ -10,8 +10,8 @@ import (
 // ExpireDelegationToken (key 40), v0–v2 (KIP-48).
 //
 // Behaviour: removes a token if the period is negative. Otherwise the token expires after the period, or at the end of its
-// lifetime. Whoever may renew the token may also expire it. Connections that have logged in with the token stay open until they
-// have to authenticate again.
+// lifetime. Whoever may renew the token may also expire it. Connections that have logged in with the token are closed when it
+// is removed.
 // Versions: v2 flexible.
 
 func (h *Handler) expireDelegationToken(ctx context.Context, c call, r *kmsg.ExpireDelegationTokenRequest) (kmsg.Response, error) {

@@ -23,8 +23,10 @@ import (
 // salted password goes to no other node and to no disk.
 // Divergence: an empty salted password, and a salt of more than 1,024 bytes, are an
 // UNACCEPTABLE_CREDENTIAL. The tagged field 10030 of an upsertion has the keys from a backup instead of a salted password.
+// Removing a user's last credential closes the connections that have logged in with its password or its delegation tokens.
 
 func (h *Handler) alterUserSCRAMCredentials(ctx context.Context, c call, r *kmsg.AlterUserSCRAMCredentialsRequest) (kmsg.Response, error) {
+	c.DeferRevocation() // the client may be deleting its own user
 	var command controller.AlterCredentials
 	for _, d := range r.Deletions {
 		command.Changes = append(command.Changes,

@@ -29,6 +29,7 @@ const (
 type Authenticator interface {
 	Mechanisms() []string
 	Begin(mechanism string) (sasl.Exchange, bool)
+	Knows(*sasl.Identity) bool
 }
 
 // login is the handler of one connection of a SASL listener. Only that connection's reader calls it.
@@ -119,6 +120,7 @@ func (l *login) step(ctx context.Context, req *server.Request, message []byte) (
 	if identity != nil {
 		l.exchange, l.identity = nil, identity
 		req.Authenticate(identity.Principal, identity.Claim, l.mechanism, identity.ByToken)
+		req.RevokeUnless(func() bool { return l.authenticator.Knows(identity) })
 		l.audit(req, nil)
 	}
 	return reply, nil

@@ -62,7 +62,7 @@ func (b *Broker) selfAt(name string) login.Self {
 		self.Bound = self.Advertised
 	}
 	if a := b.authenticators[name]; a != nil {
-		self.Mechanisms = a.Mechanisms
+		self.Mechanisms, self.Watch = a.Mechanisms, a.Watch
 	}
 	return self
 }

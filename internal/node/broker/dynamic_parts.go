@@ -69,7 +69,10 @@ func (b *Broker) prepareSASL(l *config.Listener, own config.Dynamic) (replacemen
 		return replacement{}, err
 	}
 	next, err := b.newAuthenticator(c)
-	return replacement{apply: func() { b.authenticators[l.Name].Replace(next) }}, err
+	return replacement{apply: func() {
+		b.authenticators[l.Name].Replace(next)
+		b.server.CloseRevoked() // PLAIN may have lost users
+	}}, err
 }
 
 // startDynamic applies what is stored, adds the first users, and then follows the metadata. It is called once the node

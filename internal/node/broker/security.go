@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"fmt"
 
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -39,14 +40,17 @@ func (b *Broker) newAuthenticator(c *sasl.Config) (*sasl.Authenticator, error) {
 	})
 }
 
-// startSecurity starts the audit log, the authenticators and the expiry of delegation tokens, if they are
-// configured.
+// startSecurity starts the audit log, the authenticators, the closing of revoked logins and the expiry of delegation
+// tokens, if they are configured.
 func (b *Broker) startSecurity(running *stages) {
 	if b.audit != nil {
 		running.start("audit", b.audit.Run)
 	}
 	for _, a := range b.authenticators {
 		running.start("sasl", a.Run)
+	}
+	if len(b.authenticators) > 0 {
+		running.start("logins", b.closeRevoked)
 	}
 	if b.config.Tokens.Enabled() {
 		running.start("tokens", b.expireTokens)
@@ -64,6 +68,16 @@ func (b *Broker) checkAccessInForce() error {
 		return fmt.Errorf("sasl.oauthbearer.groups.claim.name is set, and the ACLs of groups would deny nothing: %w; until then, "+
 			"leave the setting out", &meta.VersionNeededError{Needed: meta.Version5, InForce: inForce})
 	}
+	return nil
+}
+
+// closeRevoked closes the connections of deleted users and tokens, after each change of those.
+func (b *Broker) closeRevoked(ctx context.Context) error {
+	for seen, err := b.quorum.Image(), error(nil); err == nil; {
+		b.server.CloseRevoked()
+		seen, err = b.quorum.Await(ctx, func(image *meta.Image) bool { return !image.HasLoginsOf(seen) })
+	}
+	<-ctx.Done() // if the quorum has stopped, it reports that itself
 	return nil
 }
 

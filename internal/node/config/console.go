@@ -49,9 +49,6 @@ func (s *security) decideConsole(c *Config) (*consoleconfig.Config, error) {
 	if l != nil {
 		decided.Listener = login.Listener{Name: l.Name, Protocol: string(l.Protocol), Passwords: passwordMechanisms(l),
 			Trust: s.consoleTrust(l, c.Cluster)}
-		if l.SASL != nil {
-			decided.Listener.ReauthMax = l.SASL.ReauthMax
-		}
 	}
 	if decided.URL, err = parseConsoleURL(g); err != nil {
 		return nil, err

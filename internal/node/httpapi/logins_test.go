@@ -9,12 +9,21 @@ import (
 
 	"github.com/chronik/chronik/internal/gateway/memory"
 	"github.com/chronik/chronik/internal/schema/rest"
+	"github.com/chronik/chronik/internal/security/credential"
 	"github.com/chronik/chronik/internal/security/sasl"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
+type noSCRAMUsers struct{ sasl.Credentials }
+
+func (noSCRAMUsers) SCRAM(string, credential.Mechanism) (credential.SCRAM, bool) {
+	return credential.SCRAM{}, false
+}
+
 func TestPasswordsOfOtherMachinesNeedTLS(t *testing.T) {
-	a, err := sasl.New(sasl.Options{Config: sasl.Config{Mechanisms: []string{sasl.Plain}, Plain: map[string]string{"ann": "secret"}}})
+	a, err := sasl.New(sasl.Options{
+		Config: sasl.Config{Mechanisms: []string{sasl.Plain}, Plain: map[string]string{"ann": "secret"}}, Credentials: noSCRAMUsers{},
+	})
 	require.NoError(t, err)
 	f := func(url string, access Access, refusal int) {
 		t.Helper()

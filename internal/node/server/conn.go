@@ -96,6 +96,7 @@ type conn struct {
 	loginQueue *list.Element // in Server.mu.unauthenticated, or nil
 
 	published published
+	standing  standing
 
 	// out holds responses that were not written yet.
 	out struct {

@@ -94,13 +94,9 @@ func (i *ConnInfo) Address() netip.AddrPort {
 	return netip.AddrPort{}
 }
 
-// Connections yields the open connections, in no particular order. It holds the server's lock only to copy a pointer
-// for each.
+// Connections yields the open connections, in no particular order.
 func (s *Server) Connections(yield func(Connection) bool) {
-	s.mu.Lock()
-	all := slices.AppendSeq(make([]*conn, 0, len(s.mu.conns)), maps.Keys(s.mu.conns))
-	s.mu.Unlock()
-	for _, c := range all {
+	for _, c := range s.openConns() {
 		u := &c.published
 		if !yield(Connection{
 			identity: c.identity(), Opened: u.opened, Active: time.Unix(0, c.lastWrite.Load()),
@@ -109,4 +105,11 @@ func (s *Server) Connections(yield func(Connection) bool) {
 			return
 		}
 	}
+}
+
+// openConns returns the open connections. It holds the server's lock only to copy a pointer for each.
+func (s *Server) openConns() []*conn {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.AppendSeq(make([]*conn, 0, len(s.mu.conns)), maps.Keys(s.mu.conns))
 }

@@ -40,6 +40,7 @@ const (
 	ClosedProxyMissing                      // none from one of them
 	ClosedProxyMalformed                    // one that cannot be read
 	ClosedProxySlow                         // Limits.ProxyHeaderMax
+	ClosedRevoked                           // Server.CloseRevoked
 	closeReasonsEnd
 )
 
@@ -53,6 +54,7 @@ var closeReasonNames = [closeReasonsEnd]string{
 	"too little memory for more connections", "another user needed a connection", "another user needed its memory",
 	"idle, and a newer connection needed its place",
 	"PROXY header not trusted", "PROXY header missing", "PROXY header malformed", "PROXY header too slow",
+	"login revoked",
 }
 
 func (r CloseReason) String() string { return closeReasonNames[r] }

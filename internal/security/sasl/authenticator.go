@@ -124,6 +124,35 @@ func (a *Authenticator) Begin(mechanism string) (Exchange, bool) {
 	return &exchange{of: a, mechanism: strings.Clone(mechanism), next: first}, true
 }
 
+// Knows reports whether the user or the delegation token that a client has logged in with still exists. A user who has only got
+// a new password does, so that applications can change over one by one. Other systems keep the users of OAuth and Kerberos.
+func (a *Authenticator) Knows(who *Identity) bool {
+	switch name := who.Principal.Name; {
+	case who.ByToken:
+		token := a.credentials.Token(who.token)
+		return token != nil && time.Now().Before(token.Expiry.Time())
+	case who.mechanism == Plain:
+		_, known := a.config.Plain[name]
+		return known
+	case strings.HasPrefix(who.mechanism, "SCRAM-"):
+		return a.storedKeys(name) != [2]string{}
+	}
+	return true
+}
+
+// storedKeys returns a user's stored key for each kind of SCRAM, or "" where it has none.
+func (a *Authenticator) storedKeys(user string) [2]string {
+	sha256, _ := a.credentials.SCRAM(user, credential.SHA256)
+	sha512, _ := a.credentials.SCRAM(user, credential.SHA512)
+	return [2]string{string(sha256.StoredKey), string(sha512.StoredKey)}
+}
+
+// watch returns a function that reports whether a user's SCRAM passwords are still those of now.
+func (a *Authenticator) watch(user string) (unchanged func() bool) {
+	keys := a.storedKeys(user)
+	return func() bool { return a.storedKeys(user) == keys }
+}
+
 // explain corrects the reason of a failure whose user is unknown to its mechanism, but has a password for another one. It does the
 // same work for every failure, so that its duration reveals no user.
 func (a *Authenticator) explain(f *Failure) {

@@ -50,7 +50,9 @@ func (d *delegation) account(id string) account {
 	if err != nil {
 		return account{keys: unknown, refusal: err.Error()}
 	}
-	return account{keys: keys, identity: Identity{Principal: token.Owner, Claim: acl.UnknownClaim, ByToken: true, Expires: token.Expiry.Time()}}
+	return account{keys: keys, identity: Identity{
+		Principal: token.Owner, Claim: acl.UnknownClaim, ByToken: true, token: token.ID, Expires: token.Expiry.Time(),
+	}}
 }
 
 func (d *delegation) keys(id string, salt []byte) (credential.SCRAM, error) {

@@ -1,7 +1,6 @@
 package sasl
 
 import (
-	"bytes"
 	"context"
 	"crypto/hmac"
 	"crypto/pbkdf2"
@@ -31,20 +30,18 @@ type Verdict struct {
 // CheckPassword checks a password against the users of each enabled mechanism. Unlike an exchange it salts the password
 // itself, which takes milliseconds, so the caller must limit its calls. The verdict holds until the user is changed.
 func (a *Authenticator) CheckPassword(ctx context.Context, user, password string) Verdict {
-	var enabled []credential.Mechanism
-	var stored [][]byte // for each of them; nil if the user has none
 	v := Verdict{Failure: &Failure{User: strings.Clone(user[:min(len(user), claimedBytesMax)]), Reason: unknownUser}}
 	if len(user) > clientFirstBytesMax { // the verdict would keep it
 		v.Holds = func() bool { return true }
 		return v
 	}
 	principal := userNamed(user)
+	v.Holds = a.watch(principal.Name)
 	for _, m := range [...]credential.Mechanism{credential.SHA512, credential.SHA256} {
 		if v.Failure == nil || !slices.Contains(a.config.Mechanisms, m.String()) {
 			continue
 		}
 		keys, known := a.credentials.SCRAM(user, m)
-		enabled, stored = append(enabled, m), append(stored, keys.StoredKey)
 		if !known {
 			keys = decoy(m, a.credentials.Seed(), user)
 		}
@@ -65,14 +62,6 @@ func (a *Authenticator) CheckPassword(ctx context.Context, user, password string
 	}
 	if v.Failure != nil {
 		a.explain(v.Failure)
-	}
-	v.Holds = func() bool {
-		for i, m := range enabled {
-			if keys, _ := a.credentials.SCRAM(principal.Name, m); !bytes.Equal(keys.StoredKey, stored[i]) {
-				return false
-			}
-		}
-		return true
 	}
 	return v
 }

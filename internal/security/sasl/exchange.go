@@ -34,6 +34,9 @@ type Identity struct {
 	Expires   time.Time // when the session ends; zero: never
 	// KerberosName is the principal that was mapped to Principal, with GSSAPI.
 	KerberosName string
+
+	mechanism string
+	token     string // its id, if ByToken
 }
 
 // Failure says why a client was refused. It holds no secret.
@@ -77,6 +80,7 @@ func (e *exchange) Step(ctx context.Context, message []byte) ([]byte, *Identity,
 		return nil, nil, failure
 	}
 	if p.identity != nil {
+		p.identity.mechanism = e.mechanism
 		p.identity.Expires = sessionEnd(time.Now(), p.identity.Expires, e.of.config.ReauthMax[e.mechanism])
 	}
 	return []byte(p.reply), p.identity, nil

@@ -63,20 +63,31 @@ func (r *Replaceable) Begin(mechanism string) (Exchange, bool) {
 	return r.current.Load().Begin(mechanism)
 }
 
+// Knows is Authenticator.Knows.
+func (r *Replaceable) Knows(who *Identity) bool { return r.current.Load().Knows(who) }
+
+// Watch returns a function that reports whether a check of a user's password would still end as it does now.
+func (r *Replaceable) Watch(user string) (unchanged func() bool) {
+	a := r.current.Load()
+	return r.while(a, a.watch(user))
+}
+
 // CheckPassword is Authenticator.CheckPassword. The verdict also ends with the Authenticator.
 func (r *Replaceable) CheckPassword(ctx context.Context, user, password string) Verdict {
 	a := r.current.Load()
-	return r.while(a, a.CheckPassword(ctx, user, password))
+	v := a.CheckPassword(ctx, user, password)
+	v.Holds = r.while(a, v.Holds)
+	return v
 }
 
 // CheckToken is Authenticator.CheckToken. The verdict also ends with the Authenticator.
 func (r *Replaceable) CheckToken(ctx context.Context, token string) Verdict {
 	a := r.current.Load()
-	return r.while(a, a.CheckToken(ctx, token))
+	v := a.CheckToken(ctx, token)
+	v.Holds = r.while(a, v.Holds)
+	return v
 }
 
-func (r *Replaceable) while(a *Authenticator, v Verdict) Verdict {
-	holds := v.Holds
-	v.Holds = func() bool { return r.current.Load() == a && holds() }
-	return v
+func (r *Replaceable) while(a *Authenticator, holds func() bool) func() bool {
+	return func() bool { return r.current.Load() == a && holds() }
 }

@@ -148,9 +148,10 @@ func listUsersCommand(env *cli.Env) *cobra.Command {
 
 func deleteUserCommand(env *cli.Env) *cobra.Command {
 	return &cobra.Command{
-		Use:               "delete NAME",
-		Short:             "Delete a user",
-		Long:              "Delete a user's SCRAM credentials. ACLs, quotas, groups and authenticated connections stay.",
+		Use:   "delete NAME",
+		Short: "Delete a user",
+		Long: "Delete a user's SCRAM credentials and delegation tokens. The connections and console sessions\n" +
+			"that have logged in with them end at once. ACLs, quotas and groups stay.",
 		Example:           "  chronik user delete alice",
 		Args:              cobra.ExactArgs(1),
 		ValidArgsFunction: completeUsers(env),
