@@ -5,7 +5,8 @@ var processTable = inScope(ProcessScope, []Definition{
 	{Name: "admin.addr", Type: String, Default: "localhost:19092",
 		Doc: "The admin listener, as host:port, which serves metrics, health checks and debug pages; none disables it. " +
 			"By default it is on loopback, 10000 above the port of the first listener. With security on, other machines get only " +
-			"health and metrics. admin.token.file or admin.ssl.truststore.location protects all pages. It also serves the console, which has its own access rules."},
+			"health and metrics. admin.token.file or admin.ssl.truststore.location protects all pages. " +
+			"It also serves the console, which has its own access rules."},
 	{Name: "admin.allowed.hosts", Type: List, Default: "",
 		Doc: "Further host names under which browsers may read metrics and debug pages, if admin.addr is on loopback and has neither " +
 			"TLS nor a token; * allows all. The node's advertised names and that of console.url need not be listed."},

@@ -39,7 +39,8 @@ func (o redpandaOptions) translateAddresses(l layer, s Surroundings) (err error)
 	var addresses []string
 	serve := func(only string, at []endpoint) {
 		for _, e := range at {
-			if e.name = only; !slices.Contains(addresses, e.String()) {
+			e.name = only
+			if !slices.Contains(addresses, e.String()) {
 				addresses = append(addresses, e.String())
 			}
 		}
