@@ -1,7 +1,6 @@
 package broker
 
 import (
-	"context"
 	"fmt"
 
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -68,16 +67,6 @@ func (b *Broker) checkAccessInForce() error {
 		return fmt.Errorf("sasl.oauthbearer.groups.claim.name is set, and the ACLs of groups would deny nothing: %w; until then, "+
 			"leave the setting out", &meta.VersionNeededError{Needed: meta.Version5, InForce: inForce})
 	}
-	return nil
-}
-
-// closeRevoked closes the connections of deleted users and tokens, after each change of those.
-func (b *Broker) closeRevoked(ctx context.Context) error {
-	for seen, err := b.quorum.Image(), error(nil); err == nil; {
-		b.server.CloseRevoked()
-		seen, err = b.quorum.Await(ctx, func(image *meta.Image) bool { return !image.HasLoginsOf(seen) })
-	}
-	<-ctx.Done() // if the quorum has stopped, it reports that itself
 	return nil
 }
 
