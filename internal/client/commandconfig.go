@@ -15,7 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
-// The Kafka client settings for TLS. All settings other than these and the sasl.* ones are ignored, so that a producer's file works.
+// The Kafka client settings for TLS. Settings other than ssl.* and sasl.* are ignored, so that a producer's file works.
 const (
 	protocol           = "security.protocol"
 	hostnameAlgorithm  = "ssl.endpoint.identification.algorithm"
@@ -104,6 +104,7 @@ func (s settings) options() (o Options, err error) {
 	transport, logsIn := strings.CutPrefix(name, "SASL_")
 	switch transport {
 	case "PLAINTEXT":
+		err = s.refuseUnusedSecurity()
 	case "SSL":
 		o.TLS, o.Dropped, err = s.tlsConfig()
 	default:
@@ -118,6 +119,9 @@ func (s settings) options() (o Options, err error) {
 // tlsConfig builds the client's TLS configuration. Without a truststore it trusts the system's CAs, as Java trusts its own.
 func (s settings) tlsConfig() (_ *tls.Config, dropped []error, _ error) {
 	c := &tls.Config{MinVersion: tls.VersionTLS12}
+	if err := s.limitTLS(c); err != nil {
+		return nil, nil, err
+	}
 	identity, err := s.identity()
 	if err != nil {
 		return nil, nil, err

@@ -69,7 +69,7 @@ func InlinedOptions(values map[string]string) (Options, error) {
 // HasSecrets reports whether what Inline has returned has a password, a token or a private key.
 func HasSecrets(inlined map[string]string) bool {
 	for name := range inlined {
-		if name != protocol && name != hostnameAlgorithm && name != truststoreText {
+		if !slices.Contains([]string{protocol, hostnameAlgorithm, truststoreText, enabledProtocols, cipherSuites}, name) {
 			return true
 		}
 	}
@@ -81,7 +81,7 @@ func bearerSettings() []string {
 }
 
 func isInlinedTLS(name string) bool {
-	return slices.Contains([]string{hostnameAlgorithm, truststoreText, keystoreChain, keystoreKey}, name)
+	return slices.Contains([]string{hostnameAlgorithm, truststoreText, keystoreChain, keystoreKey, enabledProtocols, cipherSuites}, name)
 }
 
 func isInlinedOption(name string) bool {
@@ -104,6 +104,12 @@ func (s settings) inlineTLS(c *tls.Config, into settings) error {
 	}
 	if c.InsecureSkipVerify {
 		into[hostnameAlgorithm] = ""
+	}
+	if c.MinVersion == tls.VersionTLS13 {
+		into[enabledProtocols] = "TLSv1.3"
+	}
+	if c.CipherSuites != nil {
+		into[cipherSuites] = s.get(cipherSuites)
 	}
 	for _, pair := range c.Certificates {
 		key, err := x509.MarshalPKCS8PrivateKey(pair.PrivateKey)

@@ -39,6 +39,17 @@ func CipherSuites(names []string) ([]uint16, error) {
 	return ids, nil
 }
 
+// LimitSuites keeps a client's configuration within the named cipher suites, as it does a listener.
+func LimitSuites(c *tls.Config, names []string) error {
+	ids, err := CipherSuites(names)
+	o := Options{CipherSuites: ids, MinVersion: c.MinVersion}
+	if err == nil {
+		err = o.narrowVersions(slog.New(slog.DiscardHandler))
+	}
+	c.CipherSuites, c.MinVersion, c.MaxVersion = ids, o.MinVersion, o.MaxVersion
+	return err
+}
+
 // isOffered reports whether Go offers one of its secure suites. Of these, FIPS 140-3 approves those with AES-GCM.
 func isOffered(id uint16) bool {
 	return !fips.Only() || strings.Contains(tls.CipherSuiteName(id), "_GCM_")
