@@ -22,6 +22,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/check"
 	"github.com/chronik/chronik/internal/mirror/failover"
+	"github.com/chronik/chronik/internal/mirror/follow"
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/reverse/steps"
 	"github.com/chronik/chronik/internal/mirror/site"
@@ -119,6 +120,10 @@ func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, 
 		err = probeRegistry(ctx, m)
 	}
 	if err != nil {
+		return nil, err
+	}
+	atSource, _, _ := m.SourceACLs(ctx) // the status reports ACLs that cannot be read
+	if err := follow.CheckEnforced(m, atSource); err != nil {
 		return nil, err
 	}
 	existing := s.Image().Mirrors.ByName(j.Mirror)

@@ -80,11 +80,10 @@ func TestAnEarlierPointNamesTheRightsThatComeBack(t *testing.T) {
 		r := startNode(t, store, secured...).restore(earlier)
 		wantEntries(t, r.Account, "user:dan?", "user:eve?", "member:User:eve in Group:pay?",
 			"cluster-setting:log.cleaner.delete.retention.ms?") // awaitPoint changes it
-		if len(r.Account) != 6 || hasNote(r, "not enforced") { // with the tail and the later point
+		if len(r.Account) != 6 { // with the tail and the later point
 			t.Errorf("the account is %+v, and the notes are %q", r.Account, r.Notes)
 		}
-		if r := startNode(t, store, secret).restore(earlier); !hasNote(r, "not enforced") {
-			t.Errorf("the notes are %q", r.Notes)
-		}
+		_, err = startNode(t, store, secret).tryRestore(earlier)
+		wantError(t, err, "restart the nodes with authorizer.class.name")
 	})
 }

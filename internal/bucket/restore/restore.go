@@ -248,8 +248,8 @@ func (s *Service) prepare(
 	}
 	described := p.describe(cluster)
 	if described.ACLs > 0 && s.Static["authorizer.class.name"] == "" {
-		notes = append(notes, "The restored ACLs are not enforced, and every client may do everything, until the nodes are restarted "+
-			"with authorizer.class.name="+settings.StandardAuthorizer+".")
+		return nil, nil, errors.New("the restore point has ACLs, and this cluster would let every client do everything: restart the nodes " +
+			"with authorizer.class.name=" + settings.StandardAuthorizer + " and super.users")
 	}
 	described.Notes = appendNote(append(notes, described.Notes...), "These topics were created by clients before the restore, and are replaced",
 		replaced)

@@ -164,8 +164,7 @@ func TestAMirrorIsRunByADedicatedController(t *testing.T) {
 	c.expectRecords(2, "a", "b")
 }
 
-// Release 0.6 ran a node with process.roles=controller as a broker, if it had a listener for clients.
-func TestABrokerWithTheRoleOfAControllerKeepsItsPartitions(t *testing.T) {
+func TestABrokerRefusesTheRoleOfAControllerAndKeepsItsPartitions(t *testing.T) {
 	t.Parallel()
 	c := newRolesCluster(t, 1, 2)
 	c.launch(1, "broker,controller")
@@ -175,7 +174,9 @@ func TestABrokerWithTheRoleOfAControllerKeepsItsPartitions(t *testing.T) {
 	brokertest.Client(t, c.clientAddr[1]).CreateTopic("orders", 1, -1)
 	brokertest.Client(t, c.clientAddr[1]).Write("orders", "a")
 	c.nodes[1].Kill()
-	c.launch(1, "broker,controller", "process.roles=controller").Await("stays a broker")
+	c.launch(1, "broker,controller", "process.roles=controller").Await("this node has been a broker")
+	c.nodes[1].Kill()
+	c.launch(1, "broker,controller").AwaitReady()
 	c.expectRecords(2, "a")
 }
 

@@ -335,7 +335,7 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 			"or else the certificate's subject after ssl.principal.mapping.rules."},
 	{Name: "process.roles", Type: List, Default: "broker,controller", rule: roles(),
 		Doc: "With controller alone, the node gets no partitions and is not shown to clients; one that has been a broker, and still has " +
-			"listeners for clients, stays a broker. A node with one role must name the voters, in controller.quorum.voters or peers."},
+			"listeners for clients, does not start. A node with one role must name the voters, in controller.quorum.voters or peers."},
 	{Name: "producer.id.expiration.check.interval.ms", Type: Int, Default: "600000", rule: atLeast(1),
 		Doc: "How often partitions remove the producers that have been idle for producer.id.expiration.ms."},
 	{Name: "producer.id.expiration.ms", Type: Int, Update: ClusterWide, Since: 29, Default: "86400000", rule: atLeast(1),

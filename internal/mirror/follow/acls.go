@@ -31,6 +31,15 @@ func aclNoteKey(b acl.Binding) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:15])
 }
 
+// CheckEnforced fails if a mirror is to copy ACLs into a cluster that would not apply them.
+func CheckEnforced(m *site.Mirror, atSource acl.Set) error {
+	if m.Meta().Spec.NoACLs || atSource.Len() == 0 || m.Static["authorizer.class.name"] != "" {
+		return nil
+	}
+	return errors.New("the source has ACLs, and this cluster would let every client read the copy: " +
+		"set authorizer.class.name on all nodes, or give the mirror --no-acls")
+}
+
 // copyACLs creates the source's ACLs here, and removes the shared ones that the source has removed. A mirror that copies no
 // ACLs still does the latter after a reversal, and notices when a lingering ACL is gone.
 func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
@@ -44,6 +53,9 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 		return nil, nil
 	case err != nil:
 		return leftOutIfRefused("acl", fmt.Errorf("describe the source's ACLs: %w", err))
+	}
+	if err := CheckEnforced(m, atSource); err != nil {
+		return leftOut{{Kind: "acl", Name: loss.All, Reason: err.Error()}}, nil
 	}
 	scope := ScopeOf(m)
 	if err := AddSource(ctx, m, scope, atSource); err != nil {

@@ -57,6 +57,19 @@ func (f *followed) quotaOf(user string) float64 {
 	return f.target.Image().Quotas.Get(quota.Entity{User: quota.Name{Kind: quota.Named, Text: user}})[quota.ProducerByteRate].Rate
 }
 
+func TestACLsAreNotCopiedIntoAClusterWithoutAnAuthorizer(t *testing.T) {
+	t.Parallel()
+	source := brokertest.Start(t, t.TempDir(), "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer",
+		"super.users=User:ANONYMOUS")
+	f := followedOf(t, source, brokertest.Start(t, t.TempDir()))
+	f.createACLs(source, allowed("ann", acl.Read, acl.Topic, "orders"))
+	create := mirrorjob.Create{Spec: model.MirrorSpec{Source: []string{source.Addr}}}
+	if _, err := brokertest.Mirrors(t, f.target.Addr).Create(f.ctx, "m", create, nil); err == nil || !strings.Contains(err.Error(), "--no-acls") {
+		t.Errorf("the mirror's creation has ended with %v", err)
+	}
+	f.mirror(model.MirrorSpec{NoACLs: true})
+}
+
 func TestAMirrorRemovesOnlyTheACLsAndQuotasThatItHasCopied(t *testing.T) {
 	t.Parallel()
 	f := newAuthorizedFollowed(t)

@@ -432,7 +432,7 @@ func TestDefaultsThatRejectMoreAreListed(t *testing.T) {
 	}
 	f(kafka4-1, nil, nil, "without min.insync.replicas, such as t: 1", "without message.timestamp.after.max.ms")
 	f(kafka4-1, minISR(meta.Resource{Type: meta.TopicResource, Name: "t"}), []string{"KAFKA_LOG_MESSAGE_TIMESTAMP_AFTER_MAX_MS=1"})
-	f(kafka4, append(minISR(meta.Resource{Type: meta.BrokerResource}), &meta.ACLRecord{}), nil, "not enforced")
+	f(kafka4, minISR(meta.Resource{Type: meta.BrokerResource}), nil)
 }
 
 func TestSyncsDoNotGrowWithThePartitions(t *testing.T) {

@@ -15,6 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/log/datadir"
 	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/kraft"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/adopt/firststart"
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
@@ -258,6 +259,11 @@ func (m *machine) checkConfig(s *inspection) {
 	}
 	if s.Metadata != nil {
 		s.LeftBehind = append(s.LeftBehind, differences(c, s.Metadata)...)
+		hasACLs := slices.ContainsFunc(s.Metadata.Records, func(r meta.Record) bool { return r.Type() == meta.ACLType })
+		if hasACLs && c.Authorizer == nil && len(c.Listeners) > 0 {
+			m.refuse("the cluster has ACLs, and without an authorizer every client could do everything: set authorizer.class.name=%s and super.users",
+				settings.StandardAuthorizer)
+		}
 	}
 }
 

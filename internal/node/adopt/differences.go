@@ -2,7 +2,6 @@ package adopt
 
 import (
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
@@ -63,9 +62,6 @@ func differences(c *config.Config, kafka *kraft.Cluster) (lines []string) {
 			lines = append(lines, fmt.Sprintf("topics without %s, such as %s: %d. %s",
 				d.name, topics[len(topics)-1], len(topics), d.text))
 		}
-	}
-	if c.Authorizer == nil && slices.ContainsFunc(kafka.Records, func(r meta.Record) bool { return r.Type() == meta.ACLType }) {
-		lines = append(lines, "the ACLs are kept, but not enforced: set authorizer.class.name="+settings.StandardAuthorizer)
 	}
 	return lines
 }

@@ -197,7 +197,7 @@ func (c call) hasRight(op acl.Operation, on acl.ResourceType, name string) bool 
 
 // Allows reports whether a subject has a right. It looks up who.Listed itself, and records nothing.
 func (h *Handler) Allows(image *meta.Image, who acl.Subject, op acl.Operation, on acl.ResourceType, name string) bool {
-	return !h.enforcesACLs(image) || h.Authorizer.Allows(image.ACLs, withGroups(image, who), op, on, name)
+	return h.Authorizer == nil || h.Authorizer.Allows(image.ACLs, withGroups(image, who), op, on, name)
 }
 
 // withGroups returns a subject with the groups that count in an image. None count until all nodes know of groups, so

@@ -20,18 +20,12 @@ type call struct {
 	*server.Request
 	h            *Handler
 	image        *meta.Image
-	aclsEnforced bool // ACLs are in force
+	aclsEnforced bool // the node has an authorizer
 	quiet        bool // denials are not recorded
 }
 
 func (h *Handler) newCall(req *server.Request) call {
-	image := h.Image()
-	return call{Request: req, h: h, image: image, aclsEnforced: h.enforcesACLs(image)}
-}
-
-// enforcesACLs is false below the metadata version of ACLs, where nobody could be granted anything.
-func (h *Handler) enforcesACLs(image *meta.Image) bool {
-	return h.Authorizer != nil && image.Version.HasSecurity()
+	return call{Request: req, h: h, image: h.Image(), aclsEnforced: h.Authorizer != nil}
 }
 
 // withImage returns a copy of the call that is answered from another image.

@@ -11,17 +11,13 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
-// withCommittedImage returns a copy of the call with all the metadata that the cluster has committed. That metadata may
-// have brought ACLs into force.
+// withCommittedImage returns a copy of the call with all the metadata that the cluster has committed.
 func (c call) withCommittedImage(ctx context.Context) call {
-	c.image = c.h.committedImage(ctx)
-	c.aclsEnforced = c.h.enforcesACLs(c.image)
-	return c
+	return c.withImage(c.h.committedImage(ctx))
 }
 
 // checkSecurity returns an error if the cluster's metadata version has no ACLs, credentials, quotas and tokens. It also
-// checks the request's rights again: the request may have arrived before the version was raised, when every client had
-// all rights.
+// checks the request's rights again, by the ACLs of this image.
 func (c call) checkSecurity(r kmsg.Request) error {
 	if err := controller.CheckSecurity(c.image.Version); err != nil {
 		return err
@@ -29,7 +25,7 @@ func (c call) checkSecurity(r kmsg.Request) error {
 	return c.checkRequestRights(r)
 }
 
-// checkAuthorizer is checkSecurity that answers SECURITY_DISABLED where no ACL would be enforced.
+// checkAuthorizer is checkSecurity that answers SECURITY_DISABLED where no ACL can be stored.
 // without is Kafka's text for a broker that has no authorizer.
 func (c call) checkAuthorizer(r kmsg.Request, without string) error {
 	if c.h.Authorizer == nil {
@@ -37,7 +33,7 @@ func (c call) checkAuthorizer(r kmsg.Request, without string) error {
 	}
 	err := c.checkSecurity(r)
 	if !c.image.Version.HasSecurity() {
-		return wire.Errorf(kerr.SecurityDisabled, "ACLs are not enforced: %s", *errorMessage(err))
+		return wire.Errorf(kerr.SecurityDisabled, "No ACL can be stored yet: %s", *errorMessage(err))
 	}
 	return err
 }

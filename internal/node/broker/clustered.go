@@ -209,7 +209,7 @@ func (b *clustered) join(ctx context.Context, running *stages) error {
 func (b *clustered) registration() controller.RegisterBroker {
 	r := b.Broker.registration()
 	r.Fenced, r.ClusterAddress = true, b.address
-	// Releases up to 0.6 ran a node with this role and listeners as a broker. It stays one, and keeps its partitions.
+	// A node that has been a broker keeps its endpoints and its partitions, and serve refuses the role.
 	if was := b.quorum.Applied().Brokers.ByID(r.Node); b.config.Cluster.ControllerOnly && (was == nil || was.ControllerOnly()) {
 		r.Endpoints = nil
 	}
@@ -218,6 +218,10 @@ func (b *clustered) registration() controller.RegisterBroker {
 
 // serve implements cluster: it returns once the controller lets the node serve.
 func (b *clustered) serve(ctx context.Context, running *stages) error {
+	if b.config.Cluster.ControllerOnly && len(b.registration().Endpoints) > 0 {
+		return errors.New("process.roles is controller, but this node has been a broker, and may have replicas: write process.roles=broker,controller. " +
+			"To make it a controller, then empty it with `chronik node drain`, and start it with only the controller listener")
+	}
 	running.start("member", b.member.Run)
 	running.start("producer-room", b.reportProducerRoom)
 	running.start("elect after copy", func(ctx context.Context) error { return b.bootstrap.ElectAfterCopy(ctx, b.router) })
@@ -232,10 +236,6 @@ func (b *clustered) serve(ctx context.Context, running *stages) error {
 	// The controller's answer can arrive before the image that clients are shown, in which this node would still be down.
 	if _, err := b.quorum.Await(ctx, b.isUnfencedIn); err != nil {
 		return err
-	}
-	if b.config.Cluster.ControllerOnly && len(b.registration().Endpoints) > 0 {
-		b.logger.Warn("This node has process.roles=controller, and stays a broker because it has been one", "advice",
-			"write process.roles=broker,controller; a node without replicas becomes a controller once it has only the controller listener")
 	}
 	if c := b.config.Cluster.Balancer; c.Enable {
 		running.start("balancer", func(ctx context.Context) error {

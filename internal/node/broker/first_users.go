@@ -33,9 +33,8 @@ func (b *Broker) addFirstUsers(ctx context.Context) error {
 			b.logger.Info("The cluster has had users before, so initial.scram.credentials does nothing and can be removed")
 			return nil
 		case image.Version < meta.Version4:
-			b.logger.Warn("initial.scram.credentials does nothing until a start after the upgrade",
-				"reason", &meta.VersionNeededError{Needed: meta.Version4, InForce: image.Version})
-			return nil
+			return fmt.Errorf("initial.scram.credentials cannot be applied: remove it for now, since %w",
+				&meta.VersionNeededError{Needed: meta.Version4, InForce: image.Version})
 		}
 		result, err := b.router.Submit(ctx, command)
 		if result == (controller.FirstUsersAdded{Added: true}) {

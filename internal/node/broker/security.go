@@ -1,8 +1,10 @@
 package broker
 
 import (
+	"errors"
 	"fmt"
 
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/security/acl"
@@ -56,12 +58,16 @@ func (b *Broker) startSecurity(running *stages) {
 	}
 }
 
-// checkAccessInForce stops a node whose rules of access the cluster's metadata.version does not provide for.
+// checkAccessInForce stops a node that would not apply the cluster's ACLs, or whose rules of access the cluster's
+// metadata.version does not provide for.
 func (b *Broker) checkAccessInForce() error {
 	switch a, inForce := b.config.Authorizer, b.quorum.Image().Version; {
+	case a == nil && b.quorum.Image().ACLs.Len() > 0 && len(b.config.Listeners) > 0:
+		return errors.New("the cluster has ACLs, and without an authorizer this node would allow everything: set authorizer.class.name=" +
+			settings.StandardAuthorizer + " and super.users. To do without ACLs, then delete them with `chronik acl delete`, and remove both settings")
 	case a == nil:
 	case !a.AllowIfNoACL && !inForce.HasSecurity():
-		return fmt.Errorf("authorizer.class.name is set, and every client could do everything: %w; until then, "+
+		return fmt.Errorf("authorizer.class.name is set, and no ACL could allow anything: %w; until then, "+
 			"start with allow.everyone.if.no.acl.found=true", &meta.VersionNeededError{Needed: meta.Version3, InForce: inForce})
 	case a.ReadsClaims && !inForce.HasGroupsAndPolicies():
 		return fmt.Errorf("sasl.oauthbearer.groups.claim.name is set, and the ACLs of groups would deny nothing: %w; until then, "+

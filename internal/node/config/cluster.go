@@ -20,7 +20,7 @@ type Cluster struct {
 	// Derived is set if no setting gives the cluster port, so that it lies beside the listener between brokers. Advertised then has
 	// that listener's host, which may lead to a published port instead of this machine.
 	Derived bool
-	// ControllerOnly is process.roles=controller. The node stays a broker if it has listeners for clients, and has been one.
+	// ControllerOnly is process.roles=controller. A node that has been a broker, and has listeners for clients, is refused.
 	ControllerOnly bool
 	// Open is cluster.ssl.required=false: the cluster port also takes nodes that lack a proof.
 	Open bool

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"strings"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -17,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -140,6 +142,23 @@ func TestSecurityOutlastsTheNodes(t *testing.T) {
 			kerr.SaslAuthenticationFailed) {
 			t.Errorf("a login with a token that is gone: %v", err)
 		}
+	}
+}
+
+func TestANodeWithoutAnAuthorizerRefusesStoredACLs(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	brokertest.Start(t, dir, securitySettings()...).Stop()
+	brokertest.Start(t, dir).Stop() // there is no ACL yet
+	b := brokertest.Start(t, dir, securitySettings()...)
+	answerAt[kmsg.Response](b, rootLogin(), &kmsg.CreateACLsRequest{Creations: []kmsg.CreateACLsRequestCreation{{
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "t", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:alice", Host: "*", Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow,
+	}}})
+	b.Stop()
+	err := brokertest.LaunchWith(t, dir, broker.Options{Logger: brokertest.Logger(t)}).Ended()
+	if err == nil || !strings.Contains(err.Error(), "set authorizer.class.name") {
+		t.Errorf("the node has ended with %v", err)
 	}
 }
 

@@ -23,9 +23,6 @@ nodes do not support the new level yet, the command names them and changes nothi
 
 This cannot be undone: older releases cannot read the data afterwards.`
 
-// aclVersion is the metadata.version from which chronik enforces ACLs.
-const aclVersion = 31
-
 // upgrade holds the flags of "chronik cluster upgrade", and is also its output.
 type upgrade struct {
 	From   int16 `json:"from"`
@@ -76,10 +73,6 @@ func (u *upgrade) run(ctx context.Context, env *cli.Env) error {
 	}
 	if err := u.updateFeatures(ctx, c, env.Timeout(), true); err != nil {
 		return err
-	}
-	if u.From < aclVersion && u.To >= aclVersion {
-		env.Notef("If chronik's nodes have an authorizer.class.name, it takes effect with %d. "+
-			"Then only super.users have access, until you create ACLs.", aclVersion)
 	}
 	if u.DryRun {
 		return nil
