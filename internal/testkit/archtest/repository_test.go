@@ -31,6 +31,7 @@ func TestRepository(t *testing.T) {
 		{"one package starts nodes", Launchers},
 		{"one table has the notes of mirrors", RawMirrorNotes},
 		{"an ordinary partition reads without the optional features", FeaturesInPartition},
+		{"one function quotes commands", PastedCommands},
 		{"no unfinished work", UnfinishedWork},
 		{"links lead somewhere", Links},
 	}

@@ -87,6 +87,22 @@ func f() {
 	finds(t, IfHeaders(tree), "a.go:5", "a.go:6", "a.go:7", "a.go:7")
 }
 
+func TestTextInCommandsIsFound(t *testing.T) {
+	tree := load(t, "internal/a.go", `package a
+func f() {
+	fmt.Sprintf("run chronik group delete %q", id)
+	_ = "see chronik mirror status " + name
+	fmt.Errorf("%w: run kafka-topics.sh --delete "+"--topic %[2]s", err, name)
+	fmt.Sprintf("go on with --accept group:%s", id)
+	printable.Command("chronik topic delete " + name)
+	strings.ReplaceAll(word, "'", "'\\''")
+	fmt.Sprintf("run %s", printable.Command("chronik group delete %s --topic %s", id, name))
+	fmt.Sprintf("run chronik node drain %d, since %s is slow", id, disk)
+	fmt.Sprintf("chronik does not serve %s", api)
+}`)
+	finds(t, PastedCommands(tree), "a.go:3", "a.go:4", "a.go:5", "a.go:6", "a.go:7", "a.go:8")
+}
+
 func TestPackagesSayWhatTheyAre(t *testing.T) {
 	tree := load(t,
 		"good/doc.go", "// Package good has a sentence that says what it is.\npackage good\n", "good/b.go", "package good\n",

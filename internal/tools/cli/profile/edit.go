@@ -159,7 +159,7 @@ func (e *edit) settings(before map[string]string) (map[string]string, error) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		if !isUsed(name) {
-			return nil, cli.Usagef("--set %s: a profile has only %s, ssl.*, sasl.* and schema.registry.*", name, protocol)
+			return nil, cli.Usagef("--set: a profile cannot have %s, only %s, ssl.*, sasl.* and schema.registry.*", name, protocol)
 		}
 		s[name] = *given[name]
 	}
