@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import type { Page } from "@playwright/test";
-import { bytes, count, duration, shellWord, withUnit } from "../src/app/format";
+import { bytes, count, duration, withUnit } from "../src/app/format";
+import { commandLine } from "../src/records/shell";
 import { expect, hostile, hostileTexts, screenshots, unique } from "./fixtures";
 import { violations } from "./fixtures/axe";
 import { pages, test, visit } from "./fixtures/pages";
@@ -184,6 +185,6 @@ test("a setting's name gives its value a unit", () => {
 
 test("a shell reads each quoted word back unchanged", () => {
   const words = ["", "~", `${hostile.shell}\n1`, ...hostileTexts];
-  const printed = execFileSync("bash", ["-c", `printf '%s\\0' ${words.map(shellWord).join(" ")}`], { encoding: "utf8" });
+  const printed = execFileSync("bash", ["-c", `printf '%s\\0' ${commandLine([words])}`], { encoding: "utf8" });
   expect(printed.split("\0").slice(0, -1)).toEqual(words);
 });

@@ -101,12 +101,3 @@ export function understood(ms: number): string {
 export function plural(n: Figure, word: string, words = `${word}s`): string {
   return `${count(n)} ${n === 1 ? word : words}`;
 }
-
-/** Quotes a text as one word for a shell. Control characters become escapes, so that pasting them does nothing to a terminal. */
-export function shellWord(text: string): string {
-  if (/^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text)) return text;
-  if (!/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u.test(text)) return `'${text.replaceAll("'", "'\\''")}'`;
-  // Quotes are escaped by number too: a shell without $'…' then still sees one word.
-  const octal = (char: string) => Array.from(new TextEncoder().encode(char), (byte) => `\\${byte.toString(8).padStart(3, "0")}`).join("");
-  return `$'${text.replace(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}'\\!]/gu, octal)}'`;
-}

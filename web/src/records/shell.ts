@@ -1,4 +1,3 @@
-import { shellWord } from "../app/format";
 import { utf8 } from "../formats/bytes";
 import { fromText, latin1, unprintable } from "./content";
 
@@ -20,11 +19,12 @@ export function printf(bytes: Uint8Array): string {
   }'`;
 }
 
-/** Quotes an argument. Unlike shellWord it takes bytes too, and does without $'…', which dash lacks. */
+/** Quotes an argument for any POSIX shell. Control characters become escapes, so that pasting them does nothing to a terminal. */
 export function argument(value: string | Uint8Array): string {
   const bytes = typeof value === "string" ? fromText(value) : value;
   const text = utf8(bytes);
-  if (text !== undefined && text.search(unprintable) < 0) return shellWord(text);
+  if (text !== undefined && /^[\w@%+:,./-][\w@%+=:,./-]*$/.test(text)) return text;
+  if (text !== undefined && text.search(unprintable) < 0) return `'${text.replaceAll("'", "'\\''")}'`;
   if (bytes.includes(0)) throw new Error("An argument of a command cannot hold a zero byte.");
   // $(…) drops the newlines at its end, so they follow it.
   const end = bytes.findLastIndex((byte) => byte !== 10) + 1;

@@ -1,5 +1,5 @@
-import { shellWord } from "../app/format";
 import { useSession } from "../app/session";
+import { commandLine } from "../records/shell";
 import { Command } from "../ui";
 
 export function NoTopics() {
@@ -11,7 +11,7 @@ export function NoTopics() {
     <div class="stack no-topics">
       <h2>There are no topics yet</h2>
       <p>{writable ? "Choose “Create topic”, or run this in a terminal:" : "To create one, run this in a terminal:"}</p>
-      <Command text={`chronik topic create orders --bootstrap-servers ${shellWord(bootstrap)}`} />
+      <Command text={commandLine([["chronik", "topic", "create", "orders", "--bootstrap-servers", bootstrap]])} />
     </div>
   );
 }

@@ -1,8 +1,9 @@
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { post, useResource } from "../app/api";
-import { plural, shellWord } from "../app/format";
+import { plural } from "../app/format";
 import { useSession } from "../app/session";
+import { commandLine } from "../records/shell";
 import { Button, Command, FormDialog, Loaded, Notice, Time, toast } from "../ui";
 import type { Description, Hold } from "./api";
 
@@ -11,9 +12,10 @@ function AbortCommand({ words }: { words: string[] }) {
   // With --brokers the command would not use the profile, which has the login.
   const secured = security_protocol !== "PLAINTEXT";
   const where = secured ? [] : ["--brokers", bootstrap];
+  if (words.some((word) => word.includes("\0"))) return null; // no argument can hold it
   return (
     <>
-      <Command text={["chronik", "txn", "abort", ...where, ...words].map(shellWord).join(" ")} />
+      <Command text={commandLine([["chronik", "txn", "abort"], where, words])} />
       {secured && <p class="hint">The command uses your current chronik profile. Check that it is the one for this cluster.</p>}
     </>
   );
