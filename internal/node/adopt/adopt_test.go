@@ -271,6 +271,11 @@ func TestRefusalsChangeNothing(t *testing.T) {
 	f(func(w *world) { w.mem.Lock("/b/.lock") }, "/b is in use")
 	f(func(w *world) { w.options.Metadata = "/nowhere" }, "--metadata: /nowhere is not a controller's")
 	f(func(w *world) { w.mem.RemoveAll("/b/orders-1") }, "such as orders-1: 1. List every disk")
+	f(func(w *world) {
+		guarded := orders(2)
+		guarded.Reader = "User:ann"
+		w.broker.WriteMetadata("/a", guarded)
+	}, "the cluster has ACLs")
 	f(setting("CHRONIK_LOG_DIRS=/a"), "such as orders-1: 1. List every disk")
 	f(setting("KAFKA_AUTHORIZER_CLASS_NAME=com.example.Authorizer"), "every client could do everything")
 	f(setting("CHRONIK_NODE_ID=2"), "belongs to node 1")

@@ -29,6 +29,8 @@ type Broker struct {
 
 // Topic is what KRaft's log says about a topic.
 type Topic struct {
+	// Reader is the principal whom an ACL allows to read it, or "".
+	Reader     string
 	ID         model.TopicID
 	Name       string
 	Settings   map[string]string
@@ -63,7 +65,7 @@ func (b Broker) WriteLogDir(dir string) {
 
 // WriteMetadata writes KRaft's log, with a metadata.version and the topics.
 func (b Broker) WriteMetadata(dir string, topics ...Topic) {
-	const topicRecord, partitionRecord, configRecord, featureRecord, topicResource = 2, 3, 4, 12, 2
+	const topicRecord, partitionRecord, configRecord, featureRecord, aclRecord, topicResource = 2, 3, 4, 12, 18, 2
 	log := record.NewBuilder(record.BuildOptions{LeaderEpoch: 1})
 	add := func(kind byte, fields ...[]byte) {
 		log.Append(0, nil, slices.Concat([]byte{1, kind, 0}, slices.Concat(fields...), []byte{0}))
@@ -73,6 +75,10 @@ func (b Broker) WriteMetadata(dir string, topics ...Topic) {
 	add(featureRecord, text("metadata.version"), encode(int16(21)))
 	for _, t := range topics {
 		add(topicRecord, text(t.Name), t.ID[:])
+		if t.Reader != "" {
+			const literal, read, allow = 3, 3, 3
+			add(aclRecord, t.ID[:], []byte{topicResource}, text(t.Name), []byte{literal}, text(t.Reader), text("*"), []byte{read, allow})
+		}
 		for name, value := range t.Settings {
 			add(configRecord, []byte{topicResource}, text(t.Name), text(name), text(value))
 		}
