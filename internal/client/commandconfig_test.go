@@ -87,7 +87,7 @@ func TestUnrelatedSettingsAreIgnored(t *testing.T) {
 	const more = "bootstrap.servers=localhost:1\nacks=all\nkey.serializer=org.apache.kafka.common.serialization.StringSerializer\n" +
 		"ssl.protocol=TLSv1.3\nssl.enabled.protocols=TLSv1.2,TLSv1.3\nsasl.mechanism=PLAIN\ninterceptor.classes=\n"
 	for _, text := range []string{
-		more, more + "security.protocol=PLAINTEXT\n", more + "ssl.truststore.location=/t.jks\nssl.truststore.password=x\n",
+		more, more + "security.protocol=PLAINTEXT\n", more + "security.protocol=PLAINTEXT\nssl.truststore.location=/t.jks\nssl.truststore.password=x\n",
 	} {
 		if c, err := load(t, text); c != nil || err != nil {
 			t.Errorf("%q: %v, %v", text, c, err)
