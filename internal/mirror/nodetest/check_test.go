@@ -195,10 +195,10 @@ func TestMissingRights(t *testing.T) {
 		as.source.SASL = root
 		r = as.run(t)
 		expect(t, r, mirrorjob.Warning, "SCRAM users", "shop")
-		expect(t, r, mirrorjob.Warning, "enforces none")
+		expect(t, r, mirrorjob.Problem, "enforces none")
 		expect(t, r, mirrorjob.Note, "these principals", "User:shop")
-		if r.Findings[0].Severity == mirrorjob.Problem {
-			t.Errorf("an administrator has a problem: %q", r.Findings)
+		if r.Findings[1].Severity == mirrorjob.Problem {
+			t.Errorf("an administrator has another problem: %q", r.Findings)
 		}
 	})
 }

@@ -69,7 +69,8 @@ func (s *sites) startTarget(t *testing.T, log slog.Handler) {
 	if s.targetNode != nil {
 		o.FS = s.targetNode.Disk
 	}
-	s.targetNode = virtual.Start(t, o, small("log.cleaner.backoff.ms=20", "log.retention.check.interval.ms=1000")...)
+	s.targetNode = virtual.Start(t, o, small("log.cleaner.backoff.ms=20", "log.retention.check.interval.ms=1000",
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")...)
 	s.target = sideOf(t, s.targetNode.Options())
 }
 

@@ -147,7 +147,7 @@ func TestACutBelowTheLogStartIsRefused(t *testing.T) {
 	trim.AddOffset("orders", 0, 4, -1)
 	_, err := s.east.Client().Admin.DeleteRecords(s.ctx, trim)
 	require.NoError(t, err)
-	if _, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "--exclude-topics 'orders'") {
+	if _, _, err := s.reverse(s.west, reverse.Options{Save: t.TempDir()}); err == nil || !strings.Contains(err.Error(), "--exclude-topics orders ") {
 		t.Fatal(err)
 	}
 	admin := s.east.Client().Admin

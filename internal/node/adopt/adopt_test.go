@@ -277,7 +277,6 @@ func TestRefusalsChangeNothing(t *testing.T) {
 		w.broker.WriteMetadata("/a", guarded)
 	}, "the cluster has ACLs")
 	f(setting("CHRONIK_LOG_DIRS=/a"), "such as orders-1: 1. List every disk")
-	f(setting("KAFKA_AUTHORIZER_CLASS_NAME=com.example.Authorizer"), "every client could do everything")
 	f(setting("CHRONIK_NODE_ID=2"), "belongs to node 1")
 	f(setting("CHRONIK_LOG_DIRS=/b,/a"), "/b has no __cluster_metadata-0")
 	f(setting("CHRONIK_LOG_DIRS=/a,/c"), "/c has no meta.properties")

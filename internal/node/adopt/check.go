@@ -251,12 +251,6 @@ func (m *machine) checkConfig(s *inspection) {
 		s.LeftBehind = append(s.LeftBehind, fmt.Sprintf("settings %s: %s", strings.Join(i.Names, ", "), i.Reason))
 	}
 	s.LeftBehind = append(s.LeftBehind, c.Warnings...)
-	// At start-up an unknown authorizer can be a mere warning, for compatibility with earlier releases. An adoption
-	// must not silently turn authorization off.
-	if class := c.Static["authorizer.class.name"]; class != "" && c.Authorizer == nil {
-		m.refuse("authorizer.class.name is %s, and chronik runs no Java classes, so every client could do everything: "+
-			"set it to %s to enforce ACLs, or remove the setting", class, settings.StandardAuthorizer)
-	}
 	if s.Metadata != nil {
 		s.LeftBehind = append(s.LeftBehind, differences(c, s.Metadata)...)
 		hasACLs := slices.ContainsFunc(s.Metadata.Records, func(r meta.Record) bool { return r.Type() == meta.ACLType })
