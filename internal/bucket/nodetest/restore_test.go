@@ -310,7 +310,7 @@ func TestAccessComesBackAndKeepsTheOperatorIn(t *testing.T) {
 		was := old.Image()
 		old.Stop()
 
-		other := startNode(t, store, "remote.storage.lag.max.ms=-1")
+		other := startNode(t, store, append(secured, "remote.storage.lag.max.ms=-1")...)
 		_, err = other.tryRestore(bucketjob.Restore{})
 		wantError(t, err, "--without-users")
 		if r := other.restore(bucketjob.Restore{WithoutUsers: true, DryRun: true}); r.Users != 0 || r.ACLs != 2 {
