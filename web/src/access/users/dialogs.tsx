@@ -98,7 +98,7 @@ export function DeleteDialog({ account: { name, superUser }, onClose }: { accoun
     <FormDialog title={`Delete user ${name}`} submit="Delete" danger onSubmit={submit} onClose={onClose}>
       <p>The SCRAM password stops working at once. A certificate, a token or a PLAIN password of this name still works.</p>
       <p>
-        {connectionsStay} {superUser ? "The name stays a super user." : "Where ACLs are on, one that denies stops their requests at once."}
+        Connections and console sessions that have logged in with this password end at once. {superUser && "The name stays a super user."}
       </p>
       <p>ACLs, quotas and groups stay. A new user of this name would get them.</p>
       <OwnUser name={name}>You cannot log in with it again.</OwnUser>
