@@ -182,7 +182,8 @@ func (r *journalReplay) run(contents *journal.Contents) (err error) {
 		if err := r.replay(contents); err != nil || r.written.Load() == 0 {
 			return err
 		}
-		if r.disk.syncedAtStart = r.disk.syncThrough(volume); r.disk.syncedAtStart {
+		r.disk.syncedAtStart = r.disk.syncThrough(volume)
+		if r.disk.syncedAtStart {
 			return nil
 		}
 	}

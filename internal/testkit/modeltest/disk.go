@@ -74,9 +74,12 @@ func (w *world) failSyncs(a arguments) bool {
 		plan.left.Store(int64(a["syncs"]))
 		n.process.failing.Store(plan)
 	}
-	w.writeIdempotent(a)
-	w.quiesce()
-	failed := slices.ContainsFunc(w.nodes, func(n *node) bool { return n.process.failed.Load() != nil })
+	failed := false
+	for writes := 0; writes <= a["syncs"] && !failed; writes++ {
+		w.writeIdempotent(a)
+		w.quiesce()
+		failed = slices.ContainsFunc(w.nodes, func(n *node) bool { return n.process.failed.Load() != nil })
+	}
 	w.heal()
 	w.writeIdempotent(arguments{"partition": a["partition"], "producer": a["producer"]})
 	return w.crashAll(arguments{"node": a["node"], "power": 1}) && failed

@@ -184,7 +184,7 @@ func Generate(seed uint64) Scenario {
 			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(dedicateOperation()))
 		}
 	}
-	if !Mirrored(seed) && !Harmless(seed) && g.rand.IntN(3) == 0 {
+	if !Mirrored(seed) && !Harmless(seed) && g.rand.IntN(3) > 0 {
 		s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(failSyncsOperation()))
 	}
 	return s
