@@ -72,7 +72,7 @@ func (g *linkLog) down(l *link, err error) {
 	switch {
 	case isCertificateError(err) && !g.insecure:
 		l.n.logger.Warn("One of two nodes does not trust the other's certificate, trying again: "+
-			"each has to be signed by the other's cluster.ssl.ca.file",
+			"each has to be signed by the other's cluster.ssl.ca.file or truststore; the other node's log may say more",
 			"node", l.to, "err", err)
 		g.insecure = true
 	case !g.away:

@@ -53,7 +53,8 @@ func TestEachSideDemandsItsProofs(t *testing.T) {
 	}{
 		"the same secret":               {secret, secret, "TLS"},
 		"another secret":                {secret, rotated, "different secrets"},
-		"another secret, and optional":  {&TLS{Secrets: known, Optional: true}, &TLS{Secrets: rotated.Secrets, Optional: true}, "different secrets"},
+		"another secret, and optional":  {&TLS{Secrets: known, Optional: true}, &TLS{Secrets: rotated.Secrets, Optional: true}, "plain"},
+		"another secret, one optional":  {&TLS{Secrets: known, Optional: true}, rotated, "secret"},
 		"no secret":                     {secret, nil, "has no secret or certificate"},
 		"a certificate for a secret":    {secret, certificate, "has no "},
 		"only the certificate of both":  {both, certificate, "has no secret for"},
@@ -130,5 +131,17 @@ func TestAProofHoldsOnlyOnItsOwnConnection(t *testing.T) {
 		if _, err := a.OpenStream(t.Context(), 2); err == nil || !strings.Contains(err.Error(), "different secrets") {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+// Release 0.7 with an open port demands a certificate within TLS, and goes without TLS only if the other side closes the connection.
+func TestANodeWithOnlyASecretLooksPlainToANodeWithOnlyCertificates(t *testing.T) {
+	ours := newAuthority(t)
+	secret, certificate := &TLS{Secrets: secrets(t, "known"), Optional: true}, &TLS{Current: ours.node(ours).Current, Optional: true}
+	if got := meet(t, certificate, secret); got != "plain" {
+		t.Errorf("when it is dialed: %s", got)
+	}
+	if got := meet(t, secret, ours.node(ours)); !strings.Contains(got, "has no secret or certificate") { // it has tried without TLS
+		t.Errorf("when it dials: %s", got)
 	}
 }

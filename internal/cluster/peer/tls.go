@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"slices"
 	"syscall"
 	"time"
 
@@ -30,13 +31,13 @@ type TLS struct {
 	AnyHost bool
 	// Secrets is nil if nodes prove no secret.
 	Secrets *Secrets
-	// Optional demands no proof that the other side lacks, and no TLS. That protects nothing, and lets a cluster get its proofs
-	// node by node. A wrong proof is still refused: the operator has to notice it before the port is closed.
+	// Optional demands no proof, and dials without TLS a node with which TLS fails. That protects nothing, and lets a cluster get
+	// its proofs node by node. A wrong proof is logged, and keeps no two nodes apart until one of them closes its port.
 	Optional bool
 }
 
 // lacksProof is the format of the reason why two nodes do not talk: the one that demands a proof, the other one, and the proof.
-const lacksProof = "node %d admits only nodes that prove who they are, and node %d has no %s: " +
+const lacksProof = "node %d admits only nodes that prove who they are, and node %d has no %s for its cluster port: " +
 	"give all nodes, dedicated controllers too, the same cluster.secret, or the cluster.ssl.* files; " +
 	"to secure or upgrade a running cluster node by node, set cluster.ssl.required=false until every node has had its turn"
 
@@ -71,9 +72,15 @@ func (n *Network) acceptTLS(ctx context.Context, conn net.Conn) (_ net.Conn, off
 	config := t.config()
 	if t.Current == nil {
 		config.Certificates = []tls.Certificate{t.Secrets.placeholder}
+		config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
+			if !slices.Contains(hello.SupportedProtos, secretProtocol) {
+				closeConn(conn) // to a dialer without a secret, this is a node without TLS
+			}
+			return config, nil
+		}
 	}
-	if config.RootCAs != nil {
-		config.ClientCAs, config.ClientAuth, config.VerifyConnection = config.RootCAs, tls.VerifyClientCertIfGiven, n.admitCertificate
+	if config.RootCAs != nil && !t.Optional {
+		config.ClientCAs, config.ClientAuth, config.VerifyConnection = config.RootCAs, tls.RequireAndVerifyClientCert, n.admitCertificate
 	}
 	secured := tls.Server(&peekedConn{conn, whole}, config)
 	if err := secured.HandshakeContext(ctx); err != nil {
@@ -88,16 +95,16 @@ func (n *Network) acceptTLS(ctx context.Context, conn net.Conn) (_ net.Conn, off
 	return secured, secured, t.lacking(config, state), nil
 }
 
-// anyProof is what a node without TLS lacks.
-const anyProof = "secret or certificate for its cluster port"
+// The proofs that a node may lack, as messages name them.
+const secretProof, certificateProof, anyProof = "secret", "certificate", "secret or certificate"
 
 // lacking names a proof that this node demands, and that the other side of a connection does not have. Otherwise it returns "".
 func (t *TLS) lacking(config *tls.Config, state tls.ConnectionState) string {
 	switch {
 	case config.RootCAs != nil && !showsCertificate(state):
-		return t.demand("certificate for its cluster port")
+		return t.demand(certificateProof)
 	case t.Secrets != nil && state.NegotiatedProtocol != secretProtocol:
-		return t.demand("secret for its cluster port")
+		return t.demand(secretProof)
 	}
 	return ""
 }
@@ -116,7 +123,7 @@ func showsCertificate(state tls.ConnectionState) bool {
 
 // admitCertificate applies Admit to a verified certificate. It logs a refusal, since TLS does not tell the other side why.
 func (n *Network) admitCertificate(state tls.ConnectionState) error {
-	if n.o.TLS.Admit == nil || !showsCertificate(state) {
+	if n.o.TLS.Admit == nil {
 		return nil
 	}
 	err := n.o.TLS.Admit(state.PeerCertificates[0])
@@ -167,8 +174,12 @@ func (n *Network) dialTLS(ctx context.Context, to model.NodeID, address, via str
 		return secured, nil
 	}
 	closeConn(conn)
-	if !errors.Is(err, errNoTLS) {
+	switch {
+	case errors.Is(err, errNoTLS):
+	case !n.o.TLS.Optional || ctx.Err() != nil:
 		return nil, err
+	case n.shouldLog(fmt.Sprint("no TLS with node ", to)):
+		n.logger.Warn("Talking to a node without TLS; correct this before you close the cluster port", "node", to, "err", err)
 	}
 	if conn, err = n.dial(ctx, via); err != nil || n.o.TLS.Optional {
 		return conn, err
@@ -183,8 +194,8 @@ func (n *Network) dialTLS(ctx context.Context, to model.NodeID, address, via str
 	return nil, &Rejection{Unproved: true, Reason: fmt.Sprintf(lacksProof, n.o.Node, to, anyProof)}
 }
 
-// errNoTLS means that the other side has closed the connection instead of answering, as a node without TLS does.
-var errNoTLS = errors.New("no answer to TLS")
+// errNoTLS means that the two nodes have no kind of proof in common. A node without TLS just closes the connection.
+var errNoTLS = errors.New("no TLS with this node")
 
 // secure does the handshake of TLS, and exchanges the proofs.
 func (n *Network) secure(ctx context.Context, conn net.Conn, to model.NodeID, address string) (net.Conn, error) {
@@ -197,8 +208,14 @@ func (n *Network) secure(ctx context.Context, conn net.Conn, to model.NodeID, ad
 	config := t.config()
 	config.ServerName, config.InsecureSkipVerify = host, true
 	config.VerifyConnection = func(state tls.ConnectionState) error { return n.verifyAcceptor(state, config.RootCAs, host) }
-	if len(config.Certificates) > 0 { // also one of an authority that the acceptor does not name, so that it is refused
-		config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &config.Certificates[0], nil }
+	config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		switch {
+		case t.Current != nil: // also one of an authority that the acceptor does not name, so that its refusal is clear
+			return &config.Certificates[0], nil
+		case t.Optional:
+			return nil, errNoTLS
+		}
+		return nil, &Rejection{Unproved: true, Reason: fmt.Sprintf(lacksProof, to, n.o.Node, certificateProof)}
 	}
 	secured := tls.Client(conn, config)
 	if err := secured.HandshakeContext(ctx); errors.Is(err, io.EOF) || errno.Is(err, syscall.ECONNRESET) {

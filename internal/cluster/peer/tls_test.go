@@ -69,7 +69,7 @@ func TestMutualTLS(t *testing.T) {
 	ours, theirs := newAuthority(t), newAuthority(t)
 	where := new(addresses)
 	_, pool := ours.node(ours).Current()
-	anonymous := &TLS{Current: func() ([]tls.Certificate, *x509.CertPool) { return nil, pool }}
+	anonymous := &TLS{Current: func() ([]tls.Certificate, *x509.CertPool) { return []tls.Certificate{{}}, pool }}
 	a := startHost(t, hostOptions{node: 1, where: where, tls: ours.node(ours)})
 	b := startHost(t, hostOptions{node: 2, where: where, tls: ours.node(ours)})
 	b.got.onStream(echoStream)
@@ -98,7 +98,7 @@ func TestMutualTLS(t *testing.T) {
 			t.Errorf("%s: %v", name, err)
 		}
 		_, err := c.OpenStream(t.Context(), 2)
-		if _, told := errors.AsType[*Rejection](err); told != strings.Contains("plain, without a certificate", name) || told == isCertificateError(err) {
+		if _, told := errors.AsType[*Rejection](err); told != (name == "plain") || told == isCertificateError(err) {
 			t.Errorf("%s: a stream: %v", name, err)
 		}
 		c.stop()
@@ -141,8 +141,9 @@ func TestOptionalTLSLiesBetweenPlainAndRequired(t *testing.T) {
 	f(required, optional, "TLS")
 	f(required, nil, "refused")
 	f(nil, required, "refused")
-	f(optional, foreign, "refused")
-	f(foreign, optional, "refused")
+	f(optional, foreign, "plain")
+	f(required, foreign, "refused")
+	f(foreign, required, "refused")
 	f(optional, &TLS{Current: required.Current, Admit: func(*x509.Certificate) error { return nil }}, "TLS")
 	f(optional, &TLS{Current: required.Current, Admit: func(*x509.Certificate) error { return errors.New("a client") }}, "refused")
 }
