@@ -54,7 +54,7 @@ func (h *Handler) describeDelegationToken(ctx context.Context, c call, r *kmsg.D
 // tokenCandidates yields, sorted by id, some tokens that include those which the client asks for and may see.
 func (c call) tokenCandidates(filtered bool, asked map[model.Principal]bool) iter.Seq[*credential.Token] {
 	tokens, who := c.image.Tokens, withGroups(c.image, c.subject())
-	switch a := c.h.Authorizer; {
+	switch a := c.h.authorizer(); {
 	case c.aclsEnforced && a.DeniesAll(c.image.ACLs, who, acl.DelegationToken) && a.DeniesAll(c.image.ACLs, who, acl.User):
 		return tokens.Concerning(who.Principal)
 	case !filtered:

@@ -40,7 +40,7 @@ func (c call) checkRequestRights(kreq kmsg.Request) error {
 		if r.TransactionalID != nil {
 			break
 		}
-		if c.h.Authorizer.AllowsAny(c.image.ACLs, withGroups(c.image, c.subject()), acl.Write, acl.Topic) {
+		if c.h.authorizer().AllowsAny(c.image.ACLs, withGroups(c.image, c.subject()), acl.Write, acl.Topic) {
 			return nil
 		}
 		return c.require(acl.IdempotentWrite, acl.Cluster, acl.ClusterName)
@@ -197,7 +197,7 @@ func (c call) hasRight(op acl.Operation, on acl.ResourceType, name string) bool 
 
 // Allows reports whether a subject has a right. It looks up who.Listed itself, and records nothing.
 func (h *Handler) Allows(image *meta.Image, who acl.Subject, op acl.Operation, on acl.ResourceType, name string) bool {
-	return h.Authorizer == nil || h.Authorizer.Allows(image.ACLs, withGroups(image, who), op, on, name)
+	return !h.enforcesACLs(image) || h.authorizer().Allows(image.ACLs, withGroups(image, who), op, on, name)
 }
 
 // withGroups returns a subject with the groups that count in an image. None count until all nodes know of groups, so

@@ -20,12 +20,27 @@ type call struct {
 	*server.Request
 	h            *Handler
 	image        *meta.Image
-	aclsEnforced bool // the node has an authorizer
+	aclsEnforced bool // see enforcesACLs
 	quiet        bool // denials are not recorded
 }
 
 func (h *Handler) newCall(req *server.Request) call {
-	return call{Request: req, h: h, image: h.Image(), aclsEnforced: h.Authorizer != nil}
+	image := h.Image()
+	return call{Request: req, h: h, image: image, aclsEnforced: h.enforcesACLs(image)}
+}
+
+// enforcesACLs reports whether the node has an authorizer, or the cluster has ACLs. A node without an authorizer does not start
+// in such a cluster, but may be running when the first ACL is created. To stop then could take the quorum away.
+func (h *Handler) enforcesACLs(image *meta.Image) bool {
+	return h.Authorizer != nil || image.ACLs.Len() > 0
+}
+
+// authorizer returns the node's authorizer, or else one that allows only what ACLs do.
+func (h *Handler) authorizer() *acl.Authorizer {
+	if h.Authorizer == nil {
+		return new(acl.Authorizer)
+	}
+	return h.Authorizer
 }
 
 // withImage returns a copy of the call that is answered from another image.

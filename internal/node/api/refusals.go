@@ -18,7 +18,7 @@ import (
 // refusal says why a subject lacks a right.
 func (h *Handler) refusal(image *meta.Image, who acl.Subject, op acl.Operation, on acl.ResourceType, name string) acl.Refusal {
 	r := acl.Refusal{Principal: who.Principal.String(), Host: who.Host, Operation: op, On: on, Name: name, Cause: acl.NoAllow}
-	if h.Authorizer.Denies(image.ACLs, withGroups(image, who), op, on, name) {
+	if h.authorizer().Denies(image.ACLs, withGroups(image, who), op, on, name) {
 		r.Cause = acl.MatchingDeny
 	}
 	return r

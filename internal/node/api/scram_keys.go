@@ -55,7 +55,7 @@ func (c call) exportKeys(resp *kmsg.DescribeUserSCRAMCredentialsResponse) error 
 // maySeeKeys reports whether the client may have the login keys of others: it has logged in, and is a super user. Without an
 // authorizer nobody is, since any client could give itself a super user's name.
 func (c call) maySeeKeys() bool {
-	return c.aclsEnforced && c.Conn.Principal != model.AnonymousPrincipal() && c.h.Authorizer.IsSuperUser(new(withGroups(c.image, c.subject())))
+	return c.aclsEnforced && c.Conn.Principal != model.AnonymousPrincipal() && c.h.authorizer().IsSuperUser(new(withGroups(c.image, c.subject())))
 }
 
 // refuseKeys records that the client gets no keys, and returns the error for it.

@@ -72,7 +72,7 @@ type Services struct {
 	// InternalTopics are the coordinators' topics. CreateInternalTopic creates one of them.
 	InternalTopics      []coordinator.Topic
 	CreateInternalTopic func(context.Context, *coordinator.Topic) error
-	// Authorizer is nil where every client may do everything.
+	// Authorizer is nil where every client may do everything, as long as the cluster has no ACLs.
 	Authorizer *acl.Authorizer
 	Tokens     credential.TokenConfig
 	Quotas     quota.Config

@@ -15,12 +15,12 @@ import (
 func (h *Handler) Reveals(image *meta.Image, who acl.Subject, topic string) bool {
 	return h.Allows(image, who, acl.Describe, acl.Topic, topic) ||
 		h.Allows(image, who, acl.Alter, acl.Cluster, acl.ClusterName) &&
-			!h.Authorizer.Denies(image.ACLs, withGroups(image, who), acl.Describe, acl.Topic, topic)
+			!h.authorizer().Denies(image.ACLs, withGroups(image, who), acl.Describe, acl.Topic, topic)
 }
 
 // isDenied reports whether an ACL denies the client an operation.
 func (c call) isDenied(op acl.Operation, on acl.ResourceType, name string) bool {
-	return c.aclsEnforced && c.h.Authorizer.Denies(c.image.ACLs, withGroups(c.image, c.subject()), op, on, name)
+	return c.aclsEnforced && c.h.authorizer().Denies(c.image.ACLs, withGroups(c.image, c.subject()), op, on, name)
 }
 
 // nameFilter says which names of topics and groups a client with DESCRIBE on the cluster may learn. As in ListGroups, that right

@@ -212,3 +212,35 @@ func (b *aclBroker) transactionalBatch() []byte {
 	require.NoError(b.T, err)
 	return batch
 }
+
+func TestARunningNodeWithoutAnAuthorizerEnforcesTheFirstACL(t *testing.T) {
+	t.Parallel()
+	c := brokertest.StartCluster(t, brokertest.Logger(t), []int{1, 2},
+		"authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer", "super.users=User:ANONYMOUS")
+	c.Settings = []string{brokertest.ClusterSecret}
+	c.Start(3)
+	admin := c.Client()
+	admin.CreateTopic("salaries", 1, 1)
+	listedAt3 := func() error {
+		m, err := kmsg.NewPtrMetadataRequest().RequestWith(brokertest.Context(t), admin.Broker(3))
+		if err == nil && len(m.Topics) == 0 {
+			err = errors.New("node 3 lists no topic")
+		}
+		return err
+	}
+	require.Eventually(t, listedAt3)
+
+	create := kmsg.NewPtrCreateACLsRequest()
+	create.Creations = []kmsg.CreateACLsRequestCreation{{
+		ResourceType: kmsg.ACLResourceTypeTopic, ResourceName: "other", ResourcePatternType: kmsg.ACLResourcePatternTypeLiteral,
+		Principal: "User:bob", Host: "*", Operation: kmsg.ACLOperationRead, PermissionType: kmsg.ACLPermissionTypeAllow,
+	}}
+	_, err := create.RequestWith(brokertest.Context(t), admin.Broker(1))
+	require.NoError(t, err)
+	require.Eventually(t, func() error {
+		if err := listedAt3(); err == nil || err.Error() != "node 3 lists no topic" {
+			return errors.Join(errors.New("node 3 does not hide the topic"), err)
+		}
+		return nil
+	})
+}
