@@ -74,7 +74,7 @@ const (
 	noBuffers      = "chronik has no such buffer"
 	noJMX          = "there is no JMX; metrics are in Prometheus format"
 	noTicket       = "a node checks Kerberos tickets with its keytab, and needs no ticket of its own"
-	noLogin        = "chronik's nodes authenticate each other by certificates, and never act as SASL clients"
+	noLogin        = "chronik's nodes prove themselves by a secret, a password or a certificate, and never act as SASL clients"
 	noConnections  = "chronik's nodes do not connect to listeners"
 	ownTLS         = "chronik uses Go's TLS, not Java's"
 )

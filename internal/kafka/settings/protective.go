@@ -24,7 +24,7 @@ var (
 
 	// ofPlugins matches the settings with which parts of a Kafka broker that chronik lacks connect to something else, or keep their
 	// own topics. They say nothing about who gets into the node.
-	ofPlugins = regexp.MustCompile(`(^|\.)(reporters?|exporters?|interceptors?|jmx|log4j|license|telemetry)\.|\.log\.level$|` +
+	ofPlugins = regexp.MustCompile(`(^|\.)(reporters?|exporters?|interceptors?|jmx|log4j|license|telemetry)\.|\.log(ger)?\.level$|` +
 		`\.topic\.(replicas|replication\.factor)$|^(producer|consumer|zookeeper|kafka\.rest|cruise\.control|schema\.registry)\.`)
 	// ofClients matches the settings with which a client logs in. People put them beside those of the broker.
 	ofClients = regexp.MustCompile(`^(security\.protocol|sasl\.mechanisms?|ssl\.(ca|certificate|key)\.(location|pem))$|` +

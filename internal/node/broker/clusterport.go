@@ -169,7 +169,7 @@ func clusterTLS(cluster *config.Cluster, stores *certificates) (_ *peer.TLS, err
 	}
 	security := &peer.TLS{Optional: cluster.Open}
 	if s := cluster.Secrets; s != nil {
-		if security.Secrets, err = peer.NewSecrets(s.Shown, s.Others); err != nil {
+		if security.Secrets, err = peer.NewSecrets(slices.Compact([]config.Secret{s.Present, s.Previous}), s.Others); err != nil {
 			return nil, err
 		}
 	}

@@ -30,7 +30,7 @@ var javaSecurity = [...]struct {
 	{regexp.MustCompile(`-D(com\.sun\.net\.ssl\.checkRevocation|com\.sun\.security\.enableCRLDP|ocsp\.enable)=(?i:true)`),
 		"shut out the users of revoked certificates with ACLs"},
 	{regexp.MustCompile(`-D(java\.security\.krb5\.(realm|kdc))`), "name a file in -Djava.security.krb5.conf"},
-	{regexp.MustCompile(`-D(java\.security\.(properties|policy|manager)|jdk\.(certpath|security)\.[\w.]+|` +
+	{regexp.MustCompile(`-D(java\.security\.(properties|policy)|jdk\.(certpath|security)\.[\w.]+|` +
 		`org\.apache\.kafka\.(sasl\.oauthbearer\.allowed\.files|automatic\.config\.providers))`),
 		"restrict TLS with ssl.enabled.protocols and ssl.cipher.suites, and access to files with the container's mounts"},
 }

@@ -19,8 +19,8 @@ const (
 
 // ClusterSecrets are the secrets with which nodes prove themselves at the cluster port.
 type ClusterSecrets struct {
-	// Shown are those that this node proves: the present one, and perhaps the previous one.
-	Shown []Secret
+	// Present and Previous are those that this node proves. They are the same unless the secret is being changed.
+	Present, Previous Secret
 	// Others are accepted too, since each broker of a Kafka cluster may have a user of its own.
 	Others []Secret
 }
@@ -33,40 +33,46 @@ func (s *security) protectNodes(c *Config) error {
 		return nil
 	}
 	cluster.Open = !boolean(s.given, tlsRequiredSetting)
-	if v, ok := s.given.get(secretSetting); ok {
-		if len(s.given.text(secretSetting)) < secretBytesMin {
-			return fmt.Errorf("%s: %s is shorter than %d bytes; make one with openssl rand -hex 16", v.Origin, secretSetting, secretBytesMin)
-		}
-		cluster.Secrets = &ClusterSecrets{Shown: []Secret{Secret(s.given.text(secretSetting))}}
+	secret := s.given.text(secretSetting)
+	switch v, ok := s.given.get(secretSetting); {
+	case strings.Contains(secret, "${"):
+		return fmt.Errorf("%s: %s has a placeholder that nothing has filled in; name its provider in config.providers, or write the secret itself",
+			v.Origin, secretSetting)
+	case ok && len(secret) < secretBytesMin:
+		return fmt.Errorf("%s: %s is shorter than %d bytes; make one with openssl rand -hex 16", v.Origin, secretSetting, secretBytesMin)
 	}
 	if cluster.TLS != nil {
 		s.addSecretFile("cluster.ssl.key.file", cluster.TLS.KeyFile)
 	}
-	// An open port takes Kafka's password besides its own files, so that a running cluster can get from the one to the other.
 	if (cluster.TLS == nil || cluster.Open) && (c.HasSecurity() || len(nodeProtection(s.given)) > 0) {
-		if err := s.borrowCredentials(c); err != nil {
+		if err := s.borrowCredentials(c, secret != ""); err != nil {
 			return err
 		}
 	}
-	if v, ok := s.given.get(previousSecretSetting); ok {
-		if cluster.Secrets == nil {
-			return fmt.Errorf("%s: %s is set, and there is no present secret; set %s, or leave it out", v.Origin, previousSecretSetting, secretSetting)
-		}
-		cluster.Secrets.Shown = append(cluster.Secrets.Shown, Secret(s.given.text(previousSecretSetting)))
+	// An open port keeps Kafka's password as the previous secret, so that a running cluster can get from the one to the other.
+	borrowed := cmp.Or(cluster.Secrets, new(ClusterSecrets))
+	present, previous := cmp.Or(Secret(secret), borrowed.Present), cmp.Or(Secret(s.given.text(previousSecretSetting)), borrowed.Present)
+	switch {
+	case present != "":
+		cluster.Secrets = &ClusterSecrets{Present: present, Previous: cmp.Or(previous, present), Others: borrowed.Others}
+	case previous != "":
+		return fmt.Errorf("%s set, and there is no present secret; set %s, or leave it out", namedAt(s.given, []string{previousSecretSetting}), secretSetting)
 	}
 	return nil
 }
 
-// borrowCredentials adds to the cluster port what Kafka's nodes would prove to each other, where chronik's own settings give nothing.
+// borrowCredentials adds to the cluster port what Kafka's nodes would prove to each other. Unless the port is open, chronik's own
+// settings replace that.
 //
 // The controller listener comes first, because nodes of all roles have its credentials. If no listener between nodes has a proof, a
 // broker's own login on another listener will do.
-func (s *security) borrowCredentials(c *Config) (err error) {
+func (s *security) borrowCredentials(c *Config, hasSecret bool) (err error) {
 	cluster, between := c.Cluster, interNodeListeners(s.given)
-	ownSettings := cluster.TLS != nil || cluster.Secrets != nil
+	ownSettings := cluster.TLS != nil || hasSecret
+	wantsLogin := func() bool { return cluster.Secrets == nil && (!hasSecret || cluster.Open) }
 	for _, listener := range between {
 		of, protocol := s.of(listener), s.given.protocolOf(listener)
-		if protocol.HasSASL() && cluster.Secrets == nil {
+		if protocol.HasSASL() && wantsLogin() {
 			if cluster.Secrets, err = of.nodeLogin(c, true); err != nil {
 				return err
 			}
@@ -83,7 +89,7 @@ func (s *security) borrowCredentials(c *Config) (err error) {
 		}
 	}
 	for _, l := range c.Listeners {
-		if l.SASL != nil && cluster.Secrets == nil {
+		if l.SASL != nil && wantsLogin() {
 			if cluster.Secrets, err = s.of(l.Name).nodeLogin(c, false); err != nil {
 				return err
 			}
@@ -91,7 +97,7 @@ func (s *security) borrowCredentials(c *Config) (err error) {
 	}
 	// Other nodes may require a certificate that this one does not, as dedicated controllers do of brokers.
 	at := slices.IndexFunc(between, func(listener string) bool { return s.of(listener).hasStores() })
-	if at >= 0 && cluster.TLS == nil && (cluster.Secrets != nil || cluster.Open) && len(nodeProtection(s.given)) > 0 {
+	if at >= 0 && cluster.TLS == nil && (hasSecret || cluster.Secrets != nil || cluster.Open) && len(nodeProtection(s.given)) > 0 {
 		return s.of(between[at]).borrowStores(cluster, false)
 	}
 	return nil
@@ -133,7 +139,7 @@ func (s listenerSettings) nodeLogin(c *Config, between bool) (*ClusterSecrets, e
 	if own == "" {
 		return nil, nil
 	}
-	return &ClusterSecrets{Shown: []Secret{own}, Others: others}, nil
+	return &ClusterSecrets{Present: own, Others: others}, nil
 }
 
 // admitsAnybody reports whether a node without any proof can connect to the cluster port.

@@ -2,6 +2,7 @@ package config
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -22,7 +23,7 @@ func proofOf(t *testing.T, file string) string {
 	}
 	var parts []string
 	if s := c.Cluster.Secrets; s != nil {
-		for _, secret := range s.Shown {
+		for _, secret := range slices.Compact([]Secret{s.Present, s.Previous}) {
 			parts = append(parts, string(secret))
 		}
 		for _, secret := range s.Others {
@@ -72,6 +73,7 @@ func TestASecuredClusterHasAProofBetweenNodesOrIsRefused(t *testing.T) {
 		"a super user's login outside":  {speaks(sasl, none, none) + logsIn("out", asOne) + supers, "first"},
 		"a client's login is no proof":  {speaks(sasl, none, none) + logsIn("out", `username="app" password="x"`) + supers, "refused"},
 		"the secret comes first":        {speaks(none, sasl, none) + logsIn("in", asOne) + withSecret, "0123456789abcdef"},
+		"on the way to a secret":        {speaks(none, sasl, none) + logsIn("in", asOne) + withSecret + open, "0123456789abcdef, first, open"},
 		"certificates come first":       {speaks(none, sasl, none) + logsIn("in", asOne) + certified, "certificate"},
 		"on the way to certificates":    {speaks(none, sasl, none) + logsIn("in", asOne) + certified + open, "first, certificate, open"},
 		"SASL_SSL with certificates":    {stores, "first, certificate"},
@@ -82,6 +84,7 @@ func TestASecuredClusterHasAProofBetweenNodesOrIsRefused(t *testing.T) {
 		}
 	}
 	stops(t, user{file: ofThree + "cluster.secret=short\n"}, "shorter than 16 bytes")
+	stops(t, user{file: ofThree + "cluster.secret=${env:CLUSTER_SECRET}\n"}, "config.providers")
 	stops(t, user{file: ofThree + "cluster.previous.secret=old\n"}, "no present secret")
 }
 

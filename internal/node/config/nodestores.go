@@ -31,7 +31,7 @@ type NodeStores struct {
 func (n *NodeStores) Admit(leaf *x509.Certificate) error {
 	exact := *leaf
 	exact.DNSNames = slices.DeleteFunc(slices.Clone(leaf.DNSNames), func(name string) bool { return strings.Contains(name, "*") })
-	if slices.ContainsFunc(n.hosts, func(host string) bool { return exact.VerifyHostname(host) == nil }) {
+	if slices.ContainsFunc(n.hosts, func(host string) bool { return exact.VerifyHostname(host) == nil || leaf.Subject.CommonName == host }) {
 		return nil
 	}
 	subject, err := certificate.Subject(leaf)
@@ -42,7 +42,7 @@ func (n *NodeStores) Admit(leaf *x509.Certificate) error {
 		return nil
 	}
 	return fmt.Errorf("the certificate of %q is neither for the host of a node (%s) nor of one of super.users; "+
-		"if it is a node's, add it there, or give all nodes the same %s", subject, strings.Join(n.hosts, ", "), secretSetting)
+		"give all nodes the same %s, or, with an authorizer, add that user to super.users", subject, strings.Join(n.hosts, ", "), secretSetting)
 }
 
 // borrowStores gives the cluster port the listener's certificate. With checks, it is a proof, and the truststore verifies those of others.
@@ -94,6 +94,12 @@ func (s listenerSettings) nodeStores(c *Cluster, anyHost bool) (n *NodeStores, e
 		own = ""
 	}
 	leaf, err := n.verifyOwn(own)
+	// The voters know only each other's hosts. Where hosts are not checked, all nodes may have one certificate, which they admit.
+	if err == nil && !anyHost && c.PeersSetting == votersSetting && !c.Agreement && !c.Bootstrap {
+		voters := *n
+		voters.hosts = n.hosts[:len(c.Peers)]
+		err = voters.Admit(leaf)
+	}
 	if err == nil {
 		n.subject, err = certificate.Subject(leaf)
 	}

@@ -36,6 +36,7 @@ func TestKafkasStoresAdmitNodesAndNoClients(t *testing.T) {
 		}
 	}
 	f("second", "b.example", true)
+	f("b.example", "app.example", true)
 	f("node", "app.example", true)
 	f("root", "app.example", true)
 	f("alice", "app.example", false)
@@ -49,6 +50,7 @@ func TestStoresThatCannotProtectNodesSayWhatToWrite(t *testing.T) {
 	stops(t, user{file: file + "listener.name.controller.ssl.truststore.location=" +
 		tempFile(t, certtest.NewAuthority(t, "other").PEM, 0o644)}, instead)
 	stops(t, user{file: file + "controller.quorum.voters=1@a.example:1,2@b.example:1\n"}, "not a.example")
+	stops(t, user{file: file + "controller.quorum.voters=2@a.example:1,3@b.example:1\n"}, "nor of one of super.users")
 	refused(t, file+"listener.name.controller.ssl.client.auth=none\n", instead) // Kafka would ask for a login
 }
 

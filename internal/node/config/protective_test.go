@@ -100,6 +100,10 @@ func TestAProtectionThatWouldNotApplyIsRefusedAndItsHarmlessTwinIsNot(t *testing
 		jaasLine = byTokens + ofListener + "oauthbearer.sasl.jaas.config=" + kafkaSecurity + "oauthbearer.OAuthBearerLoginModule required "
 	)
 	for _, c := range []struct{ file, want, harmless string }{
+		{"ssl.keystore.location=/k", "no listener speaks SSL", "ssl.keystore.location=/k\nlisteners=PLAINTEXT://:1,SSL://:2"},
+		{"sasl.jaas.config=" + plainLine + "user_a=b;", "no listener speaks SASL", "sasl.enabled.mechanisms=PLAIN"},
+		{loginFileSetting + "=" + tempFile(t, "KafkaServer { "+plainLine+"user_a=b; };", 0o600), "no listener speaks SASL",
+			loginFileSetting + "=" + tempFile(t, "Client { "+plainLine+"username=a; };", 0o600)},
 		{"super.users=User:a", "without an authorizer", "super.users=User:a\nallow.everyone.if.no.acl.found=true"},
 		{"allow.everyone.if.no.acl.found=false", "without an authorizer", authorized + "allow.everyone.if.no.acl.found=false"},
 		{"schema.subject.rights=subject", "without an authorizer", "schema.subject.rights=topic"},

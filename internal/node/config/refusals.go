@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/server"
+	"github.com/chronik/chronik/internal/security/sasl/jaas"
 )
 
 // This file finds the settings about security, membership or the place of data that would not be applied.
@@ -42,7 +43,7 @@ func (g given) providesValue(variable string) bool {
 // refusals returns the Config.Refusals about settings that chronik has, and that the rest of the configuration leaves without effect.
 func refusals(g given, c *Config) []string {
 	var all []string
-	for _, find := range []func(given, *Config) string{unenforcedAccess, unwrittenAudit, unaskedCertificates, unusedStore, twoIDs} {
+	for _, find := range []func(given, *Config) string{unenforcedAccess, unwrittenAudit, unaskedCertificates, unusedCredentials, unusedStore, twoIDs} {
 		if refusal := find(g, c); refusal != "" {
 			all = append(all, refusal)
 		}
@@ -104,6 +105,48 @@ func unaskedCertificates(g given, c *Config) string {
 	}
 	return fmt.Sprintf("%s required, and no listener speaks SSL, so clients would show no certificate: "+
 		"write listeners=SSL://:9093, with ssl.keystore.location and ssl.truststore.location, or leave %s out", at, clientAuthSetting)
+}
+
+// unusedCredentials refuses a keystore if no listener speaks TLS, and logins if none speaks SASL. The usual cause is a listeners
+// that still says PLAINTEXT.
+func unusedCredentials(g given, c *Config) string {
+	if len(c.Listeners) == 0 { // a dedicated controller often has the lines of the brokers
+		return ""
+	}
+	var protocols []server.Protocol
+	for _, l := range c.Listeners {
+		protocols = append(protocols, l.Protocol)
+	}
+	for _, name := range items(g.text("controller.listener.names")) {
+		protocols = append(protocols, g.protocolOf(name))
+	}
+	for _, name := range g.sorted {
+		d, known := lookup(name)
+		v, ok := g.get(name)
+		var lacks string
+		switch {
+		case !known || !ok || v.Rank == fromDefault || v.Rank == fromKafkaVariable && !c.InImage: // see unsupported
+		case missedListener(g, c.Listeners, name) != "": // it has its own refusal
+		case (d.Name == "ssl.keystore.location" || d.Name == "ssl.keystore.key") && !slices.ContainsFunc(protocols, server.Protocol.HasTLS):
+			lacks = "SSL or SASL_SSL, so nothing would be encrypted"
+		case namesLogins(d.Name, v.Text) && !slices.ContainsFunc(protocols, server.Protocol.HasSASL):
+			lacks = "SASL_PLAINTEXT or SASL_SSL, so nobody would be asked to log in"
+		}
+		if lacks != "" {
+			return fmt.Sprintf("%s set, and no listener speaks %s: write such a listener, as in listeners=SASL_SSL://:9093, or leave %s out",
+				namedAt(g, []string{name}), lacks, name)
+		}
+	}
+	return ""
+}
+
+// namesLogins reports whether a setting says who may log in. A JAAS file may be only for ZooKeeper.
+func namesLogins(setting, text string) bool {
+	if setting == loginFileSetting {
+		file, _ := readText(jaas.Path(strings.TrimSpace(text))) // one that cannot be read names nobody
+		return strings.Contains(string(file), "KafkaServer")
+	}
+	return setting == loginSetting || setting == oauthPrefix+"jwks.endpoint.url"
 }
 
 // unusedStore refuses settings by which records would go to an object store, while there is none.
