@@ -87,8 +87,8 @@ func TestOtherFamiliarLinesAreTranslated(t *testing.T) {
 		"kafka-configs --alter --entity-type topics --entity-name t --add-config a=1,b=2": "topic alter t --config a=1 --config b=2",
 		"security acl create --allow-principal User:a --operation read --topic *":         "acl create --principal User:a --operation read --topic '*'",
 		"node add 4": "node join 4",
-		"kafka-consumer-groups.sh --reset-offsets --group g --by-duration PT1H": "group seek g --to '@-1h'",
-		"group seek g --by-duration P1DT2H30M":                                  "group seek g --to '@-1d2h30m'",
+		"kafka-consumer-groups.sh --reset-offsets --group g --by-duration PT1H": "group seek g --to @-1h",
+		"group seek g --by-duration P1DT2H30M":                                  "group seek g --to @-1d2h30m",
 		"cluster partitions balance --profile p":                                "cluster balance --dry-run --profile p",
 	} {
 		runs, message := resolve(line)

@@ -171,6 +171,7 @@ func scriptSecured(ts *testscript.TestScript, args []string) {
 	n := &testNode{spec: cluster.Spec{ID: 1, WorkDir: ts.MkAbs("."), LogPath: ts.MkAbs("node1.log")}}
 	c.start(ts, n, []string{"--config", args[0] + "/node1/" + setup.ServerFile})
 	n.awaitReady(ts)
+	c.nodes = map[int]*testNode{1: n} // it can be stopped
 	ts.Setenv("NODE1", fmt.Sprint("localhost:", port))
 	ts.Setenv("SASL1", fmt.Sprint("localhost:", port+int(setup.SASLPort)))
 }

@@ -30,15 +30,16 @@ func wantNoEntry(t *testing.T, account loss.Account, kinds ...string) {
 }
 
 func TestTheAccountNamesWhatASuccessorHasRevoked(t *testing.T) {
+	const key = "remote.restore.secret.key=what keeps the users in a point"
 	for _, name := range []string{"take-over", "restore", "lost points", "rehearsal"} {
 		virtual.Run(t, name, func(t *testing.T) {
 			store := memstore.New()
-			old := startNode(t, store)
+			old := startNode(t, store, key)
 			old.kafka.CreateTopic("t", 1, -1)
 			users, err := old.admin.AlterUserSCRAMs(old.ctx(), nil, []kadm.UpsertSCRAM{{User: "bob", Mechanism: kadm.ScramSha256, Iterations: 4096, Password: "x"}})
 			require.NoError(t, errors.Join(err, users.Error()))
 			request := bucketjob.Restore{At: old.awaitPoint(), Folder: old.Image().Bucket.ID}
-			next := startNode(t, store)
+			next := startNode(t, store, key)
 			next.restore(bucketjob.Restore{})
 			if name == "take-over" || name == "lost points" {
 				old.Stop()
@@ -56,7 +57,7 @@ func TestTheAccountNamesWhatASuccessorHasRevoked(t *testing.T) {
 				old.awaitPoint()
 				want = nil
 			}
-			c := startNode(t, store)
+			c := startNode(t, store, key)
 			for range 2 {
 				account := c.restore(request).Account
 				wantEntries(t, account, want...)

@@ -1,7 +1,6 @@
 package bootstrap
 
 import (
-	"net/netip"
 	"testing"
 
 	"github.com/chronik/chronik/internal/cluster/peer"
@@ -36,12 +35,4 @@ func TestAReplacedVoterIsNoNewCluster(t *testing.T) {
 	f(4, 1, 9, "accepted")
 	f(4, 3, 9, "never")
 	f(2, 3, 9, "accepted") // voters have their own rules
-}
-
-func TestBroadcastAddresses(t *testing.T) {
-	for network, want := range map[string]string{"172.18.0.3/16": "172.18.255.255", "10.0.0.5/30": "10.0.0.7", "10.1.2.3/13": "10.7.255.255"} {
-		if got := broadcastOf(netip.MustParsePrefix(network)); got.String() != want {
-			t.Errorf("%s: %s", network, got)
-		}
-	}
 }

@@ -203,7 +203,7 @@ func TestBuiltBatchesAreValidAndReadBack(t *testing.T) {
 		for i := range want {
 			before := b.Size()
 			b.Append(want[i].Timestamp, want[i].Key, want[i].Value, want[i].Headers...)
-			want[i].Size = b.Size() - before
+			want[i].Size, want[i].created = b.Size()-before, want[i].Timestamp
 			want[i].OffsetDelta, want[i].Offset = int32(i), o.BaseOffset+model.Offset(i)
 			top = max(top, want[i].Timestamp)
 		}

@@ -220,7 +220,7 @@ func (b *clustered) registration() controller.RegisterBroker {
 func (b *clustered) serve(ctx context.Context, running *stages) error {
 	if b.config.Cluster.ControllerOnly && len(b.registration().Endpoints) > 0 {
 		return errors.New("process.roles is controller, but this node has been a broker, and may have replicas: write process.roles=broker,controller. " +
-			"To make it a controller, then empty it with `chronik node drain`, and start it with only the controller listener")
+			"To make it a controller, then empty it with chronik node drain ID, and start it with only the controller listener")
 	}
 	running.start("member", b.member.Run)
 	running.start("producer-room", b.reportProducerRoom)

@@ -166,7 +166,8 @@ func (d *dynamic) checkApplied() error {
 		return nil
 	}
 	return fmt.Errorf("settings that were set at run time cannot be applied: %s; correct that, or start with "+
-		"dynamic.listener.config.enable=false, remove them with `chronik cluster config unset`, and restart without it",
+		"dynamic.listener.config.enable=false, remove them with chronik cluster config unset NAME, and restart without that setting. "+
+		"The command needs --node for what was set on one node",
 		strings.Join(problems, "; "))
 }
 

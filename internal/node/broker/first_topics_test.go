@@ -21,6 +21,7 @@ import (
 func startInImage(t *testing.T, fs vfs.FS, log *logtest.Buffer, environ ...string) run {
 	t.Helper()
 	environ = append(environ, "CHRONIK_IN_IMAGE=true", "CHRONIK_DATA_DIR=data", "CHRONIK_ADMIN_ADDR=127.0.0.1:0",
+		"CHRONIK_CLUSTER_SECRET=known to the nodes of a test",
 		"KAFKA_LISTENERS=SASL_PLAINTEXT://127.0.0.1:0", "KAFKA_SASL_ENABLED_MECHANISMS=SCRAM-SHA-256", "KAFKA_AUTHORIZER_CLASS_NAME="+
 			"org.apache.kafka.metadata.authorizer.StandardAuthorizer", "KAFKA_SUPER_USERS=User:admin")
 	cfg, err := config.Load(config.NewFlags(pflag.NewFlagSet("", pflag.ContinueOnError)), config.Surroundings{Environ: environ})

@@ -64,7 +64,8 @@ func (b *Broker) checkAccessInForce() error {
 	switch a, inForce := b.config.Authorizer, b.quorum.Image().Version; {
 	case a == nil && b.quorum.Image().ACLs.Len() > 0 && len(b.config.Listeners) > 0:
 		return errors.New("the cluster has ACLs, and without an authorizer this node would allow everything: set authorizer.class.name=" +
-			settings.StandardAuthorizer + " and super.users. To do without ACLs, then delete them with `chronik acl delete`, and remove both settings")
+			settings.StandardAuthorizer + " and super.users. " +
+			"To do without ACLs, then delete them with chronik acl delete --principal NAME, and remove both settings")
 	case a == nil:
 	case !a.AllowIfNoACL && !inForce.HasSecurity():
 		return fmt.Errorf("authorizer.class.name is set, and no ACL could allow anything: %w; until then, "+

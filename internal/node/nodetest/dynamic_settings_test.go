@@ -157,7 +157,8 @@ func TestLoginsChangeAtRunTime(t *testing.T) {
 		return b.Client(kgo.SASL(saslPlain("bob")))
 	}
 	c, first := restart(), saslLogin{"SCRAM-SHA-512", "first", saslSecret}.franz()
-	carol, open := saslLogin{"PLAIN", "carol", "filed-" + saslSecret}.franz(), b.session(t, saslPlain("alice"))
+	carol := saslLogin{"PLAIN", "carol", "filed-" + saslSecret}.franz()
+	ofKept, ofRemoved := b.session(t, saslPlain("bob")), b.session(t, saslPlain("alice"))
 
 	refusedWith(t, alterNode(t, c, "1", false, module+`user_bob="`+saslSecret), "sasl.jaas.config")
 	refusedWith(t, alterNode(t, c, "1", false, module+";"), "PLAIN has no users")
@@ -170,12 +171,10 @@ func TestLoginsChangeAtRunTime(t *testing.T) {
 		module+`user_bob="`+saslSecret+`" user_carol="${dir:`+secrets+`:carol}";`))
 	b.expect(t, carol, nil)
 	b.expect(t, first, nil)
-	if !saslServed(open) {
-		t.Error("an open connection has ended")
+	if kept, removed := saslServed(ofKept), saslServed(ofRemoved); !kept || removed {
+		t.Errorf("the connection of a user that stays is served: %t; that of a removed one: %t", kept, removed)
 	}
-	if _, err := saslExchange(t, open, saslPlain("alice")); !errors.Is(err, kerr.SaslAuthenticationFailed) {
-		t.Errorf("a removed user authenticates again: %v", err)
-	}
+	b.expect(t, saslPlain("alice"), kerr.SaslAuthenticationFailed)
 	deleted, err := c.Admin.AlterUserSCRAMs(brokertest.Context(t), []kadm.DeleteSCRAM{{User: "first", Mechanism: kadm.ScramSha512}}, nil)
 	require.NoError(t, cmp.Or(err, deleted.Error()))
 	ask := kmsg.NewPtrDescribeConfigsRequest()

@@ -20,8 +20,11 @@ func Configure(id int, ids []int, settings map[string]any) (*config.Config, erro
 		}
 	}
 	values := map[string]any{
-		"node.id": id, "listeners": "PLAINTEXT://" + ClientAddress(id), "admin.addr": "none", "console.enable": false,
+		"listeners": "PLAINTEXT://" + ClientAddress(id), "admin.addr": "none", "console.enable": false,
 		"log.dir.reserve.bytes": 0, "offsets.topic.num.partitions": 1, "group.streams.initial.rebalance.delay.ms": 0,
+	}
+	if len(peers) > 0 || id != 1 { // beside zookeeper.connect, an id would suggest other nodes
+		values["node.id"] = id
 	}
 	if len(peers) > 0 {
 		maps.Copy(values, map[string]any{"bootstrap": true, "peers": strings.Join(peers, ","), "raft.addr": addressOf(id, clusterPort),
