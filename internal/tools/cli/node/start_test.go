@@ -19,7 +19,7 @@ func TestTheStartCommandFollowsARunningNode(t *testing.T) {
 	}
 	f(4, "localhost:9092", "--kafka-port 9095 --data-dir ./data/node4", "localhost:9195 --peers 1@localhost:9192")
 	f(4, "a.example:9092", "--advertised-addr HOST --kafka-port 9092", "HOST:9192 --peers 1@a.example:9192")
-	f(4, "[::1]:9092", "--kafka-port 9095", "[::1]:9195 --peers 1@[::1]:9192")
+	f(4, "[::1]:9092", "--kafka-port 9095", "'[::1]:9195' --peers '1@[::1]:9192'")
 	f(70000, "localhost:9092", "--kafka-port PORT", "--peers 1@localhost:9192")
 }
 

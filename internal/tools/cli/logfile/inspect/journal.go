@@ -46,6 +46,9 @@ func (t *Target) AddJournal() []Finding {
 	segments := make(map[string]*Segment) // by their paths in dataDir
 	for _, l := range t.Logs {
 		dir, err := filepath.Abs(l.dir)
+		if err == nil && !isChronikDir(filepath.Dir(dir)) { // it may be a link to a log in a data directory
+			dir, err = filepath.EvalSymlinks(dir)
+		}
 		if err != nil {
 			return unreadable(l.dir, err)
 		}

@@ -44,8 +44,10 @@ func TestPiecesIncludeWhatOnlyTheJournalHas(t *testing.T) {
 			entries = journal.AppendCancel(entries, "t-0", NoLimit)
 		}
 		require.NoError(t, w.Commit(entries))
-		for _, path := range []string{"", "t-0", last} {
-			target, err := Find(filepath.Join(dir, path))
+		link := filepath.Join(t.TempDir(), "link")
+		require.NoError(t, os.Symlink(filepath.Join(dir, "t-0"), link))
+		for _, path := range []string{dir, filepath.Join(dir, "t-0"), filepath.Join(dir, last), link} {
+			target, err := Find(path)
 			require.NoError(t, err)
 			findings, segments := target.AddJournal(), target.Logs[0].Segments
 			var got []any
