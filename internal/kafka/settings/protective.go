@@ -30,7 +30,7 @@ var (
 	ofClients = regexp.MustCompile(`^(security\.protocol|sasl\.mechanisms?|ssl\.(ca|certificate|key)\.(location|pem))$|` +
 		`(^|\.)(user(name)?|password|passphrase|secret|credential)s?(\.file)?$`)
 	// switches matches the settings that turn something on.
-	switches = regexp.MustCompile(`(^|\.)(enabled?|required?|feature|protocol)(\.|$)`)
+	switches = regexp.MustCompile(`(^|\.)(enabled?|required?|feature|protocol)(\.|$)|^(use\.)?(ssl|tls|sasl)$`)
 )
 
 const noClasses = "chronik runs no Java classes, so "

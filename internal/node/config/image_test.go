@@ -50,8 +50,11 @@ func TestAVolumeIsUsedOrStopsANewNode(t *testing.T) {
 		got := c.DataDir
 		if len(c.Refusals) > 0 {
 			_, remedy, _ := strings.Cut(c.Refusals[0], ": set ")
-			got, _, _ = strings.Cut(remedy, ",")
-			if again := mustLoad(t, user{environ: []string{"CHRONIK_IN_IMAGE=true", got}, root: root}); len(again.Refusals) > 0 && !strings.Contains(volumes, " ") {
+			got, _, _ = strings.Cut(strings.Split(remedy, " in place of")[0], ",")
+			if got == "" {
+				got = "refused"
+			}
+			if again := mustLoad(t, user{environ: []string{"CHRONIK_IN_IMAGE=true", got}, root: root}); len(again.Refusals) > 0 && got != "refused" {
 				t.Errorf("with %s: %q", got, again.Refusals)
 			}
 		} else if slices.ContainsFunc(c.Warnings, func(w string) bool { return strings.HasPrefix(w, "the volume at ") }) {
@@ -69,12 +72,21 @@ func TestAVolumeIsUsedOrStopsANewNode(t *testing.T) {
 		f("", mount, earlier, imageData+" with a warning")
 	}
 	f("KAFKA_LOG_DIRS=/d", imageData, "x", "KAFKA_LOG_DIRS="+imageData)
-	f("KAFKA_LOG_DIRS=/d", imageData+" /d", "x", "KAFKA_LOG_DIRS="+imageData)
+	f("KAFKA_LOG_DIRS=/d", imageData+" /d", "x", "refused")
 	f("KAFKA_LOG_DIRS=/d", imageData, "d/meta.properties", "/d with a warning")
 	f("KAFKA_LOG_DIRS=/d", "", "x", "/d")
 	f("KAFKA_LOG_DIRS=/d", "/bitnami/kafka /d", "bitnami/kafka/config/client.properties", "/d")
 	f("", "/var/lib/kafka", "x", "KAFKA_LOG_DIRS=/var/lib/kafka/kafka-logs")
 	f("", "/data", "x", "KAFKA_LOG_DIRS=/data/kafka-logs")
+	f("", "/mnt/kafka", "x", "KAFKA_LOG_DIRS=/mnt/kafka/kafka-logs")
+	f("KAFKA_LOG_DIRS=/kafka-data", "/kafka_data", "x", "KAFKA_LOG_DIRS=/kafka_data/kafka-logs")
+	f("", "/opt/kafka/logs /etc/kafka /opt/kafka-secrets", "x", imageData)
+	for _, partly := range []string{"KAFKA_LOG_DIR=/m KAFKA_LOG_DIRS=/d", "KAFKA_METADATA_LOG_DIR=/m KAFKA_LOG_DIRS=/d"} {
+		f(partly, "/d", "x", "refused")
+		f(partly, "/m", "x", "refused")
+		f(partly, "/d /m", "x", "/m")
+		f(partly, "", "x", "/m")
+	}
 	f("", "/data", "data/orders.csv", imageData)
 	f("", "/data "+imageData, "x", imageData)
 	f("", "/bitnami/kafka/config /var/log/kafka /bit", "x", imageData)
@@ -107,4 +119,21 @@ func TestClusterIDCountsInKafkasFormOnly(t *testing.T) {
 			t.Errorf("%q gives %q, want %q", text, got, want)
 		}
 	}
+}
+
+func TestTheRemedyForAVolumeNamesWhatTheUserHasSet(t *testing.T) {
+	root := fstest.MapFS{"proc/self/mountinfo": {Data: []byte("3 1 8:1 /v " + imageData + " rw - ext4 d rw\n")}}
+	for _, variable := range []string{"KAFKA_LOG_DIR", "KAFKA_CFG_LOG_DIRS", "CHRONIK_DATA_DIR"} {
+		c := mustLoad(t, user{environ: []string{"CHRONIK_IN_IMAGE=true", variable + "=/tmp/logs"}, root: root})
+		if got := strings.Join(c.Refusals, "; "); !strings.Contains(got, "in place of "+variable+",") {
+			t.Errorf("%s: %s", variable, got)
+		}
+	}
+}
+
+func TestAFileThatReplacesOneOfAnotherImageIsNotIgnored(t *testing.T) {
+	u := user{environ: []string{"CHRONIK_IN_IMAGE=true"}, root: fstest.MapFS{"opt/kafka/config/server.properties": {Data: []byte("a=b")}}}
+	stops(t, u, "CHRONIK_CONFIG=/opt/kafka/config/server.properties")
+	u.root = fstest.MapFS{"opt/kafka/config/log4j.properties": {Data: []byte("a=b")}}
+	mustLoad(t, u)
 }

@@ -106,7 +106,7 @@ func decide(from sources, flags *Flags, s Surroundings) (*Config, error) {
 	c.Warnings = slices.Concat(unknown.warnings(), from.warnings, security.warnings, warnings(g, c), clustering.warnings, moved,
 		malformed)
 	c.Refusals = slices.Concat(refusals(g, c), clustering.refusals, unprotectedNodes(g, c))
-	s.checkVolumes(c)
+	s.checkVolumes(g, c)
 	c.Log.NoColor = lookupEnvironment(s.Environ, "NO_COLOR") != ""
 	maps.Copy(c.Static, listening.static)
 	c.IfAlone = clustering.ifAlone

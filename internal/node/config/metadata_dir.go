@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"strings"
@@ -30,7 +31,7 @@ func withMetadataDir(g given) (given, error) {
 	}
 	placed := layer{"log.dir": v}
 	if g.hasAny("log.dir", "log.dirs") {
-		placed["log.dirs"] = value{Text: strings.Join(logDirs(g), ","), Origin: v.Origin, Rank: v.Rank}
+		placed["log.dirs"] = value{Text: strings.Join(logDirs(g), ","), Origin: cmp.Or(g.values["log.dirs"].Origin, v.Origin), Rank: v.Rank}
 	}
 	return merge(g.values, placed), nil
 }

@@ -37,7 +37,9 @@ func readSources(flags *Flags, s Surroundings) (sources, error) {
 	forKafka := []layer{environment.kafka} // what was written for another image
 	mounted := path == "" && s.inImage()
 	if mounted {
-		path = s.mountedFile()
+		if path, err = s.mountedFile(); err != nil {
+			return sources{}, err
+		}
 	}
 	if path != "" {
 		if file, err = readFile(path); err != nil {

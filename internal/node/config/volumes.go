@@ -65,15 +65,29 @@ func (s Surroundings) refuseLeftData(g, without given) error {
 		"to begin anew, empty %[3]s", v.Origin, dir, left)
 }
 
-// mountedFile returns the configuration file that is mounted for the image of Apache, Bitnami or Debezium, or "".
-func (s Surroundings) mountedFile() string {
-	const name = "server.properties"
-	for _, file := range [...]string{"/mnt/shared/config/" + name, s.bitnamiFile(name), "/kafka/config/" + name} {
+// mountedFile returns the configuration file that is mounted for the image of Apache, Bitnami or Debezium, or "". It refuses one that
+// replaces a file of another image, since only that image's command says which of its files counts.
+func (s Surroundings) mountedFile() (string, error) {
+	const name, usual = "server.properties", "/mnt/shared/config/server.properties"
+	for _, file := range [...]string{usual, s.bitnamiFile(name), "/kafka/config/" + name} {
 		if file != "" && s.has(file) {
-			return file
+			return file, nil
 		}
 	}
-	return ""
+	for _, dir := range [...]string{"/opt/kafka/config", "/opt/kafka/config/kraft", "/etc/kafka", "/etc/kafka/kraft", "/etc/kafka/docker"} {
+		for _, file := range [...]string{path.Join(dir, name), path.Join(dir, "kafka.properties")} {
+			if s.Root != nil && s.hasText(file) {
+				return "", fmt.Errorf("%s would be ignored: set %s=%[1]s, mount the file at %[3]s instead, or remove it", file, configVariable, usual)
+			}
+		}
+	}
+	return "", nil
+}
+
+// hasText reports whether a path is a file that is not empty.
+func (s Surroundings) hasText(file string) bool {
+	info, err := fs.Stat(s.Root, file[1:])
+	return err == nil && info.Mode().IsRegular() && info.Size() > 0
 }
 
 // volume is a mount in which another image keeps its data.
@@ -145,13 +159,15 @@ func (s Surroundings) refuseRedpandasData(g given) error {
 var (
 	// anonymousVolume matches the directory of a volume that the container engine has made by itself, as it does for imageData.
 	anonymousVolume = regexp.MustCompile(`/[0-9a-f]{64}(/_data)?$`)
-	// dataPlace matches the mount points whose names suggest a broker's data.
-	dataPlace = regexp.MustCompile(`(\bdata\d*|(kafka|kraft)[\w-]*logs|^/var/lib/kafka)$`)
+	// dataPlace matches the mount points whose names suggest a broker's data, unless otherPlace does too.
+	dataPlace  = regexp.MustCompile(`(?i)(kafka|kraft|broker|chronik|data|storage|persist|volume)[^/]*$`)
+	otherPlace = regexp.MustCompile(`(?i)^/(var/log|etc|proc|sys|dev|run)/|(secret|conf|cert|ssl|jmx|script|plugin)[^/]*$`)
 )
 
-// unusedVolumes describes each volume for data that holds none of the node's directories. A volume at the data path of an image
-// counts, unless it has other files and the data is on a volume too. An empty one at a dataPlace counts if the data is on none.
-func (s Surroundings) unusedVolumes(c *Config) []string {
+// misplacedData says for each volume that would stay empty, or else for each directory that lacks a volume while others have one, what
+// to change. A volume at the data path of an image counts, unless it has other files and the data is on a volume too. An empty one
+// at a dataPlace counts if the data is on none.
+func (s Surroundings) misplacedData(g given, c *Config) (all []string) {
 	if !s.inImage() {
 		return nil
 	}
@@ -160,28 +176,49 @@ func (s Surroundings) unusedVolumes(c *Config) []string {
 		places[v.mount] = v.data
 	}
 	isVolume := func(mount string) bool { return mount != "/" && !anonymousVolume.MatchString(mounts[mount]) }
-	dirs, lasts := append([]string{c.DataDir}, c.LogDirs...), true
-	for _, dir := range dirs {
+	dirs := slices.Compact(append([]string{c.DataDir}, c.LogDirs...))
+	bare := slices.DeleteFunc(slices.Clone(dirs), func(dir string) bool {
 		for dir = path.Join("/", dir); dir != "/" && mounts[dir] == ""; {
 			dir = path.Dir(dir)
 		}
-		lasts = lasts && isVolume(dir)
+		return isVolume(dir)
+	})
+	if len(bare) > 0 && len(bare) < len(dirs) {
+		return []string{fmt.Sprintf("%s is on no volume, and would be lost with the container, unlike the node's other data: "+
+			"mount a volume there, or correct %s", bare[0], strings.Join(dirOrigins(g), " and "))}
 	}
-	var all []string
 	for _, mount := range slices.Sorted(maps.Keys(mounts)) {
 		data, known := places[mount]
 		holds := slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path.Join("/", dir)+"/", mount+"/") })
 		switch {
 		case !isVolume(mount):
 			continue
-		case known && !holds && (!lasts || s.isEmpty(mount)):
-		case !known && !lasts && dataPlace.MatchString(mount) && (!holds || mount == path.Dir(imageData)) && s.isEmpty(mount):
+		case known && !holds && len(bare) == 0 && s.isEmpty(mount):
+			all = append(all, fmt.Sprintf("the volume at %s gets no data, which goes to another volume, at %s: remove one of the two",
+				mount, c.DataDir))
+			continue
+		case known && !holds && len(bare) > 0:
+		case !known && len(bare) > 0 && dataPlace.MatchString(mount) && !otherPlace.MatchString(mount) &&
+			(!holds || mount == path.Dir(imageData)) && s.isEmpty(mount):
 			data = path.Join(mount, "kafka-logs") // the volume that the image has at imageData hides one above it
 		default:
 			continue
 		}
-		all = append(all, fmt.Sprintf("the volume at %s gets no data, which goes to %s: set KAFKA_LOG_DIRS=%s, or mount the volume at %[2]s",
-			mount, c.DataDir, data))
+		remedy := "set KAFKA_LOG_DIRS=" + data
+		if others := slices.DeleteFunc(dirOrigins(g), func(origin string) bool { return origin == "KAFKA_LOG_DIRS" }); len(others) > 0 {
+			remedy += " in place of " + strings.Join(others, " and ")
+		}
+		all = append(all, fmt.Sprintf("the volume at %s gets no data, which goes to %s: %s, or mount the volume at %[2]s", mount, c.DataDir, remedy))
+	}
+	return all
+}
+
+// dirOrigins returns where the user has named the node's directories.
+func dirOrigins(g given) (all []string) {
+	for _, name := range [...]string{"log.dir", "log.dirs"} {
+		if v, ok := g.get(name); ok && v.Rank != fromDefault && !slices.Contains(all, v.Origin) {
+			all = append(all, v.Origin)
+		}
 	}
 	return all
 }
@@ -198,10 +235,10 @@ func (s Surroundings) isEmpty(dir string) bool {
 	return empty
 }
 
-// checkVolumes stops a new node that has an unused volume. A node with data gets warnings: to change its settings one has to
+// checkVolumes stops a new node whose data is misplaced. A node with data gets warnings: to change its settings one has to
 // replace the container, which would destroy that data unless it is copied out first.
-func (s Surroundings) checkVolumes(c *Config) {
-	for _, unused := range s.unusedVolumes(c) {
+func (s Surroundings) checkVolumes(g given, c *Config) {
+	for _, unused := range s.misplacedData(g, c) {
 		if s.hasData(c.DataDir) {
 			c.Warnings = append(c.Warnings, unused+"; first stop the node, and copy its data to the volume")
 		} else {

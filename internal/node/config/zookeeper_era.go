@@ -33,7 +33,8 @@ func (s *sources) adaptZooKeeperEra(l layer, hasData bool) error {
 	case why != "":
 		return fmt.Errorf("%s: ZooKeeper is not used, and this broker may be one of several, since %s. If there are several, give each its "+
 			"own KAFKA_BROKER_ID, and add the same line to all, with the id and host of each, such as "+
-			"%s=1@kafka1:9192,2@kafka2:9192,3@kafka3:9192. If this is the only one, add %[3]s=%s@localhost:9192",
+			"%s=1@kafka1:9192,2@kafka2:9192,3@kafka3:9192; if one has started alone meanwhile, then run chronik node join with the ids of the "+
+			"others. If this is the only one, add %[3]s=%s@localhost:9192",
 			connect.Origin, why, kafkaPrefix+"CONTROLLER_QUORUM_VOTERS", cmp.Or(strings.TrimPrefix(brokerID(g), "-1"), "1"))
 	}
 	for _, other := range s.layers {
@@ -66,7 +67,7 @@ func whyNotAlone(g given) string {
 		// Kafka's default of 3 replicas needs several brokers, so a file for one sets this.
 		isForOne := g.hasAny("offsets.topic.replication.factor")
 		isRouted := strings.ContainsAny(e.host, ".:") && !isLocalOnly(e.host) && !strings.HasSuffix(e.host, ".docker.internal")
-		if _, number := numberedHost(e.host); number != "" || isRouted && !isForOne {
+		if _, number := numberedHost(e.host); (number != "" || isRouted) && !isForOne {
 			return "it advertises " + e.host
 		}
 	}

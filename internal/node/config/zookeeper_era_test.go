@@ -18,6 +18,7 @@ func TestInTheImageOnlyAPlainlyLoneBrokerOfAZooKeeperStarts(t *testing.T) {
 		one + at + "host.docker.internal:9092": "",
 		one + at + "e4f0c7b9d2a1:9092":         "", // a container's default host name
 		one + at + "10.0.0.1:9092" + forOne:    "",
+		one + at + "kafka1:9092" + forOne:      "",
 		at + "localhost:9092":                  "",
 		"KAFKA_ADVERTISED_HOST_NAME=127.0.0.1": "",
 
@@ -29,7 +30,7 @@ func TestInTheImageOnlyAPlainlyLoneBrokerOfAZooKeeperStarts(t *testing.T) {
 		"KAFKA_BROKER_ID=0" + at + "localhost:9092" + forOne: "its id is 0",
 		"KAFKA_BROKER_ID=0 CHRONIK_ZOOKEEPER_CONNECT=[::1]":  "its id is 0",
 		one + at + "10.0.0.1:9092":                           "it advertises 10.0.0.1",
-		one + at + "kafka-1:9092" + forOne:                   "it advertises kafka-1",
+		one + at + "kafka-1:9092":                            "it advertises kafka-1",
 		one + " KAFKA_OFFSETS_TOPIC_REPLICATION_FACTOR=3":    "offsets.topic.replication.factor is 3",
 		one + " CHRONIK_ZOOKEEPER_CONNECT=a:2181,b:2181":     "it names several servers",
 	} {
