@@ -23,6 +23,8 @@ func TestSecretSettingsAreNeitherDescribedNorQuotedInRefusals(t *testing.T) {
 	for _, name := range names {
 		given = append(given, name+"="+canary)
 	}
+	// Logins need some listener with SASL. The controller's does not read them on a single node.
+	given = append(given, "controller.listener.names=OUT", "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OUT:SASL_PLAINTEXT")
 	c := brokertest.Start(t, t.TempDir(), given...).Client()
 
 	for _, name := range append(names, "super.users", "authorizer.class.name") {

@@ -97,6 +97,9 @@ func (c *Cluster) addNode(id int) (err error) {
 		"log.dir": filepath.Join(root, fmt.Sprint("node", id)), "advertised.listeners": "PLAINTEXT://" + n.port.address,
 		"http.addr": anyLoopbackPort,
 	}
+	if c.options.Nodes == 1 {
+		settings["node.id"] = nil // 1 is the default; beside a user's zookeeper.connect, an id would suggest other nodes
+	}
 	maps.Copy(settings, c.options.Settings)
 	if n.config, err = inprocess.Configure(id, c.ids(), settings); err != nil {
 		return err
