@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/chronik/chronik/test/interop/harness"
 )
 
 // difference is a line of an old script that rightly gives another result today.
@@ -23,6 +25,18 @@ const sometimes = "# The old line fails only in some runs.\n"
 func scriptDifferences() map[string][]difference {
 	const devAtInfo = "exec sh run.sh --nodes 3 --kafka-port $PORT --log-level info\n"
 	return map[string][]difference{
+		"0.7": {
+			// Closed holes: an unknown authorizer, ACLs that nothing enforces and a login without a protocol were accepted.
+			{"chronik-server/serve", "exec fake-server --config server.properties",
+				"exec fake-server -o authorizer.class.name=" + harness.StandardAuthorizer + " --config server.properties"},
+			{"chronik/examples_mirror_unfence", "chronik mirror create old ", "chronik mirror create old --no-acls "},
+			{"chronik/examples_mirror_unfence", "chronik mirror create slow ", "chronik mirror create slow --no-acls "},
+			{"chronik/profile", "pinned chronik profile alter login --unset security.protocol",
+				"pinned chronik profile alter login --set security.protocol=PLAINTEXT"},
+			// Corrected: a subject was weakened without a question, and a pattern was not quoted for the shell.
+			{"chronik/apply_refused", "chronik apply none.yaml", "chronik apply none.yaml --yes"},
+			{"chronik/examples_mirror", `stdout '^Options +--topics orders\.\* `, `stdout '^Options +--topics .orders\.\*. `},
+		},
 		"0.6": {
 			// Reworded: the help of recover has numbered steps.
 			{"chronik/no_quorum", `stdout 'in\splace of "raft-cluster". Then start it`, `stdout 'in place of "raft-cluster".\n.*Start the node`},
@@ -145,5 +159,5 @@ func (d difference) apply(line string) string {
 	if opposite, negated := strings.CutPrefix(line, "! "); negated {
 		return opposite + changed
 	}
-	return "! " + line + changed
+	return "! " + strings.TrimPrefix(line, "pinned ") + changed
 }
