@@ -55,7 +55,7 @@ func copyACLs(ctx context.Context, m *site.Mirror) (leftOut, error) {
 		return leftOutIfRefused("acl", fmt.Errorf("describe the source's ACLs: %w", err))
 	}
 	if err := CheckEnforced(m, atSource); err != nil {
-		return leftOut{{Kind: "acl", Name: loss.All, Reason: err.Error()}}, nil
+		return leftOut{{Kind: "acl", Name: loss.All, Reason: err.Error()}}, nil //nolint:nilerr // the records are still copied
 	}
 	scope := ScopeOf(m)
 	if err := AddSource(ctx, m, scope, atSource); err != nil {
