@@ -14,7 +14,7 @@ import (
 )
 
 // image is the name under which the image is loaded, as in the manual.
-const image = "chronik:0.7.0"
+const image = "chronik:0.8.0"
 
 // begin gives a test a podman of its own that has the image, and serves Docker's API.
 func begin(t *testing.T) {

@@ -1,7 +1,7 @@
 # Three nodes as compose files for apache/kafka have them, with each of the usual health checks. In a container,
 # localhost:9092 and localhost:9093 are its own ports, and not those that nodes 1 and 2 advertise.
 x-node: &node
-  image: chronik:0.7.0
+  image: chronik:0.8.0
   stop_grace_period: 1m # podman 4.3 takes 0 without it
 x-settings: &settings
   CLUSTER_ID: MkU3OEVBNTcwNTJENDM2Qk

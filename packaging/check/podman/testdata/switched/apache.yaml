@@ -1,5 +1,5 @@
 # What files for apache/kafka do: full paths with .sh, and init containers that wait in a loop or in their first call.
-x-image: &image {image: "chronik:0.7.0"}
+x-image: &image {image: "chronik:0.8.0"}
 services:
   queue:
     <<: *image

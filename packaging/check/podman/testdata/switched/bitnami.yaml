@@ -1,6 +1,6 @@
 # What files for bitnami/kafka do: KAFKA_CFG_, ids from 0, listeners without a host, names on the PATH, entry points and users.
 x-node: &node
-  image: chronik:0.7.0
+  image: chronik:0.8.0
   healthcheck:
     test: [CMD, kafka-topics.sh, --bootstrap-server, "localhost:9092", --list]
 x-settings: &settings
@@ -29,14 +29,14 @@ services:
     command: [sh, -c, "/opt/bitnami/scripts/kafka/setup.sh && /entrypoint.sh /run.sh"]
     environment: {<<: *settings, KAFKA_CFG_NODE_ID: 2, KAFKA_CFG_ADVERTISED_LISTENERS: "PLAINTEXT://blue:9092"}
   secured:
-    image: chronik:0.7.0
+    image: chronik:0.8.0
     environment:
       KAFKA_CFG_ADVERTISED_LISTENERS: SASL_PLAINTEXT://secured:9092
       KAFKA_CLIENT_USERS: ann,bob
       KAFKA_CLIENT_PASSWORDS: first-secret,second-secret
       KAFKA_CREATE_TOPICS: guarded:1:1
   elsewhere:
-    image: chronik:0.7.0
+    image: chronik:0.8.0
     read_only: true
     environment:
       KAFKA_CFG_LISTENERS: CLIENT://:9000
@@ -45,7 +45,7 @@ services:
     healthcheck:
       test: [CMD, chronik, cluster, health]
   verify:
-    image: chronik:0.7.0
+    image: chronik:0.8.0
     depends_on:
       red: {condition: service_healthy}
       green: {condition: service_healthy}

@@ -1,5 +1,5 @@
 # What files for cp-kafka and cp-server do: names without .sh, cub, folded lists, and a command that edits the start scripts.
-x-image: &image {image: "chronik:0.7.0"}
+x-image: &image {image: "chronik:0.8.0"}
 services:
   broker:
     <<: *image

@@ -1,5 +1,5 @@
 # Files with brokers that are no controllers. The first six nodes stand for one file, and the next two for another.
-x-image: &image {image: "chronik:0.7.0"}
+x-image: &image {image: "chronik:0.8.0"}
 x-isolated: &isolated
   CLUSTER_ID: AAECAwQFBgcICQoLDA0ODw
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@c1:9093,2@c2:9093,3@c3:9093

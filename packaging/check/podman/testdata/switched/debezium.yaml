@@ -1,5 +1,5 @@
 # What files for Debezium's image do. Each broker here stands for a file, and the last three for a cluster.
-x-image: &image {image: "chronik:0.7.0"}
+x-image: &image {image: "chronik:0.8.0"}
 x-member: &member
   CLUSTER_ID: oh-sxaDRTcyAr6pFRbXyzA
   KAFKA_CONTROLLER_QUORUM_VOTERS: 1@kafka1:9093,2@kafka2:9093,3@kafka3:9093

@@ -1,6 +1,6 @@
 # What the KafkaBuilder of Testcontainers for .NET gives a container, for each vendor and protocol, and the lines that it waits for.
 x-image: &image
-  image: chronik:0.7.0
+  image: chronik:0.8.0
   entrypoint: [/bin/sh, -c]
 x-settings: &settings
   KAFKA_LISTENERS: PLAINTEXT://:9092,BROKER://:9093,CONTROLLER://:9094

@@ -1,6 +1,6 @@
 # Three brokers that found each other through ZooKeeper, with the line that their refusal asks for.
 x-node: &node
-  image: chronik:0.7.0
+  image: chronik:0.8.0
   healthcheck:
     test: [CMD, kafka-broker-api-versions, --bootstrap-server, "localhost:19092"]
 x-settings: &settings
@@ -20,7 +20,7 @@ services:
     <<: *node
     environment: {<<: *settings, KAFKA_BROKER_ID: 3, KAFKA_ADVERTISED_LISTENERS: "INNER://kafka3:19092,OUTER://127.0.0.1:9094"}
   verify:
-    image: chronik:0.7.0
+    image: chronik:0.8.0
     command:
       - bash
       - -exc

@@ -2,7 +2,7 @@
 # Each letter stands for a file: a and b have TLS, c and d have SASL; a and c have a dedicated controller.
 # That has no credentials, so a and c need a secret. b and d start as they are.
 x-image: &image
-  image: chronik:0.7.0
+  image: chronik:0.8.0
   volumes: ["../../../../../internal/security/certificate/testdata/stores:/etc/kafka/secrets:ro"]
 x-node: &node {KAFKA_CONTROLLER_LISTENER_NAMES: CONTROLLER, KAFKA_INTER_BROKER_LISTENER_NAME: INNER}
 x-tls: &tls

@@ -1,5 +1,5 @@
 # Two clusters of Redpanda's image. In one, two nodes join the first. In the other, three seeds begin together.
-x-image: &image {image: "chronik:0.7.0"}
+x-image: &image {image: "chronik:0.8.0"}
 x-seed: &seed
   <<: *image
   entrypoint: [sh, -c, "exec rpk redpanda start --seeds seed1,seed2,seed3 --advertise-rpc-addr $$NAME --advertise-kafka-addr $$NAME"]

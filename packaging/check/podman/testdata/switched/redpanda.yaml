@@ -1,5 +1,5 @@
 # What files for Redpanda's image do with one broker. Each broker here stands for a file.
-x-image: &image {image: "chronik:0.7.0"}
+x-image: &image {image: "chronik:0.8.0"}
 services:
   redpanda:
     <<: *image

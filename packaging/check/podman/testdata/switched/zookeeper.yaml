@@ -1,5 +1,5 @@
 # What files with ZooKeeper and one broker do, for Confluent's and wurstmeister's images. Each broker here stands for a file.
-x-image: &image {image: "chronik:0.7.0"}
+x-image: &image {image: "chronik:0.8.0"}
 services:
   zookeeper:
     <<: *image
