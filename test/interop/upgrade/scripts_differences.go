@@ -25,18 +25,7 @@ const sometimes = "# The old line fails only in some runs.\n"
 func scriptDifferences() map[string][]difference {
 	const devAtInfo = "exec sh run.sh --nodes 3 --kafka-port $PORT --log-level info\n"
 	return map[string][]difference{
-		"0.7": {
-			// Closed holes: an unknown authorizer, ACLs that nothing enforces and a login without a protocol were accepted.
-			{"chronik-server/serve", "exec fake-server --config server.properties",
-				"exec fake-server -o authorizer.class.name=" + harness.StandardAuthorizer + " --config server.properties"},
-			{"chronik/examples_mirror_unfence", "chronik mirror create old ", "chronik mirror create old --no-acls "},
-			{"chronik/examples_mirror_unfence", "chronik mirror create slow ", "chronik mirror create slow --no-acls "},
-			{"chronik/profile", "pinned chronik profile alter login --unset security.protocol",
-				"pinned chronik profile alter login --set security.protocol=PLAINTEXT"},
-			// Corrected: a subject was weakened without a question, and a pattern was not quoted for the shell.
-			{"chronik/apply_refused", "chronik apply none.yaml", "chronik apply none.yaml --yes"},
-			{"chronik/examples_mirror", `stdout '^Options +--topics orders\.\* `, `stdout '^Options +--topics .orders\.\*. `},
-		},
+		"0.7": differencesOf07(),
 		"0.6": {
 			// Reworded: the help of recover has numbered steps.
 			{"chronik/no_quorum", `stdout 'in\splace of "raft-cluster". Then start it`, `stdout 'in place of "raft-cluster".\n.*Start the node`},
@@ -130,6 +119,22 @@ func scriptDifferences() map[string][]difference {
 			{"chronik-server/help", "stdout 'chronik-server --advertised-addr broker.example", "stdout 'SSL://broker.example"},
 			{"chronik-server/help", "stdout '--raft-addr 0.0.0.0:", "stdout '--raft-addr localhost:"},
 		},
+	}
+}
+
+// differencesOf07 is the part of scriptDifferences for release 0.7.
+func differencesOf07() []difference {
+	return []difference{
+		// Closed holes: an unknown authorizer, ACLs that nothing enforces and a login without a protocol were accepted.
+		{"chronik-server/serve", "exec fake-server --config server.properties",
+			"exec fake-server -o authorizer.class.name=" + harness.StandardAuthorizer + " --config server.properties"},
+		{"chronik/examples_mirror_unfence", "chronik mirror create old ", "chronik mirror create old --no-acls "},
+		{"chronik/examples_mirror_unfence", "chronik mirror create slow ", "chronik mirror create slow --no-acls "},
+		{"chronik/profile", "pinned chronik profile alter login --unset security.protocol",
+			"pinned chronik profile alter login --set security.protocol=PLAINTEXT"},
+		// Corrected: a subject was weakened without a question, and a pattern was not quoted for the shell.
+		{"chronik/apply_refused", "chronik apply none.yaml", "chronik apply none.yaml --yes"},
+		{"chronik/examples_mirror", `stdout '^Options +--topics orders\.\* `, `stdout '^Options +--topics .orders\.\*. `},
 	}
 }
 
