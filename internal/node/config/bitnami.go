@@ -81,8 +81,8 @@ func (s Surroundings) bitnamiDefaults(g given) (layer, error) {
 	for _, name := range listenerNames(g) {
 		p := g.protocolOf(name)
 		hasPlaintext = hasPlaintext || p == "PLAINTEXT"
-		hasTLS = hasTLS || p == "SSL" || p == "SASL_SSL"
-		hasSASL = hasSASL || p == "SASL_PLAINTEXT" || p == "SASL_SSL"
+		hasTLS = hasTLS || p.HasTLS()
+		hasSASL = hasSASL || p.HasSASL()
 	}
 	const allow = "ALLOW_PLAINTEXT_LISTENER"
 	if v := s.variable(allow); hasPlaintext && !slices.Contains([]string{"", "yes", "true", "1"}, strings.ToLower(v.Text)) {

@@ -98,7 +98,7 @@ type nodeRole struct {
 
 func (r nodeRole) hasSASL(g given) bool {
 	p := g.protocolOf(strings.TrimSpace(r.listener))
-	return p == "SASL_PLAINTEXT" || p == "SASL_SSL"
+	return p.HasSASL()
 }
 
 // addNodeLogin adds the user with which nodes log in to each other in one role. plainUsers are the options for the clients

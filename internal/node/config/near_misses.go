@@ -61,8 +61,7 @@ func isSafeToOmit(g given, name, text string) bool {
 
 // namesSecureListener reports whether settings that are not validated yet have a listener with TLS or SASL.
 func namesSecureListener(g given) bool {
-	return slices.ContainsFunc(items(strings.ToUpper(g.values["listeners"].Text)), func(listener string) bool {
-		name, _, _ := strings.Cut(listener, "://")
+	return slices.ContainsFunc(listenerNames(g), func(name string) bool {
 		return g.protocolOf(name).HasTLS() || g.protocolOf(name).HasSASL()
 	})
 }

@@ -161,7 +161,7 @@ func unprotectedNodes(g given, c *Config) []string {
 	}
 	set := func(name, text string) string {
 		if c.InImage {
-			name = "CHRONIK_" + strings.ToUpper(strings.ReplaceAll(name, ".", "_"))
+			name = Variable(name)
 		}
 		return name + "=" + text
 	}
