@@ -7,7 +7,7 @@ require (
 	github.com/goreleaser/nfpm/v2 v2.49.1
 	github.com/klauspost/compress v1.21.1
 	github.com/twmb/franz-go v1.22.6
-	github.com/twmb/franz-go/pkg/kadm v1.20.1
+	github.com/twmb/franz-go/pkg/kadm v1.20.2
 	golang.org/x/sync v0.25.0
 )
 
