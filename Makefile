@@ -59,9 +59,8 @@ ONLY ?=
 # Not empty: also the checks that take minutes.
 LONG ?=
 
-# Put before a command, this switches on the checks of internal/platform/invariants. It is a variable of the environment,
-# so that the servers which a test builds get the tag too.
-CHECKED := GOFLAGS="$$(go env GOFLAGS) -tags=invariants"
+# Put before a command, this switches on the checks of internal/platform/invariants, also in the servers that it starts.
+CHECKED := CHRONIKDEBUG=invariants
 
 LINT := .cache/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
 RUFF := .cache/ruff-$(RUFF_VERSION)/bin/ruff
@@ -87,7 +86,7 @@ packages: ## build the packages twice, compare them, and run those for tests, an
 	packaging/check/run $(if $(LONG),-long)
 
 test: ## run the tests
-	$(CHECKED) go test -p 4 ./... ./test/...
+	$(CHECKED) go test -count=1 -p 4 ./... ./test/...
 
 race: ## run the tests with the race detector: PACKAGES=folder
 	$(CHECKED) CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
@@ -184,9 +183,8 @@ acceptance: build ## check what three nodes guarantee, step by step, with Kafka'
 
 # As root. Installs what it needs: nftables, iproute2, Java, Kafka's jars, librdkafka.
 faults: RUNS = 10
-faults: ## inject faults into clusters of real processes: RUNS=10 SEED=1 SECONDS=60 TARGET=chronik|kafka FAULTS=name,name
-	$(CHECKED) CGO_ENABLED=0 go build -trimpath -o .cache/checked/ ./cmd/chronik ./cmd/chronik-server ./test
-	.cache/checked/test faults -target $(TARGET) -server .cache/checked/chronik-server -runs $(RUNS) -seed $(SEED) -length $(SECONDS)s -faults '$(FAULTS)'
+faults: build ## inject faults into clusters of real processes: RUNS=10 SEED=1 SECONDS=60 TARGET=chronik|kafka FAULTS=name,name
+	$(CHECKED) go run ./test faults -target $(TARGET) -server bin/chronik-server -runs $(RUNS) -seed $(SEED) -length $(SECONDS)s -faults '$(FAULTS)'
 
 # Installs the client libraries, and Kafka, on which it runs the cells that fail.
 matrix: build ## take each client library through ordinary events: CLIENTS=name,name EVENTS=name,name TARGET=chronik|kafka ARGS="-server PATH"

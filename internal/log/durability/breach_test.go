@@ -1,5 +1,3 @@
-//go:build invariants
-
 package durability
 
 import (
@@ -7,10 +5,12 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/platform/invariants"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // Each case starts from the picture in the comment of Offsets, with appends of ten records.
 func TestEachBreachPanics(t *testing.T) {
+	require.Invariants(t)
 	f := func(rule string, breach func(o *Offsets)) {
 		t.Helper()
 		o := At(0)

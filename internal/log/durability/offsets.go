@@ -29,8 +29,8 @@ import (
 // Only the last bypassing append is remembered. So while one waits for its sync, journaled appends before it whose commit
 // ends meanwhile wait too. That delays them by one sync at most, which has been requested already, and needs no list.
 //
-// All offsets are exclusive ends. Only Truncated lowers them. The invariants, which every event checks in a build with the
-// tag "invariants":
+// All offsets are exclusive ends. Only Truncated lowers them. The invariants, which every event checks with
+// invariants.Enabled:
 //
 //  1. Nothing lies beyond end.
 //  2. What is synced or waived is durable.
@@ -124,7 +124,7 @@ func (o *Offsets) advance() (grown bool) {
 // verify checks the invariants, in the order of their list.
 func (o *Offsets) verify() {
 	if !invariants.Enabled {
-		return // here, so that the compiler inlines an empty function
+		return
 	}
 	inSegments := max(o.synced, o.waived)
 	o.expect(max(o.bypassed, o.synced, o.journaled, o.waived, o.durable) <= o.end, "nothing lies beyond the end")
@@ -134,7 +134,7 @@ func (o *Offsets) verify() {
 	o.expect(o.WaitsForSync() || o.journaled <= o.durable, "the journal holds nothing back")
 }
 
-// expect panics if a rule does not hold, in a build with the tag "invariants".
+// expect panics if a rule does not hold, if invariants are checked.
 func (o *Offsets) expect(holds bool, rule string) {
 	if invariants.Enabled && !holds {
 		invariants.Must(fmt.Errorf("durability: broken rule %q: %+v", rule, *o))

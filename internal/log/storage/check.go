@@ -9,15 +9,15 @@ import (
 )
 
 // checkedMutex is the type of Log.mu. Whatever changes a log ends by releasing that lock, so a check there misses no operation,
-// and finds a breach with the culprit still on the stack. Without the tag "invariants" it is a plain sync.RWMutex.
+// and finds a breach with the culprit still on the stack. Unless invariants are checked, it is a plain sync.RWMutex.
 type checkedMutex struct {
 	sync.RWMutex
-	check func() error // nil while the log is being recovered
+	check func() error // nil while the log is being recovered, and unless invariants are checked
 }
 
 // Unlock checks the invariants, and panics only after the lock is free: a deferred call that needs it would hang.
 func (m *checkedMutex) Unlock() {
-	if invariants.Enabled && m.check != nil {
+	if m.check != nil {
 		defer invariants.Must(m.check())
 	}
 	m.RWMutex.Unlock()

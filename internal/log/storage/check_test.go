@@ -1,5 +1,3 @@
-//go:build invariants
-
 package storage
 
 import (
@@ -10,10 +8,12 @@ import (
 	"github.com/chronik/chronik/internal/log/durability"
 	"github.com/chronik/chronik/internal/platform/invariants"
 	"github.com/chronik/chronik/internal/platform/vfs"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // The log has two segments. Its last records are durable in the journal, and still in the write buffer.
 func TestABreachOfEachInvariantPanics(t *testing.T) {
+	require.Invariants(t)
 	f := func(invariant int, breach func(l *Log)) {
 		t.Helper()
 		b := newJournaled(t, vfs.NewMem())

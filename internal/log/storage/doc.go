@@ -19,7 +19,7 @@
 //
 // # Invariants
 //
-// These hold whenever Log.mu is free. A build with the tag "invariants" checks them each time that it is released (check.go).
+// These hold whenever Log.mu is free. With invariants.Enabled they are checked each time that it is released (check.go).
 //
 //  1. Segments ascend by base offset, and first base ≤ start ≤ end. The start may pass the durable end, since other replicas can
 //     commit what this one has not synced yet.

@@ -56,8 +56,8 @@ func isSubsequence(part, whole []model.NodeID) bool {
 	return true
 }
 
-// Check verifies the invariants of an image that a cluster has committed, at a cost proportional to its size. In builds with the tag
-// "invariants" the quorum calls it after each entry. Apply does not, since it also makes drafts, and images with only what a test needs.
+// Check verifies the invariants of an image that a cluster has committed, at a cost proportional to its size. With
+// invariants.Enabled, the quorum calls it after each entry. Apply does not, since it also makes drafts, and images with only what a test needs.
 func (i *Image) Check() error {
 	topics := i.Topics
 	if topics.byID.length != topics.byName.length {

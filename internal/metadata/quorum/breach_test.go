@@ -1,5 +1,3 @@
-//go:build invariants
-
 package quorum
 
 import (
@@ -9,6 +7,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/invariants"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // forgetful is a command with a bug: it creates a topic without partitions. Its record fits the image, so only the check of the
@@ -22,6 +21,7 @@ func (forgetful) Decide(*meta.Image, controller.Env) ([]meta.Record, any, error)
 }
 
 func TestAnEntryThatLeavesABrokenImagePanics(t *testing.T) {
+	require.Invariants(t)
 	s := newMachineDriver(t)
 	s.elect()
 	s.acknowledge()

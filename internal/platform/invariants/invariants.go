@@ -4,9 +4,14 @@
 //		invariants.Must(image.Check())
 //	}
 //
-// Enabled is a constant, so the compiler removes such a block from an ordinary build. The build tag "invariants" sets it;
-// docs/develop.md says which commands do that. A check must change nothing, so that both builds behave alike.
+// A check must change nothing, so that a node behaves the same without it.
 package invariants
+
+import "os"
+
+// Enabled is true if the process was started with CHRONIKDEBUG=invariants; docs/develop.md says which commands set that.
+// A build tag would make Go compile most packages twice. The name has no underscore, since a node takes CHRONIK_* for its settings.
+var Enabled = os.Getenv("CHRONIKDEBUG") == "invariants"
 
 // Breach is the value of the panic that a failed check raises. Code that survives other panics lets this one end the
 // process: a test would take a closed connection for one of its own faults, and pass.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"os"
 	"testing"
+
+	"github.com/chronik/chronik/internal/platform/invariants"
 )
 
 // T is the part of testing.TB that an assertion uses.
@@ -45,6 +47,14 @@ func Slow(t testing.TB) {
 	if os.Getenv("CHRONIK_SLOW") == "" && !Long() {
 		t.Helper()
 		t.Skip("set CHRONIK_SLOW=1")
+	}
+}
+
+// Invariants skips a test unless the checks of invariants are on. It is for a test of such a check.
+func Invariants(t testing.TB) {
+	if !invariants.Enabled {
+		t.Helper()
+		t.Skip("set CHRONIKDEBUG=invariants")
 	}
 }
 

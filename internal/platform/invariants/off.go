@@ -1,6 +1,0 @@
-//go:build !invariants
-
-package invariants
-
-// Enabled is true in builds with the tag "invariants".
-const Enabled = false
