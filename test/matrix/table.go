@@ -1,8 +1,10 @@
 package matrix
 
 import (
+	"cmp"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 )
 
@@ -12,65 +14,99 @@ type column struct {
 	cells map[string]cell
 }
 
-// mark returns a cell's text in the table.
-func (c cell) mark() string {
-	mark := "✓"
-	switch {
-	case c.countsAgainst():
-		mark = "**✗**"
-	case len(c.Faults) > 0:
-		mark = "K"
-	}
-	if c.FailedSends > 0 {
-		mark += fmt.Sprint(" ", c.FailedSends)
-	}
-	return mark
+// advice says what the user of a library that fails an event should do, by the event's name.
+var advice = map[string]string{
+	"followers":       "Leave `client.rack` unset in these libraries, so that they fetch from the leader.",
+	"rack-networks":   "Leave these consumers' addresses out of `client.rack.networks`, so that they fetch from the leader.",
+	"cut-off-leader":  "The consumer goes on when the cut ends. If the cut lasts, stop the node that is cut off.",
+	"possible-loss":   "Create a new producer after a node has reported a [possible loss](../operate/damaged-disks.md#accept-a-possible-loss).",
+	"early-at-mirror": "Point these clients to the mirror only after its promotion or failover.",
 }
 
-// legend stands between the two tables, and explains both.
-const legend = `
-- ✓: The library passes.
-- K: The library fails, and it fails at least as badly against Apache Kafka.
-- **✗**: The library fails, and that failure is worse than against Kafka, or could not be compared with Kafka.
-- –: The event was not run with this library.
-- A number, as in ✓ 3: The library passes, but reported 3 failed sends while leaders were being moved on purpose.
+// noAdvice stands in for the advice of an event that has none yet. A test keeps it out of the manual.
+const noAdvice = "No remedy is known."
 
-In the column "What fails", a number in parentheses counts records. "Stuck meanwhile" means that the client made no progress
-while the event lasted. "Gave up" means that the client stopped with a fatal error. "Started over" means that a consumer read
-records that it had already read. "Kept refused or aborted records" means that a record should have been refused or aborted,
-but ended up in the topic or reached a consumer.
+// legend follows the table of failures.
+const legend = `
+A failure in bold is worse than against Kafka, or could not be compared with Kafka. A number in parentheses counts records.
+"Stuck meanwhile" means that the client made no progress while the event lasted. "Gave up" means that it stopped with a fatal error.
+"Started over" means that a consumer read records that it had already read.
 `
 
-// table returns the matrix as Markdown: the cells, and then the events with what has failed in each.
+// table returns the matrix as Markdown: the cells that fail, and then the libraries and events that were run.
 func table(subjects []subject, columns []column) string {
 	var b strings.Builder
-	b.WriteString("| Client |")
-	for i := range columns {
-		fmt.Fprintf(&b, " %d |", i+1)
+	b.WriteString("### What fails\n\n| Event | What fails | What to do |\n|---|---|---|\n")
+	for _, column := range columns {
+		if failures := column.failures(subjects); len(failures) > 0 {
+			fmt.Fprintf(&b, "| `%s` | %s | %s |\n", column.name, strings.Join(failures, "<br>"), cmp.Or(advice[column.name], noAdvice))
+		}
 	}
-	b.WriteString("\n|---|" + strings.Repeat("---|", len(columns)) + "\n")
+	b.WriteString(legend)
+	var ids, failedSends []string
 	for _, s := range subjects {
-		fmt.Fprintf(&b, "| %s |", s.id())
+		ids = append(ids, "`"+s.id()+"`")
 		for _, column := range columns {
-			mark := "–"
-			if c, ran := column.cells[s.id()]; ran {
-				mark = c.mark()
+			if count := column.cells[s.id()].FailedSends; count > 0 {
+				failedSends = append(failedSends, fmt.Sprintf("%s (%d in `%s`)", s.id(), count, column.name))
 			}
-			fmt.Fprintf(&b, " %s |", mark)
 		}
-		b.WriteString("\n")
 	}
-	b.WriteString(legend + "\n| | Event | What happens | What fails |\n|---|---|---|---|\n")
-	for i, column := range columns {
-		var failures []string
-		for _, s := range subjects {
-			if c := column.cells[s.id()]; len(c.Faults) > 0 {
-				failures = append(failures, s.id()+": "+c.describe())
-			}
+	if len(failedSends) > 0 {
+		fmt.Fprintf(&b, "\nSome libraries reported failed sends while leaders were being moved on purpose, so send such records again: %s.\n",
+			strings.Join(failedSends, ", "))
+	}
+	fmt.Fprintf(&b, "\n### What was run\n\nThe libraries are %s.\n", strings.Join(ids, ", "))
+	b.WriteString("The ending `-idempotent` means that the library's idempotent producer is turned on.\n\n| Event | What happens |\n|---|---|\n")
+	for _, column := range columns {
+		what := column.what
+		if absent := column.absent(subjects); len(absent) > 0 {
+			what += " Not run with " + strings.Join(absent, ", ") + "."
 		}
-		fmt.Fprintf(&b, "| %d | `%s` | %s | %s |\n", i+1, column.name, column.what, strings.Join(failures, "<br>"))
+		fmt.Fprintf(&b, "| `%s` | %s |\n", column.name, what)
 	}
 	return b.String()
+}
+
+// failures returns a line for each way in which cells of the column fail, with the subjects that fail in that way.
+func (c column) failures(subjects []subject) []string {
+	var ways []string
+	ids := map[string][]string{}
+	for _, s := range subjects {
+		cell := c.cells[s.id()]
+		if len(cell.Faults) == 0 {
+			continue
+		}
+		way := cell.describe()
+		if cell.countsAgainst() {
+			way = "**" + way + "**"
+		}
+		if ids[way] == nil {
+			ways = append(ways, way)
+		}
+		ids[way] = append(ids[way], s.id())
+	}
+	for i, way := range ways {
+		ways[i] = strings.Join(ids[way], ", ") + ": " + way
+	}
+	return ways
+}
+
+// absent returns the libraries that have no cell in the column, with or without an idempotent producer.
+func (c column) absent(subjects []subject) []string {
+	ran := map[string]bool{}
+	for _, s := range subjects {
+		if _, has := c.cells[s.id()]; has {
+			ran[s.ID()] = true
+		}
+	}
+	var absent []string
+	for _, s := range subjects {
+		if !ran[s.ID()] && !slices.Contains(absent, s.ID()) {
+			absent = append(absent, s.ID())
+		}
+	}
+	return absent
 }
 
 // describe says how a cell has failed, and how it has done on Kafka.

@@ -94,12 +94,12 @@ func TestAProgramsLinesBecomeItsHistory(t *testing.T) {
 	}
 }
 
-// The manual's table has a row for each client and each event.
+// The manual names each client and each event, and has advice for each failure.
 func TestTheManualHasTheTable(t *testing.T) {
 	page, err := os.ReadFile("../../docs/applications/clients.md")
 	require.NoError(t, err)
 	for _, s := range allSubjects() {
-		if !strings.Contains(string(page), "| "+s.id()+" |") {
+		if !strings.Contains(string(page), "`"+s.id()+"`") {
 			t.Errorf("the table lacks %s: run make matrix ARGS=\"-page docs/applications/clients.md\"", s.id())
 		}
 	}
@@ -108,23 +108,35 @@ func TestTheManualHasTheTable(t *testing.T) {
 			t.Errorf("the table lacks %s: run make matrix ARGS=\"-page docs/applications/clients.md\"", e.name)
 		}
 	}
+	if strings.Contains(string(page), noAdvice) {
+		t.Error("a failure has no advice: add it to table.go")
+	}
 }
 
 func TestTheTableIsReplacedInPlace(t *testing.T) {
+	a, b := libraries.Library{Name: "a", Version: "1"}, libraries.Library{Name: "b", Version: "2"}
+	subjects := []subject{{Library: a}, {Library: a, idempotent: true}, {Library: b}}
 	stuck := result{Faults: []fault{{Kind: consumerStuck}}}
-	var columns []column
-	for _, c := range []cell{{result{FailedSends: 3}, nil}, {stuck, &stuck}, {stuck, &result{}}} {
-		columns = append(columns, column{cells: map[string]cell{"a-1": c}})
+	columns := []column{
+		{event{name: "calm", what: "Calm."}, map[string]cell{"a-1": {result{FailedSends: 3}, nil}, "b-2": {}}},
+		{event{name: "followers"}, map[string]cell{"a-1": {stuck, &stuck}, "a-1-idempotent": {}, "b-2": {stuck, &stuck}}},
+		{event{name: "new", what: "New."}, map[string]cell{"b-2": {stuck, &result{}}}},
 	}
 	path := filepath.Join(t.TempDir(), "page.md")
 	require.NoError(t, os.WriteFile(path, []byte("above\n"+tableBegins+"stale\n"+tableEnds+"below\n"), 0o600))
-	require.NoError(t, writeInto(path, table([]subject{{Library: libraries.Library{Name: "a", Version: "1"}}}, append(columns, column{}))))
+	require.NoError(t, writeInto(path, table(subjects, columns)))
 	page, err := os.ReadFile(path)
 	require.NoError(t, err)
-	for text, want := range map[string]bool{"above": true, "below": true, "stale": false, "| a-1 | ✓ 3 | K | **✗** | – |": true,
-		"a-1: consumer stuck, as on Kafka": true, "a-1: consumer stuck; on Kafka: passes": true} {
-		if strings.Contains(string(page), text) != want {
-			t.Errorf("%q is there: %v, in\n%s", text, !want, page)
+	for _, want := range []string{
+		"above\n", "below\n", "`a-1`, `a-1-idempotent`, `b-2`", "a-1 (3 in `calm`)", "| `calm` | Calm. |", "| `new` | New. Not run with a-1. |",
+		"|---|\n| `followers` | a-1, b-2: consumer stuck, as on Kafka | " + advice["followers"] + " |\n" +
+			"| `new` | b-2: **consumer stuck; on Kafka: passes** | " + noAdvice + " |\n\n",
+	} {
+		if !strings.Contains(string(page), want) {
+			t.Errorf("%q is missing in\n%s", want, page)
 		}
+	}
+	if strings.Contains(string(page), "stale") {
+		t.Errorf("the old table is left in\n%s", page)
 	}
 }
