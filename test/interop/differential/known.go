@@ -12,7 +12,7 @@ import (
 )
 
 // conformancePage lists the known differences from Kafka in its tables, each with a reason.
-const conformancePage = "docs/reference/conformance.md"
+const conformancePage = "test/interop/differential/README.md"
 
 // knownDifference is a row of the page: a response field in which chronik is known to differ from Kafka.
 type knownDifference struct {
