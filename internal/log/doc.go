@@ -11,11 +11,11 @@
 //
 // The top of storage/commit.go tells how an append becomes durable, and that of storage/recover.go what follows a crash.
 //
-// # Checkpoints
+// # Recovery points
 //
-// A log with less than 64 KiB of unchecked records gets no checkpoint. A checkpoint costs half a dozen fsyncs, and
+// A log with less than 64 KiB of unchecked records keeps its recovery point. Advancing it costs half a dozen fsyncs, and
 // checking so little at the next start costs less than opening the log. With ten thousand slowly written partitions the
-// disk would otherwise do nothing else. A disk with much to check gets checkpoints at once, which bounds the time of a recovery.
+// disk would otherwise do nothing else. A disk with much to check advances them at once, which bounds the time of a recovery.
 //
 // The marker of a clean shutdown is written last, and is durably removed before anything else is written, so that a
 // crash in between is recognized as one.

@@ -96,7 +96,7 @@ func TestAnAbandonedUploadEndsItsGeneration(t *testing.T) {
 	})
 }
 
-// startAtThreeAsAnOldRelease raises the log's start as release 0.3 did: in the checkpoint alone, and without a manifest.
+// startAtThreeAsAnOldRelease raises the log's start as release 0.3 did: in the log-start file alone, and without a manifest.
 func startAtThreeAsAnOldRelease(t *testing.T, disk vfs.FS) {
 	t.Helper()
 	require.NoError(t, disk.Remove(logDir+"/"+storage.ManifestFile))

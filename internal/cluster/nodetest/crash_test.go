@@ -181,18 +181,18 @@ func checkCrashed(r *kgo.Record, want uint64) error {
 
 var bytesChecked = regexp.MustCompile(`Recovered after an unclean shutdown.* bytes_checked=(\d+)`)
 
-// Goal: kill -9 costs a check of what was written since the last checkpoint, not
+// Goal: kill -9 costs a check of what was written above the recovery point, not
 // since the last clean stop, and the start says how much that was. Method: write
 // two megabytes, wait until the recovery point has passed them, write a little,
-// kill, and read what the next start says; a checkpoint that never comes is the
+// kill, and read what the next start says; a recovery point that never advances is the
 // control.
-func TestCrashAfterACheckpointChecksWhatCameAfter(t *testing.T) {
+func TestACrashChecksOnlyWhatIsAboveTheRecoveryPoint(t *testing.T) {
 	t.Parallel()
 	const written, little = 2 << 20, 1000
 	server := brokertest.Build(t)
-	for _, checkpointed := range []bool{true, false} {
+	for _, advanced := range []bool{true, false} {
 		port, dir, interval := brokertest.FreePort(t), t.TempDir(), "3600000"
-		if checkpointed {
+		if advanced {
 			interval = "1"
 		}
 		args := []string{"--kafka-port", port, "--data-dir", dir, "--log-format", "text",
@@ -204,7 +204,7 @@ func TestCrashAfterACheckpointChecksWhatCameAfter(t *testing.T) {
 			value := make([]byte, 64<<10)
 			client.Send(kgo.SliceRecord(value))
 		}
-		if checkpointed {
+		if advanced {
 			require.Until(t, "the recovery point has passed all", func() bool { return recoveryPoint(t, dir) >= written/(64<<10) })
 		}
 		client.Send(kgo.SliceRecord(make([]byte, little)))
@@ -216,18 +216,18 @@ func TestCrashAfterACheckpointChecksWhatCameAfter(t *testing.T) {
 		}
 		checked, err := strconv.Atoi(said[1])
 		// From the last entry of the index on: the last batch below the point too.
-		if most := little + 2*(64<<10+200); err != nil || checkpointed && checked > most || !checkpointed && checked < written {
-			t.Errorf("checkpointed %t: %s bytes checked, %d written, of them %d after the checkpoint", checkpointed, said[1],
+		if most := little + 2*(64<<10+200); err != nil || advanced && checked > most || !advanced && checked < written {
+			t.Errorf("advanced %t: %s bytes checked, %d written, of them %d above the recovery point", advanced, said[1],
 				written+little, little)
 		}
 		process.Kill()
 	}
 }
 
-// recoveryPoint returns the checkpointed recovery point of partition t-0, or 0.
+// recoveryPoint returns the saved recovery point of partition t-0, or 0.
 func recoveryPoint(t *testing.T, dir string) model.Offset {
 	t.Helper()
-	points, err := storage.ReadOffsetCheckpoint(vfs.OS(), dir, storage.RecoveryPointCheckpoint)
+	points, err := storage.ReadOffsetFile(vfs.OS(), dir, storage.RecoveryPointFile)
 	require.NoError(t, err)
 	return points[model.TopicPartition{Topic: "t"}]
 }

@@ -197,7 +197,7 @@ func TestSegmentsThatAreMissingAtAStartAreCopiedAlone(t *testing.T) {
 func TestARemovedActiveSegmentIsCopiedAlone(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		c := newSegmented(t, nil, []int32{1, 2, 3})
-		c.Stop(1, 2, 3) // for a checkpoint
+		c.Stop(1, 2, 3) // for a recovery point
 		c.Start(1, 2, 3)
 		c.remove(9, 1)
 		c.write(1)

@@ -30,7 +30,7 @@ func (r *LossReporter) alarm(name model.TopicPartition, l loss) nodeinfo.Alarm {
 	return alarm
 }
 
-// lastDirectoryOf returns the log directory that has a partition, or else the one whose checkpoints know most of it. `log repair`
+// lastDirectoryOf returns the log directory that has a partition, or else the one whose offset files know most of it. `log repair`
 // takes the log's end from those.
 func (r *LossReporter) lastDirectoryOf(name model.TopicPartition) *directory {
 	if at := r.table.entry(name).at; len(at) > 0 {

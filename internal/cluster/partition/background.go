@@ -30,17 +30,17 @@ type Maintenance struct {
 }
 
 // Run maintains the logs until ctx ends. It has a goroutine each for retention, for producers that expire, for compaction
-// (so that a long one does not let the disk run full), for saving normal epochs, for their checkpoint, for reporting losses, for
+// (so that a long one does not let the disk run full), for saving normal epochs, for the replica state, for reporting losses, for
 // followers that start over, and two for each directory: for the logs that move there, and for the background check.
 func (s *Set) Run(ctx context.Context) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.Go(func() error { s.normalEpochs.run(ctx); return nil })
-	group.Go(func() error { s.normalEpochs.checkpointLoop(ctx); return nil })
+	group.Go(func() error { s.normalEpochs.replicaStateLoop(ctx); return nil })
 	group.Go(func() error { s.Losses.run(ctx); return nil })
 	group.Go(func() error {
 		s.Retention.run(ctx, func() {
 			s.Asides.removeExpired(time.Now())
-			signal(s.normalEpochs.checkpoint.wake)
+			signal(s.normalEpochs.replicaState.wake)
 		})
 		return nil
 	})

@@ -279,7 +279,7 @@ func (v *Mover) copyLog(m *move, copied *storage.Move) error {
 	if err := catchUp(m.ctx, copied); err != nil {
 		return err
 	}
-	if err := copied.Checkpoint(); err != nil {
+	if err := copied.AdvanceRecoveryPoint(); err != nil {
 		return err
 	}
 	if err := v.commitMove(m); err != nil {

@@ -203,7 +203,7 @@ func TestStartAfterAMoveThatWasCutShort(t *testing.T) {
 		to := other(home)
 		n.append(n.partition(), AcksLeader, "x")
 		require.NoError(t, n.set.Close())
-		require.NoError(t, vfs.WriteFileAtomically(fs, home[1:]+"/"+storage.RecoveryPointCheckpoint, []byte("0\n1\nt 0 1\n")))
+		require.NoError(t, vfs.WriteFileAtomically(fs, home[1:]+"/"+storage.RecoveryPointFile, []byte("0\n1\nt 0 1\n")))
 		dir := to[1:] + "/t-0.d41d8cd98f00b204e9800998ecf8427e-future"
 		if took {
 			dir = to[1:] + "/t-0"
@@ -223,7 +223,7 @@ func TestStartAfterAMoveThatWasCutShort(t *testing.T) {
 		if got := directoriesWith(t, fs, home[1:]); len(got) > 0 {
 			t.Errorf("took over %t: %v is left", took, got)
 		}
-		if points, err := storage.ReadOffsetCheckpoint(fs, home[1:], storage.RecoveryPointCheckpoint); err != nil || points[moving] > 0 {
+		if points, err := storage.ReadOffsetFile(fs, home[1:], storage.RecoveryPointFile); err != nil || points[moving] > 0 {
 			t.Errorf("took over %t: the old directory still expects %v: %v", took, points, err)
 		}
 	}

@@ -35,7 +35,7 @@ const normalFile = "normal-epoch-checkpoint"
 
 const normalBytesMax = 256 << 20
 
-// errPointsDamaged reports that normalFile or checkpointFile cannot be understood.
+// errPointsDamaged reports that normalFile or replicaStateFile cannot be understood.
 var errPointsDamaged = errors.New("it is damaged")
 
 // id identifies a partition by its topic's id.
@@ -47,8 +47,8 @@ type partitionID struct {
 // normalEpochs stores the normal epochs, and writes their file in the background.
 type normalEpochs struct {
 	*host
-	waiting    *workQueue[normalWaiter]
-	checkpoint replicaPoints
+	waiting      *workQueue[normalWaiter]
+	replicaState replicaPoints
 
 	write sync.Mutex // held while the file is written; before mu
 	mu    struct {
@@ -66,14 +66,14 @@ type normalWaiter struct {
 
 func newNormalEpochs(h *host) *normalEpochs {
 	n := &normalEpochs{host: h, waiting: newWorkQueue[normalWaiter]()}
-	n.checkpoint.wake = make(chan struct{}, 1)
+	n.replicaState.wake = make(chan struct{}, 1)
 	n.mu.epochs = make(map[partitionID]replicaPoint)
 	return n
 }
 
 func (p *Partition) id() partitionID { return partitionID{p.topic, p.name.Partition} }
 
-// readPoints reads normalFile, or with offsets checkpointFile.
+// readPoints reads normalFile, or with offsets replicaStateFile.
 func readPoints(fsys vfs.FS, path string, offsets bool) (map[partitionID]replicaPoint, error) {
 	data, err := vfs.ReadFile(fsys, path, normalBytesMax)
 	if err != nil {
@@ -155,11 +155,11 @@ func (n *normalEpochs) saveDrops() {
 }
 
 // forget durably removes the epoch of a partition that has no directory, and so has lost the records that the epoch
-// vouches for. It is first removed from the checkpoint, which must never be ahead of this file.
+// vouches for. It is first removed from the replica state, which must never be ahead of this file.
 func (n *normalEpochs) forget(key partitionID) error {
 	n.write.Lock()
 	defer n.write.Unlock()
-	if err := n.forgetCheckpoint(key); err != nil {
+	if err := n.forgetReplicaState(key); err != nil {
 		return err
 	}
 	n.mu.Lock()
@@ -179,14 +179,14 @@ func (n *normalEpochs) forget(key partitionID) error {
 // would be written as often. With 10,000 entries that takes some 8 ms of CPU time.
 const pausePerEntry = 3 * time.Microsecond
 
-// run saves until ctx ends, and has the checkpoint follow.
+// run saves until ctx ends, and has the replica state follow.
 func (n *normalEpochs) run(ctx context.Context) {
 	for waiting := range n.waiting.batches(ctx) {
 		entries, err := n.saveWaiting(waiting)
 		if err != nil {
 			return // the disk is fenced, which stops the node
 		}
-		signal(n.checkpoint.wake)
+		signal(n.replicaState.wake)
 		_ = retry.Sleep(ctx, time.Duration(entries)*pausePerEntry)
 	}
 }
@@ -282,7 +282,7 @@ func parsePoints(data []byte, offsets bool) (map[partitionID]replicaPoint, error
 			return nil, fmt.Errorf("entry %q", line)
 		}
 		key := partitionID{topic, model.Partition(partition)}
-		before, isSecond := epochs[key] // see checkpointFile
+		before, isSecond := epochs[key] // see replicaStateFile
 		epochs[key] = replicaPoint{model.LeaderEpoch(epoch), model.Offset(committed), before.normal, isSecond}
 	}
 	return epochs, nil

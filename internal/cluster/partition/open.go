@@ -60,7 +60,7 @@ func (r *reconciler) open(s *subject) (*Partition, error) {
 	if err := p.loadFeatures(at.dir(to.name), to); err != nil {
 		return nil, err
 	}
-	undeleted := s.facts.Unused // a soft-deleted log was closed without a checkpoint
+	undeleted := s.facts.Unused // a soft-deleted log was closed without a new recovery point
 	log, recovered, err := storage.Open(storage.Options{
 		FS: r.options.FS, Disk: at.Disk, Dir: at.dir(to.name), TopicPartition: to.name,
 		Config: logConfig(*to.values), Logger: r.logger, CleanShutdown: at.CleanShutdown && !undeleted,

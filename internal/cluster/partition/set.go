@@ -276,7 +276,7 @@ func (s *Set) Close() error {
 	}
 	err := storage.CloseLogs(logs)
 	if err == nil && s.options.Disk.Err() == nil {
-		err = s.normalEpochs.writeCheckpoint()
+		err = s.normalEpochs.writeReplicaState()
 	}
 	s.logger.Debug("closed the logs", "took", time.Since(start))
 	return err

@@ -44,7 +44,7 @@ func TestUndeleteSurvivesACrashAtEveryStep(t *testing.T) {
 	n.apply(&meta.VersionRecord{Version: meta.Newest})
 	p := n.create(self)
 	n.commit("a", "b")
-	require.NoError(t, errors.Join(p.log().AdvanceStart(1), n.disk.Checkpoint()))
+	require.NoError(t, errors.Join(p.log().AdvanceStart(1), n.disk.AdvanceRecoveryPoints()))
 	n.commit("c")
 	mu.Lock()
 	crashes = []*vfs.Mem{}
@@ -54,7 +54,7 @@ func TestUndeleteSurvivesACrashAtEveryStep(t *testing.T) {
 	n.apply(&meta.SoftDeleteTopicRecord{ID: topicID})
 	n.apply(&meta.TopicRecord{ID: other, Name: "t"}, &meta.PartitionRecord{Topic: other, Partition: p.State().Partition})
 	n.commit("1", "2", "3", "4", "5")
-	require.NoError(t, n.disk.Checkpoint())
+	require.NoError(t, n.disk.AdvanceRecoveryPoints())
 	n.apply(&meta.SoftDeleteTopicRecord{ID: other})
 	n.undelete(self)
 	if n.set.Dirs.SoftDeletedBytes("/data") == 0 {

@@ -13,7 +13,7 @@
 //   - Each generation has a random salt that all its frames repeat, so what a recycled file held before, and what a
 //     client has put into a record, is never taken for a frame.
 //
-// CheckpointFile is a witness outside the journal. It names a generation from its first commit on, before anything is acknowledged, and
+// ControlFile is a witness outside the journal. It names a generation from its first commit on, before anything is acknowledged, and
 // calls it retired before its file goes. So a journal that is missing, or an old copy, is noticed.
 //
 // The package starts no goroutine.

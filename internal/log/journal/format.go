@@ -25,7 +25,7 @@ const (
 	kindCancel = 2
 
 	// clockGenerationMin is below all generations of this release, which begin at the clock's nanoseconds so that those of two runs can
-	// be ordered. Release 0.4 counts from 0, and writes neither notes nor CheckpointFile.
+	// be ordered. Release 0.4 counts from 0, and writes neither notes nor ControlFile.
 	clockGenerationMin = 1 << 40
 )
 

@@ -34,7 +34,7 @@ type Contents struct {
 	// cancels has each log's cancellations, in order.
 	cancels map[string][]cancellation
 
-	checkpoint checkpoint
+	control control
 }
 
 // file is a file that holds a generation.
@@ -57,7 +57,7 @@ type cancellation struct {
 func Read(fs vfs.FS, logDir string) (*Contents, error) {
 	c := &Contents{fs: fs, dir: filepath.Join(logDir, Dir), cancels: make(map[string][]cancellation)}
 	var err error
-	if c.checkpoint, _, err = readCheckpoint(fs, logDir); err != nil {
+	if c.control, _, err = readControl(fs, logDir); err != nil {
 		return nil, err
 	}
 	for slot := range uint64(2) {
@@ -90,12 +90,12 @@ func (c *Contents) IsOfRelease04() bool {
 	return !c.Empty() && c.files[0].generation < clockGenerationMin
 }
 
-// CheckComplete returns ErrDamaged if the journal lacks something that CheckpointFile asks for. Release 0.4 does not keep that file,
+// CheckComplete returns ErrDamaged if the journal lacks something that ControlFile asks for. Release 0.4 does not keep that file,
 // so the caller has to know that it has not run since.
 func (c *Contents) CheckComplete() error {
-	for _, n := range c.checkpoint.needs {
+	for _, n := range c.control.needs {
 		if n != (need{}) && !slices.ContainsFunc(c.files, func(f file) bool {
-			return f.generation == n.generation && f.end >= n.end || f.generation >= n.generation+2 // or the checkpoint is an old copy
+			return f.generation == n.generation && f.end >= n.end || f.generation >= n.generation+2 // or the control file is an old copy
 		}) {
 			return damaged(filePath(c.dir, n.generation), n.end, "the file is missing, or ends before")
 		}
@@ -103,10 +103,10 @@ func (c *Contents) CheckComplete() error {
 	return nil
 }
 
-// CheckCurrent returns ErrDamaged if the journal has a generation, and CheckpointFile does not ask for any. It is for a directory
+// CheckCurrent returns ErrDamaged if the journal has a generation, and ControlFile does not ask for any. It is for a directory
 // with the mark of a clean shutdown: either the mark or the journal is an old copy then.
 func (c *Contents) CheckCurrent() error {
-	if !c.Empty() && c.checkpoint.needs == [2]need{} {
+	if !c.Empty() && c.control.needs == [2]need{} {
 		return damaged(c.files[0].path, 0, "a clean shutdown leaves no journal, so it seems to be an old copy")
 	}
 	return nil
@@ -131,7 +131,7 @@ func (c *Contents) readHeader(path string) error {
 	case fileVersion != version:
 		return fmt.Errorf("%s has version %d, and this release reads %d: start the release that wrote it, and stop it cleanly",
 			path, fileVersion, version)
-	case clockGenerationMin <= h.generation && h.generation < c.checkpoint.oldest:
+	case clockGenerationMin <= h.generation && h.generation < c.control.oldest:
 		return nil
 	}
 	c.files = append(c.files, file{header: h, path: path})

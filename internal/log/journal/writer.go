@@ -34,13 +34,13 @@ type Writer struct {
 	// cache nor a read.
 	buf []byte
 
-	note       [noteBytes]byte
-	checkpoint *checkpointWriter
+	note    [noteBytes]byte
+	control *controlWriter
 }
 
 // NewWriter returns a writer for the journal of a log directory. It touches no file.
 func NewWriter(fs vfs.FS, logDir string) *Writer {
-	w := &Writer{fs: fs, dir: filepath.Join(logDir, Dir), checkpoint: &checkpointWriter{fs: fs, logDir: logDir}}
+	w := &Writer{fs: fs, dir: filepath.Join(logDir, Dir), control: &controlWriter{fs: fs, logDir: logDir}}
 	w.beginAbove(max(uint64(max(time.Now().UnixNano(), 0)), clockGenerationMin))
 	return w
 }
@@ -48,13 +48,13 @@ func NewWriter(fs vfs.FS, logDir string) *Writer {
 // beginAbove makes the first generation even, and greater than the successor of this one.
 func (w *Writer) beginAbove(generation uint64) {
 	w.header.generation = max(w.header.generation, (generation+3)&^1)
-	w.checkpoint.state.oldest = w.header.generation
+	w.control.state.oldest = w.header.generation
 }
 
 // RetireEarlier durably retires the generations of earlier processes, so that none is replayed if its file comes back. It is called
 // before the first commit, once they are replayed or given up. It leaves their files to the caller.
 func (w *Writer) RetireEarlier() error {
-	found, exists, err := readCheckpoint(w.fs, w.checkpoint.logDir)
+	found, exists, err := readControl(w.fs, w.control.logDir)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func (w *Writer) RetireEarlier() error {
 	if !exists || found.oldest > 0 && found.needs == [2]need{} && !w.hasFiles() {
 		return nil // a full disk has no room for a new file
 	}
-	return w.checkpoint.change(func(*checkpoint) {})
+	return w.control.change(func(*control) {})
 }
 
 func (w *Writer) hasFiles() bool {
@@ -70,7 +70,7 @@ func (w *Writer) hasFiles() bool {
 	return len(files) > 0
 }
 
-// Commit writes entries as one frame, and syncs it. The first one of a generation is recorded in CheckpointFile.
+// Commit writes entries as one frame, and syncs it. The first one of a generation is recorded in ControlFile.
 //
 // Crash points: any of the frame's sectors may be missing; then it is torn, and none of its entries counts. The sectors that
 // it shares with the frame before keep their old bytes either way.
@@ -122,7 +122,7 @@ func (w *Writer) Commit(entries []byte) error {
 // Pin durably records that a journal without all commits so far is damaged. It has to follow a cancellation before that is relied on:
 // an older copy of the file would have the writes without it.
 func (w *Writer) Pin() error {
-	return w.checkpoint.require(need{w.header.generation, w.end})
+	return w.control.require(need{w.header.generation, w.end})
 }
 
 func wholeBlocks(bytes int) int {
@@ -157,9 +157,9 @@ func (w *Writer) open() (err error) {
 // Rotate ends the current generation and returns it. It has to be retired before Rotate is called again.
 func (w *Writer) Rotate() Generation {
 	number := w.header.generation
-	old := Generation{fs: w.fs, path: filePath(w.dir, number), written: w.file != nil, number: number, checkpoint: w.checkpoint}
+	old := Generation{fs: w.fs, path: filePath(w.dir, number), written: w.file != nil, number: number, control: w.control}
 	w.Close()
-	*w = Writer{fs: w.fs, dir: w.dir, header: header{generation: number + 1, previousEnd: w.end}, buf: w.buf[:0], checkpoint: w.checkpoint}
+	*w = Writer{fs: w.fs, dir: w.dir, header: header{generation: number + 1, previousEnd: w.end}, buf: w.buf[:0], control: w.control}
 	return old
 }
 
@@ -180,8 +180,8 @@ type Generation struct {
 	path    string
 	written bool
 
-	number     uint64
-	checkpoint *checkpointWriter
+	number  uint64
+	control *controlWriter
 }
 
 // Recycle durably retires the generation by blanking its header. Its file stays, to be overwritten.
@@ -189,7 +189,7 @@ func (g Generation) Recycle() (err error) {
 	if !g.written {
 		return nil
 	}
-	if err := g.checkpoint.retire(g.number); err != nil {
+	if err := g.control.retire(g.number); err != nil {
 		return err
 	}
 	f, err := g.fs.OpenReadWrite(g.path)
@@ -214,7 +214,7 @@ func (g Generation) Recycle() (err error) {
 // Remove durably retires the generation by removing its file, with all that earlier generations have left in it.
 func (g Generation) Remove() error {
 	if g.written {
-		if err := g.checkpoint.retire(g.number); err != nil {
+		if err := g.control.retire(g.number); err != nil {
 			return err
 		}
 	}

@@ -10,7 +10,7 @@ const planShare, slackShare = 0.7, 0.1
 // whatever commits suffer. The zero value is "at once".
 type Window struct{ Earliest, Latest time.Time }
 
-// Spread distributes the steps of a job evenly over the time until it is due, as PostgreSQL does with a checkpoint's writes.
+// Spread distributes the steps of a job evenly over the time until it is due, as PostgreSQL does with the writes of dirty pages.
 //
 // Example: 100 logs have to be synced within 10 s. With 50 of them done, the next one begins between 3.5 s and 4.5 s after the first.
 type Spread struct {

@@ -19,7 +19,7 @@ type indexFaults struct {
 }
 
 // CheckIndexes compares the index files of the sealed segment at base with their checksums, and rebuilds those that differ, which
-// reads the segment. It does nothing if there is no such segment, or if that has had no checkpoint yet.
+// reads the segment. It does nothing if there is no such segment, or if no recovery point covers that yet.
 func (l *Log) CheckIndexes(base model.Offset) (rebuilt bool, err error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()

@@ -12,7 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// Close makes the log durable and closes it. With Disk.Checkpoint after the last log, the next
+// Close makes the log durable and closes it. With Disk.AdvanceRecoveryPoints after the last log, the next
 // start can skip all checks.
 func (l *Log) Close() error {
 	defer l.lockForClosing()()
@@ -44,7 +44,7 @@ func (l *Log) lockForClosing() (unlock func()) {
 	}
 }
 
-// closeFiles seals and syncs the active segment, and makes a final checkpoint.
+// closeFiles seals and syncs the active segment, and advances the recovery point to the end.
 func (l *Log) closeFiles() error {
 	if err := l.activeEnd.checkPlace(); err != nil {
 		return errors.Join(err, l.syncAll(), l.leaveJournal())
@@ -55,7 +55,7 @@ func (l *Log) closeFiles() error {
 	if err := l.active().file.Sync(); err != nil {
 		return l.disk.fail("sync "+l.active().logPath, err)
 	}
-	if err := l.saved.checkpointLocked(); err != nil {
+	if err := l.saved.advanceRecoveryPointLocked(); err != nil {
 		return err
 	}
 	return l.leaveJournal()

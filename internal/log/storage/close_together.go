@@ -39,17 +39,17 @@ func (d *Disk) closeLogs(logs []*Log) error {
 	return errors.Join(failure, group.Wait())
 }
 
-// closingLog is a log whose last checkpoint is part of closeTogether.
+// closingLog is a log whose last recovery point is part of closeTogether.
 type closingLog struct {
 	*Log
-	checkpoint checkpointState
-	unsynced   unsynced
+	next     recoveryPointState
+	unsynced unsynced
 	// Each function gives a file that was written aside its name.
 	renameListed   []func() error
 	renameManifest []func() error
 }
 
-// closeTogether closes those of the logs that are in their place. The steps are those of a checkpoint, each with one sync for all logs:
+// closeTogether closes those of the logs that are in their place. The steps are those of recovery_point.go, with one sync for all logs:
 //
 //  1. Segments are trimmed and their indexes written. Snapshots, epochs and manifests are written under temporary names.
 //  2. Snapshots and epochs get their names.
@@ -119,7 +119,7 @@ func (c *closingLog) writeAside() (err error) {
 		defer c.activeEnd.dropFileLocked().release()
 	}
 	c.mu.Unlock()
-	if c.checkpoint, err = c.saved.beginCheckpoint(); err != nil {
+	if c.next, err = c.saved.beginRecoveryPoint(); err != nil {
 		return err
 	}
 	for _, s := range c.segments[firstUnsynced(c.segments):] {
@@ -130,10 +130,10 @@ func (c *closingLog) writeAside() (err error) {
 	if err := c.compactor.save(); err != nil {
 		return err
 	}
-	if c.renameListed, err = writeAside(c.fs, c.saved.smallFiles(&c.checkpoint)...); err != nil {
+	if c.renameListed, err = writeAside(c.fs, c.saved.smallFiles(&c.next)...); err != nil {
 		return err
 	}
-	m, changed, err := c.saved.nextManifest(&c.checkpoint)
+	m, changed, err := c.saved.nextManifest(&c.next)
 	if changed {
 		c.saved.manifest = c.saved.revised(m)
 		c.renameManifest, err = writeAside(c.fs, smallFile{c.path(ManifestFile), c.saved.manifest.encode()})
@@ -165,7 +165,7 @@ func (d *Disk) endClosing(all []*closingLog) error {
 		c.noteSyncedLocked(c.unsynced.end)
 		c.mu.Unlock()
 		c.saved.setManifest(c.saved.manifest)
-		if err := c.saved.endCheckpoint(&c.checkpoint); err != nil {
+		if err := c.saved.endRecoveryPoint(&c.next); err != nil {
 			return err
 		}
 	}

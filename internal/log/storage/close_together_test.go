@@ -57,7 +57,7 @@ func TestManyLogsAreClosedWithAFewSyncs(t *testing.T) {
 	if syncs[vfs.OpSyncVolume] != 3 || syncs[vfs.OpSync]+syncs[vfs.OpSyncDir]+syncs[vfs.OpSyncData] > 2 || m.disk.Logs() > 0 {
 		t.Errorf("closing took %v, and %d logs are open", syncs, m.disk.Logs())
 	}
-	require.NoError(t, m.disk.Checkpoint())
+	require.NoError(t, m.disk.AdvanceRecoveryPoints())
 	wantAllRecords(t, m, mem.Crash(), true, "after the stop")
 }
 
@@ -84,7 +84,7 @@ func TestAFailedSyncOfClosingLogsKeepsTheJournal(t *testing.T) {
 		}
 		return nil
 	})
-	if CloseLogs(m.logs) == nil || m.disk.Checkpoint() == nil || m.disk.Logs() > 0 {
+	if CloseLogs(m.logs) == nil || m.disk.AdvanceRecoveryPoints() == nil || m.disk.Logs() > 0 {
 		t.Errorf("the failure is not reported, or %d logs are open", m.disk.Logs())
 	}
 	wantAllRecords(t, m, mem.Crash(), false, "after the failure")
@@ -98,7 +98,7 @@ func TestALogThatWasRemovedDoesNotKeepOthersFromClosing(t *testing.T) {
 	if err := CloseLogs(m.logs); !isCorrupt(err) {
 		t.Errorf("closing returns %v", err)
 	}
-	require.NoError(t, m.disk.Checkpoint())
+	require.NoError(t, m.disk.AdvanceRecoveryPoints())
 	m.logs = m.logs[1:]
 	wantAllRecords(t, m, mem.Crash(), true, "after the stop")
 }

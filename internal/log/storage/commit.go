@@ -157,7 +157,7 @@ func (l *Log) publish(s *logSegment, r batchRun, forJournal bool, now model.Time
 		l.disk.report.add(l)
 	}
 	if due {
-		l.disk.checkpointing.add(l)
+		l.disk.advancing.add(l)
 	}
 }
 

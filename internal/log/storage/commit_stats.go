@@ -14,7 +14,7 @@ type commitSize struct {
 	since   time.Time // when the first of them began to wait; zero if none waits for the commit
 }
 
-// commitHistograms has the histograms of a disk's group commits. Syncs for closing, truncating and checkpoints are not
+// commitHistograms has the histograms of a disk's group commits. Syncs for closing, truncating and recovery points are not
 // counted.
 type commitHistograms struct {
 	took, appends, bytes           *histogram.Histogram

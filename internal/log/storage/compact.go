@@ -168,14 +168,14 @@ func (cp *Compactor) sealOverdue(o CleanOptions) error {
 	return nil
 }
 
-// beginPass prepares a pass, or returns nil if there is nothing to clean. It first writes a checkpoint: whatever the
+// beginPass prepares a pass, or returns nil if there is nothing to clean. It first advances the recovery point: whatever the
 // pass changes must be below the durable recovery point, since recovery allows gaps only there.
 func (cp *Compactor) beginPass(o CleanOptions) (*cleanPass, error) {
 	l := cp.log
 	if damage := l.Damage(); len(damage) > 0 { // a repair compares how far the replicas are compacted
 		return nil, fmt.Errorf("clean %s: %w", l.tp, damage[0].Cause)
 	}
-	if err := l.saved.checkpoint(); err != nil {
+	if err := l.saved.advanceRecoveryPoint(); err != nil {
 		return nil, err
 	}
 	l.maintenance.Lock()

@@ -23,11 +23,11 @@ func wantChangedTo(t *testing.T, b *fixture, want model.Offset) {
 	}
 }
 
-// The end of a pass is recorded only with the next checkpoint. The mark covers it after a crash, and covers no more.
+// The end of a pass is recorded only with the next recovery point. The mark covers it after a crash, and covers no more.
 func TestTheMarkOfCompactionOutlivesACrash(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), compacted())
 	b.fillSegments(2)
-	b.must(b.log.saved.checkpoint())
+	b.must(b.log.saved.advanceRecoveryPoint())
 	wantChangedTo(t, b.crashed(), 0)
 
 	end := b.clean(testNow.Time(), 0).DirtyStart
@@ -50,7 +50,7 @@ func TestWithoutItsMarkAnySealedSegmentMayBeCompacted(t *testing.T) {
 		t.Helper()
 		b := newFixture(t, vfs.NewMem(), compacted())
 		b.fillSegments(2)
-		b.must(b.log.saved.checkpoint())
+		b.must(b.log.saved.advanceRecoveryPoint())
 		b.must(spoil(b.fs, b.log.path(compactionMarkFile)))
 		b.must(b.fs.SyncDir(b.log.dir))
 		sealedEnd := b.log.active().base

@@ -53,7 +53,7 @@ func (p *cleanPass) run() error {
 		if err := p.cleanGroup(segments[:n]); err != nil {
 			return err
 		}
-		p.yield(checkpointCost)
+		p.yield(recoveryPointCost)
 		segments = segments[n:]
 	}
 	l := p.log
@@ -68,10 +68,10 @@ func (p *cleanPass) run() error {
 	l.saved.incomplete = true
 	l.mu.Lock()
 	l.compactor.cleanedTo = min(p.newest.end, l.end)
-	due := l.saved.queueCheckpointLocked() // which writes cleanedTo too
+	due := l.saved.queueAdvanceLocked() // which writes cleanedTo too
 	l.mu.Unlock()
 	if due {
-		l.disk.checkpointing.add(l)
+		l.disk.advancing.add(l)
 	}
 	p.done.DirtyStart = p.newest.end
 	return nil

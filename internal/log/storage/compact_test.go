@@ -308,7 +308,7 @@ func (w *compactWorld) clean(t *rapid.T) {
 	w.now = w.now.Add(time.Duration(rapid.IntRange(0, 90).Draw(t, "minutes")) * time.Minute)
 	w.want = table(t, w.b)
 	producers := w.b.log.Producers()
-	w.b.must(w.b.disk.checkpointLogs(context.Background(), []*Log{w.b.log}, w.b.disk.scheduler.spread(nil, 0))) // leaves the journal as it is
+	w.b.must(w.b.disk.advanceLogs(context.Background(), []*Log{w.b.log}, w.b.disk.scheduler.spread(nil, 0))) // leaves the journal as it is
 	w.b.sync()
 	w.cleaning = true
 	w.b.clean(w.now, rapid.SampledFrom([]int{0, 1}).Draw(t, "map"))
@@ -316,7 +316,7 @@ func (w *compactWorld) clean(t *rapid.T) {
 	wantTable(t, w.b, w.want, "after cleaning")
 	if rapid.Bool().Draw(t, "restart") {
 		w.b.must(w.b.log.Close())
-		w.b.must(w.b.disk.Checkpoint())
+		w.b.must(w.b.disk.AdvanceRecoveryPoints())
 		for range 2 { // the second time without producer snapshots: all from the records
 			w.start(w.mem, false)
 			wantTable(t, w.b, w.want, "reopened")
@@ -324,7 +324,7 @@ func (w *compactWorld) clean(t *rapid.T) {
 				t.Fatalf("reopened, producers are %v, want %v", got, producers)
 			}
 			w.b.must(w.b.log.Close())
-			w.b.must(w.b.disk.Checkpoint())
+			w.b.must(w.b.disk.AdvanceRecoveryPoints())
 			w.b.must(w.b.log.dropSnapshots(func(model.Offset) bool { return true }))
 		}
 		w.start(w.mem, true)

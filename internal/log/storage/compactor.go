@@ -121,7 +121,7 @@ func (cp *Compactor) cleanAgainFrom(from model.Offset) error {
 	return l.disk.lowerCleaned(l.tp, cp.cleanedTo)
 }
 
-// save writes what a checkpoint has to keep and only memory has. The caller holds maintenance.
+// save writes what a recovery point has to keep and only memory has. The caller holds maintenance.
 func (cp *Compactor) save() error {
 	if err := cp.saveTombstoneRemoval(model.Offset(cp.removal.end.Load())); err != nil {
 		return err

@@ -64,9 +64,9 @@ func newWorld(t *rapid.T, crashOneIn int) *world {
 func (w *world) open(mem *vfs.Mem, clean bool) {
 	w.mem = mem
 	fs := vfs.NewFaulty(mem, func(op vfs.Op) error {
-		// A commit may wait for the journal's checkpoint file, and an append for a flush of the write buffer. The hook's own goroutine may be
+		// A commit may wait for the journal's control file, and an append for a flush of the write buffer. The hook's own goroutine may be
 		// writing either.
-		blocksCommits := filepath.Base(op.Name) == journal.CheckpointFile || op.Kind == vfs.OpWrite && filepath.Ext(op.Name) == logSuffix
+		blocksCommits := filepath.Base(op.Name) == journal.ControlFile || op.Kind == vfs.OpWrite && filepath.Ext(op.Name) == logSuffix
 		if w.inMaintenance && !w.checking && !blocksCommits && op.Kind.Changes() && w.rng.IntN(4) == 0 {
 			w.appendMeanwhile()
 		}
@@ -116,7 +116,7 @@ func (w *world) checkAfterCrash(op vfs.Op) {
 }
 
 // checkAfterFailedSync starts again without a reboot after a sync has failed, to the side. All that this start accepts has to survive a
-// later power loss, also if a checkpoint has come to rely on its indexes and snapshots.
+// later power loss, also if a recovery point has come to rely on its indexes and snapshots.
 func (w *world) checkAfterFailedSync(op vfs.Op) {
 	when := "after a failed sync of " + op.Name
 	mem := afterFailedSync(w.mem, op.Name, w.rng.IntN(4) == 0)
@@ -130,7 +130,7 @@ func (w *world) checkAfterFailedSync(op vfs.Op) {
 	w.check(b, when)
 	end, stopped := b.log.EndOffset(), w.rng.IntN(2) == 0
 	if stopped {
-		w.must(errors.Join(b.log.Close(), b.disk.Checkpoint()))
+		w.must(errors.Join(b.log.Close(), b.disk.AdvanceRecoveryPoints()))
 	}
 	when += " and a later power loss"
 	if b, err = openFixture(w.t, mem.CrashClone(w.rng, w.randomCrashOptions()), w.config, stopped); err != nil {
@@ -229,20 +229,20 @@ func (w *world) forgetFrom(to model.Offset) {
 // actions are the random operations.
 func (w *world) actions() map[string]func(*rapid.T) {
 	return map[string]func(*rapid.T){
-		"append":     w.append,
-		"append2":    w.append,
-		"trickle":    w.trickle,
-		"trickle2":   w.trickle,
-		"produce":    w.produce,
-		"sync":       func(*rapid.T) { w.b.sync(); w.done() },
-		"epoch":      w.nextEpoch,
-		"checkpoint": func(*rapid.T) { w.must(w.withConcurrentAppends(w.b.disk.Checkpoint)); w.done() },
-		"checkpoints": func(*rapid.T) {
-			w.must(w.withConcurrentAppends(func() error { return w.b.disk.checkpointWaiting(context.Background(), 0) }))
+		"append":         w.append,
+		"append2":        w.append,
+		"trickle":        w.trickle,
+		"trickle2":       w.trickle,
+		"produce":        w.produce,
+		"sync":           func(*rapid.T) { w.b.sync(); w.done() },
+		"epoch":          w.nextEpoch,
+		"recovery point": func(*rapid.T) { w.must(w.withConcurrentAppends(w.b.disk.AdvanceRecoveryPoints)); w.done() },
+		"recovery points": func(*rapid.T) {
+			w.must(w.withConcurrentAppends(func() error { return w.b.disk.advanceWaiting(context.Background(), 0) }))
 			w.done()
 		},
 		"recycle": func(*rapid.T) {
-			w.must(w.withConcurrentAppends(func() error { return w.b.disk.checkpointJournal(true, nil) }))
+			w.must(w.withConcurrentAppends(func() error { return w.b.disk.rotateJournal(true, nil) }))
 			w.done()
 		},
 		"closeFile": w.closeFile,
@@ -411,7 +411,7 @@ func (w *world) retain(t *rapid.T) {
 func (w *world) restart(t *rapid.T) {
 	w.t = t
 	w.must(w.b.log.Close())
-	w.must(w.b.disk.Checkpoint())
+	w.must(w.b.disk.AdvanceRecoveryPoints())
 	w.durable = w.end
 	clean := rapid.Bool().Draw(t, "clean")
 	w.open(w.mem, clean)

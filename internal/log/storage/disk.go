@@ -20,9 +20,9 @@ type DiskOptions struct {
 	Dir    string // the data directory, which holds the partitions' directories
 	Logger *slog.Logger
 	Failed func(error) // called once when the directory is fenced; may be nil; must not block
-	// CheckpointInterval is how long a log with more than uncheckedBytesMax above its recovery point waits for a
-	// checkpoint (log.flush.offset.checkpoint.interval.ms).
-	CheckpointInterval time.Duration
+	// RecoveryPointInterval is how long a log with more than uncheckedBytesMax above its recovery point waits for a
+	// new one (log.flush.offset.checkpoint.interval.ms).
+	RecoveryPointInterval time.Duration
 	// FollowerCacheBytes is how much page cache the logs of follower replicas may use together; 0 leaves that to the
 	// kernel.
 	FollowerCacheBytes int64
@@ -62,7 +62,7 @@ type DiskOptions struct {
 // partitions and 3.2 times with 50 (docs/adr/0009).
 const syncsAtOnce = 8
 
-// Disk owns what the logs of one data directory share: the group commit, the checkpoint files, the files opened for
+// Disk owns what the logs of one data directory share: the group commit, the offset files, the files opened for
 // reading, and the fence.
 //
 // The top of commit.go explains the group commit.
@@ -95,7 +95,7 @@ type Disk struct {
 	remover            remover
 	damaged            *damagedLogs
 	asides             asideRegister
-	points             checkpointFiles
+	points             offsetFiles
 	space              freeSpace
 	zeros              []byte // what logs write ahead of their end; never changed
 
@@ -116,14 +116,14 @@ type Disk struct {
 	smallSegments    atomic.Int64 // of all open logs
 	smallSegmentsMax int64
 
-	commit        queue // logs to sync
-	report        queue // logs whose Durable has to be called without a commit
-	checkpointing queue // logs that need a checkpoint
-	rolled        queue // logs that need one soon, since they have a new segment
-	dirty         queue // logs with pages for writeBehind
+	commit    queue // logs to sync
+	report    queue // logs whose Durable has to be called without a commit
+	advancing queue // logs that need a new recovery point
+	rolled    queue // logs that need one soon, since they have a new segment
+	dirty     queue // logs with pages for writeBehind
 
-	checkpointInterval time.Duration
-	followerCacheBytes int64
+	recoveryPointInterval time.Duration
+	followerCacheBytes    int64
 	// uncheckedBytesMax and diskUncheckedBytesMax are the constants of those names, except in tests.
 	uncheckedBytesMax, diskUncheckedBytesMax int64
 	uncheckedBytes                           atomic.Int64  // of all open logs
@@ -137,9 +137,9 @@ func NewDisk(o DiskOptions) *Disk {
 	d := &Disk{
 		fs: o.FS, dir: o.Dir, logger: o.Logger, failed: o.Failed, onFull: o.OnFull, cleanShutdown: o.CleanShutdown,
 		fenced: make(chan struct{}), commits: newCommits(),
-		volumes: make(chan vfs.Volume, syncsAtOnce+1), // and one for the journal's checkpoints
-		commit:  newQueue(), report: newQueue(), checkpointing: newQueue(), rolled: newQueue(), dirty: newQueue(),
-		checkpointInterval: o.CheckpointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
+		volumes: make(chan vfs.Volume, syncsAtOnce+1), // and one for the journal's rotations
+		commit:  newQueue(), report: newQueue(), advancing: newQueue(), rolled: newQueue(), dirty: newQueue(),
+		recoveryPointInterval: o.RecoveryPointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
 		diskUncheckedBytesMax: diskUncheckedBytesMax, muchUnchecked: make(chan struct{}, 1),
 		ledgerStepBytes: ledgerStepBytes, ledgerBehind: newQueue(),
 		zeros: make([]byte, aheadBytesMax+aheadBlock), writeFiles: cmp.Or(o.WriteFiles, NewWriteFiles(nil)),
@@ -174,17 +174,17 @@ func (d *Disk) Run(ctx context.Context) error {
 	}
 	g.Go(func() { d.report.serve(ctx, func(l *Log) { d.reportQueued(l); d.maybeCheckSpace() }) })
 	g.Go(func() { d.serveJournal(ctx.Done()) })
-	g.Go(func() { d.serveJournalCheckpoints(ctx) })
+	g.Go(func() { d.serveJournalRotations(ctx) })
 	g.Go(func() { d.writeBuffers.serve(ctx) })
 	g.Go(func() { d.pollWhileFull(ctx) })
-	g.Go(func() { d.serveCheckpoints(ctx) })
+	g.Go(func() { d.serveRecoveryPoints(ctx) })
 	g.Go(func() {
 		d.dirty.rounds(ctx, writeBehindInterval, func() error { return d.writeBehind(ctx, writeBehindInterval) })
 	})
 	g.Go(func() { d.remover.serve(ctx, d) })
 	g.Wait()
 	d.handles.closeAll()
-	if d.Err() != nil { // otherwise Checkpoint closes it
+	if d.Err() != nil { // otherwise AdvanceRecoveryPoints closes it
 		d.journal.writing.Lock()
 		d.journal.writer.Close()
 		d.journal.writing.Unlock()

@@ -5,7 +5,7 @@
 //
 // # Parts
 //
-// Log is one partition. Disk owns what the logs of a data directory share: the journal, the queue of logs to sync, the checkpoint
+// Log is one partition. Disk owns what the logs of a data directory share: the journal, the queue of logs to sync, the offset
 // files, the files that are open for reading, the removal of deleted files, and the fence. A segment is a .log file
 // and its indexes. The last segment, the active one, is appended to. The others are sealed, and change only by being
 // truncated, replaced or removed.
@@ -38,18 +38,18 @@
 //
 //   - commit, syncsAtOnce of them: each takes the log that has waited for longest, and
 //     syncs it (Log.commit). Two of them never have the same log
-//   - serveJournal commits the journal, and serveJournalCheckpoints syncs the logs that have writes in a full or old file of it
+//   - serveJournal commits the journal, and serveJournalRotations syncs the logs that have writes in a full or old file of it
 //   - writeBuffers.serve writes what is deferred once a second, while any write buffer has memory
 //   - report calls Options.Durable if no commit does: for logs that flush.messages or
 //     flush.ms relax, and after other syncs
 //   - writeBehind hands dirty pages to the disk, so that the kernel does not write them all at once
-//   - serveCheckpoints, with four goroutines, makes checkpoints of logs that have many bytes above their recovery point or have rolled,
+//   - serveRecoveryPoints, with four goroutines, advances the recovery points of logs that have many bytes above them or have rolled,
 //     and updates the ledger
 //   - remover removes deleted files after file.delete.delay.ms, and one more goroutine polls the free space while the
 //     disk is full
 //
 // Everything else runs on its caller's goroutine: appends and reads on those of
-// connections; Open with its recovery, retention, Clean and Checkpoint on their callers'. The
+// connections; Open with its recovery, retention, Clean and AdvanceRecoveryPoints on their callers'. The
 // timer of flush.ms only queues the log for commit. All that no producer waits for takes its pace from one scheduler (scheduler.go).
 //
 // # Locks
@@ -62,15 +62,15 @@
 //	    Log.write               to change the log; keeps appends in order
 //	      Log.syncing           while the segments' .log files are synced
 //	        diskJournal.writing during a commit of the journal; then Log.mu of any log
-//	        checkpointFiles.write   while the checkpoint files are written
-//	          checkpointFiles.mu    for the points in memory
+//	        offsetFiles.write   while the offset files are written
+//	          offsetFiles.mu    for the points in memory
 //	            Log.mu          for what readers see, and what is durable
 //	              leaves: writeBuffer.writing and then writeBuffer.mu, writeBuffers.mu, diskJournal.mu, queue, remover, handleCache, WriteFiles.mu,
 //	                      indexFile, cursors, removal.file, scheduler.mu, diskLimit.mu, appendRate
 //
 // An append holds write while it writes to the file, but never during a sync. Its
 // acknowledgement needs syncing. So a slow sync of sealed segments holds up neither:
-// checkpoints, retention, AdvanceStart and the cleaner sync with maintenance at most, and take write
+// new recovery points, retention, AdvanceStart and the cleaner sync with maintenance at most, and take write
 // for a moment, to read the log's state and to change it. Segments are added without maintenance.
 // Truncating, closing and moving the log hold write and syncing throughout, since nothing can
 // be appended then anyway. When open files are short, a log that needs one takes write of another log, without waiting for
@@ -94,10 +94,10 @@
 // Roll (roll.go) syncs nothing: the sealed file and the new name are part of the next commit. Indexes and
 // snapshot are above the recovery point, so recovery does not trust them.
 //
-// Checkpoint (checkpoint_log.go) makes durable, in this order and as of one offset: indexes of sealed
+// Advancing the recovery point (recovery_point.go) makes durable, in this order and as of one offset: indexes of sealed
 // segments, records, indexes of the last segment, the producers' snapshot, leader epochs and
 // the directory; last the manifest, which lists it all. Appends go on behind that offset. Then the recovery points, starts and
-// cleaner offsets of all logs are written at once (disk_checkpoints.go, ledger.go). Crash before the manifest is
+// cleaner offsets of all logs are written at once (disk_offsets.go, ledger.go). Crash before the manifest is
 // replaced: the old point counts, and everything above it is checked and rebuilt. Below the
 // point nothing is read again, and a batch that fails there is damage: the log does not open,
 // rather than end early. A segment that ends right at the point counts as above it, since it
@@ -119,18 +119,18 @@
 //
 // Open: see the top of recover.go. Crash: the next Open finds the same, or less of the torn end.
 //
-// Close: the last file is truncated to its batches and synced, then a checkpoint is made. With
-// Disk.Checkpoint after it, and the mark that the whole directory was closed (package datadir), the
+// Close: the last file is truncated to its batches and synced, then the recovery point is advanced. With
+// Disk.AdvanceRecoveryPoints after it, and the mark that the whole directory was closed (package datadir), the
 // next start checks nothing. CloseLogs takes each of these steps for many logs at once (close_together.go).
 //
 // Move (move.go): a copy is whole, synced and marked before it has the log's name. The mark is
 // removed when the original has been renamed away. Crash: the old log or the copy, and the mark
 // says which.
 //
-// Delete renames the directory. The checkpoint files keep its points until they are written next, or
+// Delete renames the directory. The offset files keep its points until they are written next, or
 // until the name is used again (Disk.Forget).
 //
-// Small files (checkpoints, epochs, snapshots of a checkpoint) are replaced by
+// Small files (offset files, epochs, snapshots of a recovery point) are replaced by
 // vfs.WriteFileAtomically: a crash leaves the old file or the new one.
 //
 // A file that has a second link is never written: see linked.go.

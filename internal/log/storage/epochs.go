@@ -115,7 +115,7 @@ func (c epochCache) format() []byte {
 }
 
 func parseEpochs(path string, data []byte) (epochCache, error) {
-	lines, err := checkpointLines(path, data)
+	lines, err := countedLines(path, data)
 	if err != nil {
 		return nil, err
 	}

@@ -79,7 +79,7 @@ func TestAStartWritesAgainOnlyWhatIsNotKnownToBeSynced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		mem := vfs.NewMem()
 		b := newFixture(t, mem, bigSegments())
-		b.disk.checkpointInterval, b.disk.ledgerStepBytes = time.Hour, 1<<10
+		b.disk.recoveryPointInterval, b.disk.ledgerStepBytes = time.Hour, 1<<10
 		defer runDisk(b.disk)()
 		b.append(100)
 		<-time.After(2 * ledgerDelay)

@@ -72,12 +72,12 @@ const (
 	compactionMarkFile = "compaction-mark" + tempSuffix
 	firstSnapshotFile  = "first-snapshot" + tempSuffix
 
-	// The checkpoint files of a data directory.
-	LedgerCheckpoint        = "durable-offset-checkpoint"
-	RecoveryPointCheckpoint = "recovery-point-offset-checkpoint"
-	LogStartCheckpoint      = "log-start-offset-checkpoint"
-	CleanerCheckpoint       = "cleaner-offset-checkpoint"
-	HighWatermarkCheckpoint = "replication-offset-checkpoint"
+	// The offset files of a data directory.
+	LedgerFile        = "durable-offset-checkpoint"
+	RecoveryPointFile = "recovery-point-offset-checkpoint"
+	LogStartFile      = "log-start-offset-checkpoint"
+	CleanerFile       = "cleaner-offset-checkpoint"
+	HighWatermarkFile = "replication-offset-checkpoint"
 )
 
 // baseName returns the 20 digits that a segment's file names begin with.

@@ -24,7 +24,7 @@ import (
 //	 ├─ reserve ────────────── producers are refused, and followers stop replicating, except
 //	 │                         for internal topics
 //	 ├─ 0 ──────────────────── offset commits are refused too
-//	 │  the ballast is released, for metadata, checkpoints and deletions
+//	 │  the ballast is released, for metadata, offset files and deletions
 //	 └─ nothing at all ─────── those wait until there is space
 //
 // The ballast is a set of preallocated files. Whatever other programs write, it leaves the node enough space to

@@ -188,7 +188,7 @@ func (b *fixture) reopen(clean bool) *fixture {
 	b.t.Helper()
 	c := *b.log.config()
 	b.must(b.log.Close())
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	next, err := openFixture(b.t, b.fs, c, clean)
 	b.must(err)
 	return next

@@ -34,7 +34,7 @@ func eachFlippedBaseOffset(t *testing.T, check func(b *fixture, toggle func(), n
 	mem := vfs.NewMem()
 	whole := newFixture(t, mem, compacted())
 	whole.appendTransactions(20)
-	whole.must(whole.disk.Checkpoint())
+	whole.must(whole.disk.AdvanceRecoveryPoints())
 	path, position := whole.log.segments[1].logPath, int64(0)
 	data, err := readFile(mem, path)
 	whole.must(err)
@@ -115,7 +115,7 @@ func TestABatchThatMovedWithinAGapIsDamage(t *testing.T) {
 		}
 		b = change(b)
 		b.must(b.log.Seal())
-		b.must(b.disk.Checkpoint())
+		b.must(b.disk.AdvanceRecoveryPoints())
 		b.flipBits(b.log.segments[0].logPath, int64(len(batch))+7, 1) // 10 becomes 11
 		if _, _, err := b.log.OffsetForTimestamp(0, b.log.EndOffset()); !isCorrupt(err) {
 			t.Errorf("%s: a search by timestamp: %v", name, err)
@@ -206,7 +206,7 @@ func TestTheCleanerDoesNotTakeATruncationForDamage(t *testing.T) {
 		return nil
 	}), compacted())
 	b.appendTransactions(20)
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	onRead = func() { b.must(b.log.TruncateTo(3)) }
 	if _, err := b.log.Compactor().Clean(CleanOptions{EndOffset: b.log.EndOffset()}); !errors.Is(err, ErrCleanStopped) {
 		t.Errorf("the pass ended with the error %v", err)

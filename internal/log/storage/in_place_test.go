@@ -33,7 +33,7 @@ func TestAnAppendFailsIfItsFileIsNotInPlace(t *testing.T) {
 					t.Fatalf("the append returns %v, and the log ends at %d", err, b.log.EndOffset())
 				}
 			}
-			b.must(b.disk.Checkpoint())
+			b.must(b.disk.AdvanceRecoveryPoints())
 			if err := b.log.Close(); !isCorrupt(err) || b.disk.Err() != nil {
 				t.Errorf("closing returns %v, and the disk has the error %v", err, b.disk.Err())
 			}

@@ -87,7 +87,7 @@ func syncFile(fs vfs.FS, path string) (err error) {
 }
 
 // truncate keeps the first n entries. If the file gets shorter, that is durable at once if sync is set, and otherwise with the next
-// checkpoint.
+// recovery point.
 func (x *indexFile) truncate(fs vfs.FS, n int, sync bool) error {
 	x.mu.Lock()
 	written := x.mu.written

@@ -28,8 +28,8 @@ const (
 //
 // Appends gather in memory, in the next commit. A commit becomes one frame in the journal's file. The frames of one file are a
 // generation. When the file is full, a new generation begins in the other file, the segments that the old one covers are synced,
-// and it is retired, which means that it is never replayed. That is a checkpoint of the journal (journal_checkpoint.go). A checkpoint
-// of a log does the like for one log: it syncs what recovery would otherwise have to check and rebuild.
+// and it is retired, which means that it is never replayed. That is a rotation of the journal (journal_rotation.go). Advancing a
+// recovery point does the like for one log: it syncs what recovery would otherwise have to check and rebuild.
 //
 // Invariants:
 //
@@ -40,14 +40,14 @@ const (
 //     cancels its writes durably (Log.leaveJournal). Otherwise a follower that truncates to offset 110 and gets other records
 //     would find the old ones written over them after a crash.
 //
-// An append never waits for room in the journal, but bypasses it. So a checkpoint that lags costs speed, and stops nobody.
+// An append never waits for room in the journal, but bypasses it. So a rotation that lags costs speed, and stops nobody.
 type diskJournal struct {
 	enabled atomic.Bool
 	// wake has capacity 1: the next commit has entries. used has capacity 1: a generation has got its first entry. filled has
 	// capacity 1: the generation or the disk is full.
 	wake, used, filled chan struct{}
 
-	checkpointing jobLock // is held during a checkpoint; taken before Log.syncing
+	rotating jobLock // is held during a rotation; taken before Log.syncing
 
 	// writing is held during a commit, until its logs know what is durable. Order: Log.syncing, writing, Log.mu, mu.
 	writing sync.Mutex
@@ -82,7 +82,7 @@ type journalEntries struct {
 
 func (j *diskJournal) init(d *Disk) {
 	j.wake, j.used, j.filled = make(chan struct{}, 1), make(chan struct{}, 1), make(chan struct{}, 1)
-	j.checkpointing.scheduler = &d.scheduler
+	j.rotating.scheduler = &d.scheduler
 	j.writer = journal.NewWriter(d.fs, d.dir)
 	j.commits, j.generation, j.oldest, j.bytesMax = 1, 1, 1, journalFileBytesMax
 }
@@ -132,7 +132,7 @@ func (j *diskJournal) add(l *Log, w journal.Write, end model.Offset) bool {
 	return true
 }
 
-// setEntriesLocked replaces the next commit's entries by longer ones, and asks for a checkpoint if one is due.
+// setEntriesLocked replaces the next commit's entries by longer ones, and asks for a rotation if one is due.
 func (j *diskJournal) setEntriesLocked(entries []byte) {
 	before := j.bytes
 	if len(j.next.entries) == 0 {

@@ -255,7 +255,7 @@ func (w *journalWorld) move(l *journaledLog) {
 	defer m.HoldCleaner()()
 	w.must(m.Finish(l.noteDurable(), func(next *Log) { l.log = next }))
 	w.must(m.Retire())
-	if points, err := ReadOffsetCheckpoint(w.mem.Crash(), m.log.disk.dir, RecoveryPointCheckpoint); err != nil || points[l.tp] > 0 {
+	if points, err := ReadOffsetFile(w.mem.Crash(), m.log.disk.dir, RecoveryPointFile); err != nil || points[l.tp] > 0 {
 		w.t.Fatalf("after a move the old directory still expects %v: %v", points, err)
 	}
 	if w.rng.IntN(2) == 0 { // so that the writes to the old directory would be wrong if it moves back
@@ -276,7 +276,7 @@ func (w *journalWorld) stop(*journaledLog) {
 		l.durable = l.log.EndOffset()
 	}
 	for _, d := range w.disks {
-		w.must(d.Checkpoint())
+		w.must(d.AdvanceRecoveryPoints())
 	}
 	stopped := w.mem.Crash()
 	for _, dir := range journalDirs {
@@ -294,11 +294,11 @@ func (w *journalWorld) run(steps int) {
 		do     func(*journaledLog)
 	}{
 		{"append", 40, w.append}, {"bypass", 5, w.appendBypassing}, {"journal", 20, w.commitJournal}, {"commit", 12, w.commitLogs},
-		{"recycle", 2, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(true, nil)) }},
+		{"recycle", 2, func(l *journaledLog) { w.must(l.log.disk.rotateJournal(true, nil)) }},
 		{"sweep", 2, func(l *journaledLog) { w.must(l.log.disk.writeBuffers.sweep(context.Background(), 0)) }},
-		{"remove", 1, func(l *journaledLog) { w.must(l.log.disk.checkpointJournal(false, nil)) }},
-		{"checkpoint", 2, func(l *journaledLog) {
-			w.must(l.log.disk.checkpointLogs(context.Background(), []*Log{l.log}, l.log.disk.scheduler.spread(nil, 0)))
+		{"remove", 1, func(l *journaledLog) { w.must(l.log.disk.rotateJournal(false, nil)) }},
+		{"recovery point", 2, func(l *journaledLog) {
+			w.must(l.log.disk.advanceLogs(context.Background(), []*Log{l.log}, l.log.disk.scheduler.spread(nil, 0)))
 		}},
 		{"truncate", 3, w.truncate}, {"start over", 1, w.startOver}, {"delete", 1, w.delete}, {"soft delete", 2, w.softDelete},
 		{"move", 4, w.move}, {"retain", 1, w.retain}, {"stop", 1, w.stop},

@@ -36,7 +36,7 @@ func TestTheExampleOfFourAppends(t *testing.T) {
 	b := newFixture(t, mem, bigSegments())
 	l := b.log
 	b.append(100)
-	b.must(l.saved.checkpoint())
+	b.must(l.saved.advanceRecoveryPoint())
 	b.sync()
 	appendTen := func(toJournal bool) {
 		b.disk.journal.enabled.Store(toJournal)
@@ -74,6 +74,6 @@ func TestTheExampleOfFourAppends(t *testing.T) {
 	b.must(u.sync(l.fs, l.dir))
 	l.endCommit(u, some)
 	after(6, 140, 130, 140)
-	b.must(b.disk.checkpointJournal(true, nil))
+	b.must(b.disk.rotateJournal(true, nil))
 	after(7, 140, 140, 140)
 }

@@ -63,7 +63,7 @@ func (d *Disk) ReplayJournal(lost func() error, disks ...*Disk) error {
 	return nil
 }
 
-// ReadJournal reads the journal, and compares it with its checkpoint and the mark of a clean shutdown. It returns journal.ErrDamaged if
+// ReadJournal reads the journal, and compares it with its control file and the mark of a clean shutdown. It returns journal.ErrDamaged if
 // ReplayJournal would set the journal aside. It changes nothing.
 func (d *Disk) ReadJournal() (*journal.Contents, error) {
 	contents, err := journal.Read(d.fs, d.dir)

@@ -37,7 +37,7 @@ func newJournaled(t tester, fs vfs.FS) *fixture {
 // newJournaledSet is newJournaled for many logs.
 func newJournaledSet(t testing.TB, fs vfs.FS, dir string, n int) *logSet {
 	m := newLogSet(t, fs, dir, n)
-	m.disk.checkpointInterval = testInterval
+	m.disk.recoveryPointInterval = testInterval
 	m.disk.EnableJournal()
 	m.appendAll(t)
 	m.disk.commit.drain((*Log).commit)
@@ -134,7 +134,7 @@ func TestAFailureOfTheJournalIsFinal(t *testing.T) {
 		b.append(1)
 		b.sync()
 		_, err := b.log.Append(values(1, "v"), Append{Now: testNow})
-		if err := errors.Join(err, b.disk.Checkpoint()); !errors.Is(err, ErrFenced) || b.durable != 1 || failures != 1 {
+		if err := errors.Join(err, b.disk.AdvanceRecoveryPoints()); !errors.Is(err, ErrFenced) || b.durable != 1 || failures != 1 {
 			t.Errorf("%s has failed %d times: durable to %d, and then %v", kind, failures, b.durable, err)
 		}
 	}
@@ -153,7 +153,7 @@ func TestTheJournalStaysIfASegmentCannotBeSynced(t *testing.T) {
 	b.sync()
 	failing = true
 	if err := b.disk.emptyJournal(); !errors.Is(err, ErrFenced) {
-		t.Errorf("the checkpoint: %v", err)
+		t.Errorf("advancing the recovery points: %v", err)
 	}
 	if end := newFixture(t, mem.Crash(), bigSegments()).log.EndOffset(); end != 3 {
 		t.Errorf("the log ends at %d", end)
@@ -268,7 +268,7 @@ func TestAJournalThatHasJustBeenRecycledIsRemovedToo(t *testing.T) {
 	}
 }
 
-func TestStoppingDoesNotWaitForThePausesOfACheckpoint(t *testing.T) {
+func TestStoppingDoesNotWaitForThePausesOfARotation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newJournaledSet(t, vfs.NewMem(), testDir, 20*journalSyncsAtOnce)
 		m.run()
@@ -277,10 +277,10 @@ func TestStoppingDoesNotWaitForThePausesOfACheckpoint(t *testing.T) {
 		defer keepCommitting(m.disk)()
 		<-time.After(testInterval + time.Second + pauseMax/2)
 		if !m.disk.journal.hasWrites(m.logs[0]) {
-			t.Fatal("the checkpoint is over already")
+			t.Fatal("the rotation is over already")
 		}
 		began := time.Now()
-		require.NoError(t, m.disk.Checkpoint())
+		require.NoError(t, m.disk.AdvanceRecoveryPoints())
 		if took := time.Since(began); took > 0 { // simulated time
 			t.Errorf("it has waited for %s", took)
 		}
@@ -293,7 +293,7 @@ func TestEveryAppendBecomesDurableWhateverElseHappens(t *testing.T) {
 	require.NoError(t, vfs.MkdirAllSynced(mem, testDir))
 	d := newQuietDisk(mem, testDir)
 	d.EnableJournal()
-	d.journal.bytesMax, d.checkpointInterval, d.diskUncheckedBytesMax = 8<<10, time.Millisecond, 20<<10
+	d.journal.bytesMax, d.recoveryPointInterval, d.diskUncheckedBytesMax = 8<<10, time.Millisecond, 20<<10
 	stop := runDisk(d)
 	want := make([][]string, 8)
 	var writers sync.WaitGroup
@@ -348,7 +348,7 @@ func BenchmarkAppendToJournal(b *testing.B) {
 			m.disk.commitJournal(nil)
 		}
 	}
-	require.NoError(b, errors.Join(m.disk.Delete(m.logs...), m.disk.Checkpoint()))
+	require.NoError(b, errors.Join(m.disk.Delete(m.logs...), m.disk.AdvanceRecoveryPoints()))
 }
 
 func TestALargeMachineReportsEachLogOfACommitOnce(t *testing.T) {

@@ -36,7 +36,7 @@ type KafkaLog struct {
 }
 
 // InspectKafkaLog reads the first header of each segment, the last batches, and the small files. start and
-// cleaned are the partition's entries in Kafka's checkpoint files, or 0.
+// cleaned are the partition's entries in Kafka's offset files, or 0.
 func InspectKafkaLog(fs vfs.FS, dir string, start, cleaned model.Offset) (*KafkaLog, error) {
 	k := &KafkaLog{fs: fs, dir: dir, Start: start, End: start, LastEpoch: model.NoLeaderEpoch}
 	if err := k.files.list(fs, dir); err != nil {
@@ -251,12 +251,12 @@ func (k *KafkaLog) linkFile(to string, base model.Offset, suffix string) error {
 	return k.fs.Link(filepath.Join(k.dir, name), filepath.Join(to, name))
 }
 
-// WriteKafkaCheckpoints writes the checkpoint files of a directory into which these logs were linked. It syncs nothing.
-func WriteKafkaCheckpoints(fs vfs.FS, dir string, logs map[model.TopicPartition]*KafkaLog) error {
+// WriteKafkaOffsetFiles writes the offset files of a directory into which these logs were linked. It syncs nothing.
+func WriteKafkaOffsetFiles(fs vfs.FS, dir string, logs map[model.TopicPartition]*KafkaLog) error {
 	for name, of := range map[string]func(*KafkaLog) model.Offset{
-		RecoveryPointCheckpoint: func(k *KafkaLog) model.Offset { return k.End },
-		LogStartCheckpoint:      func(k *KafkaLog) model.Offset { return k.Start },
-		CleanerCheckpoint:       func(k *KafkaLog) model.Offset { return k.cleaned },
+		RecoveryPointFile: func(k *KafkaLog) model.Offset { return k.End },
+		LogStartFile:      func(k *KafkaLog) model.Offset { return k.Start },
+		CleanerFile:       func(k *KafkaLog) model.Offset { return k.cleaned },
 	} {
 		offsets := make(map[model.TopicPartition]model.Offset)
 		for tp, k := range logs {
@@ -264,7 +264,7 @@ func WriteKafkaCheckpoints(fs vfs.FS, dir string, logs map[model.TopicPartition]
 				offsets[tp] = offset
 			}
 		}
-		if err := vfs.WriteFile(fs, filepath.Join(dir, name), formatOffsetCheckpoint(offsets)); err != nil {
+		if err := vfs.WriteFile(fs, filepath.Join(dir, name), formatOffsetFile(offsets)); err != nil {
 			return err
 		}
 	}

@@ -72,7 +72,7 @@ func TestAnOldSegmentOfTheSameSizeIsDamage(t *testing.T) {
 			t.Run(name+"/"+then, func(t *testing.T) {
 				b, old := history(t)
 				b = change(b)
-				b.must(b.disk.Checkpoint())
+				b.must(b.disk.AdvanceRecoveryPoints())
 				b.must(new(Scrubber).Check(b.log, 0, unpaced))
 				if current := b.firstSegmentBytes(); len(current) != len(old) || bytes.Equal(current, old) {
 					t.Fatalf("the segment has %d bytes, and had %d: want other content of the same size", len(current), len(old))

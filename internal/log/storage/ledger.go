@@ -13,7 +13,7 @@ import (
 
 // ledger is what a log directory knows of its logs, in one file with a checksum. It is a witness outside the partitions'
 // directories: it shows that a manifest, or a whole directory, is an old copy. And it knows how far logs are synced that are too
-// small to get checkpoints.
+// small to get recovery points.
 //
 // It may lag behind the logs, and is never lowered: a truncation voids an entry by manifestHead.Cut.
 type ledger map[model.TopicPartition]ledgerEntry
@@ -60,12 +60,12 @@ func readLedger(fs vfs.FS, path string) (ledger, error) {
 	return g, nil
 }
 
-// loadLedger reads the file. Without it the manifests and the other checkpoint files count alone.
+// loadLedger reads the file. Without it the manifests and the other offset files count alone.
 func (d *Disk) loadLedger() (ledger, error) {
-	g, err := readLedger(d.fs, filepath.Join(d.dir, LedgerCheckpoint))
+	g, err := readLedger(d.fs, filepath.Join(d.dir, LedgerFile))
 	switch {
 	case isCorrupt(err):
-		d.logger.Warn("checkpoint file is corrupt and will be rewritten", "dir", d.dir, "file", LedgerCheckpoint, "err", err)
+		d.logger.Warn("offset file is corrupt and will be rewritten", "dir", d.dir, "file", LedgerFile, "err", err)
 	case !isNotExist(err):
 		return g, err
 	}
@@ -78,7 +78,7 @@ func (d *Disk) recordReplayed(ends map[string]model.Offset) error {
 	if len(ends) == 0 {
 		return nil
 	}
-	return ignoreNoSpace(d.changeLedger(func(p *checkpointFiles) {
+	return ignoreNoSpace(d.changeLedger(func(p *offsetFiles) {
 		for name, end := range ends {
 			tp, _ := ParsePartitionDir(name)
 			e := &p.recordLocked(tp).ledger
@@ -88,7 +88,7 @@ func (d *Disk) recordReplayed(ends map[string]model.Offset) error {
 }
 
 // changeLedger changes the records while no log is open, and writes the ledger. An error does not fence the disk.
-func (d *Disk) changeLedger(change func(*checkpointFiles)) error {
+func (d *Disk) changeLedger(change func(*offsetFiles)) error {
 	if _, err := d.record(model.TopicPartition{}); err != nil {
 		return err
 	}
@@ -97,14 +97,14 @@ func (d *Disk) changeLedger(change func(*checkpointFiles)) error {
 	change(p)
 	data := p.ledgerLocked().encode()
 	p.mu.Unlock()
-	return vfs.WriteFileAtomically(d.fs, filepath.Join(d.dir, LedgerCheckpoint), data)
+	return vfs.WriteFileAtomically(d.fs, filepath.Join(d.dir, LedgerFile), data)
 }
 
 func (d *Disk) writeLedger() error {
-	return d.writeCheckpointFile(LedgerCheckpoint, func(p *checkpointFiles) []byte { return p.ledgerLocked().encode() }, nil)
+	return d.writeOffsetFile(LedgerFile, func(p *offsetFiles) []byte { return p.ledgerLocked().encode() }, nil)
 }
 
-func (p *checkpointFiles) ledgerLocked() ledger {
+func (p *offsetFiles) ledgerLocked() ledger {
 	g := make(ledger, len(p.records))
 	for tp, r := range p.records {
 		if r.ledger != (ledgerEntry{}) {

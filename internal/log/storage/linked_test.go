@@ -66,7 +66,7 @@ func linkKafkas(t *testing.T, fs vfs.FS, cleaned model.Offset) {
 	k, err := InspectKafkaLog(fs, kafkasDir, 0, cleaned)
 	require.NoError(t, err)
 	require.NoError(t, k.Link(kafkasDir, filepath.Join(testDir, testPartition.String()), model.UUID{1}))
-	require.NoError(t, WriteKafkaCheckpoints(fs, testDir, map[model.TopicPartition]*KafkaLog{testPartition: k}))
+	require.NoError(t, WriteKafkaOffsetFiles(fs, testDir, map[model.TopicPartition]*KafkaLog{testPartition: k}))
 	volume, err := fs.Volume(".")
 	require.NoError(t, err)
 	require.NoError(t, volume.Sync())
@@ -290,7 +290,7 @@ func linkedOperations(rng *rand.Rand) []func(*fixture) {
 	without := func(names func(*Log) []string) func(*fixture) {
 		return func(b *fixture) {
 			b.must(b.log.Close())
-			for _, name := range append(names(b.log), filepath.Join(testDir, RecoveryPointCheckpoint)) {
+			for _, name := range append(names(b.log), filepath.Join(testDir, RecoveryPointFile)) {
 				b.must(removeIfExists(b.fs, name))
 				b.must(b.fs.SyncDir(filepath.Dir(name)))
 			}

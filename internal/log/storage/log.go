@@ -40,7 +40,7 @@ type Log struct {
 	}
 
 	// maintenance is held to sync, truncate, replace or remove files that are no longer appended to: sealed segments and
-	// their indexes, producer snapshots, and the leader epoch checkpoint. Appends do not take it, so it may be held
+	// their indexes, producer snapshots, and the file of leader epochs. Appends do not take it, so it may be held
 	// during a sync.
 	maintenance sync.Mutex
 	stableCache stableAtCache // guarded by maintenance

@@ -13,10 +13,10 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// maintenanceOperations returns the operations that work on sealed segments and checkpoint files.
+// maintenanceOperations returns the operations that work on sealed segments and offset files.
 func maintenanceOperations(b *fixture) map[string]func() error {
 	return map[string]func() error{
-		"checkpoint": b.log.saved.checkpoint,
+		"recovery point": b.log.saved.advanceRecoveryPoint,
 		"retention": func() error {
 			kept, err := b.log.Retain(testNow, b.log.SyncedEnd())
 			if err == nil && kept.Segments == 0 {
@@ -47,7 +47,7 @@ func filled(t *testing.T, fs vfs.FS) *fixture {
 	return b
 }
 
-// Goal: syncs of sealed segments and checkpoint files hold up neither appends nor their
+// Goal: syncs of sealed segments and offset files hold up neither appends nor their
 // acknowledgements. Method: at each such sync, append, and commit too unless the operation is a
 // commit. A lock that the operation itself holds would make the test wait for itself, so the
 // locks are tried first.
@@ -107,7 +107,7 @@ func TestAnAppendIsAcknowledgedWhileAClosedSegmentHangs(t *testing.T) {
 	defer stop()
 	ran, done := make(chan error, 1), make(chan error, 1)
 	go func() { ran <- b.disk.Run(ctx) }()
-	go func() { done <- b.log.saved.checkpoint() }()
+	go func() { done <- b.log.saved.advanceRecoveryPoint() }()
 	t.Log("hangs:", <-hangs)
 	a := b.append(1)
 	b.must(b.log.Flush(ctx))
@@ -120,7 +120,7 @@ func TestAnAppendIsAcknowledgedWhileAClosedSegmentHangs(t *testing.T) {
 	b.must(<-ran)
 }
 
-// A follower's log start is saved with the next checkpoint, and nobody waits for it before. On a
+// A follower's log start is saved with the next recovery point, and nobody waits for it before. On a
 // leader it is saved when AdvanceStart returns, also one from its time as a follower.
 func TestAFollowersStartIsSavedLater(t *testing.T) {
 	changes := 0
@@ -144,7 +144,7 @@ func TestAFollowersStartIsSavedLater(t *testing.T) {
 	}
 	b.sync()
 	for step, save := range []func() error{
-		func() error { return b.disk.checkpointWaiting(t.Context(), 0) },
+		func() error { return b.disk.advanceWaiting(t.Context(), 0) },
 		func() error {
 			b.must(b.log.StartEpoch(1))
 			return b.log.AdvanceStart(b.log.StartOffset())

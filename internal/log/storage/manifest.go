@@ -11,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// manifest says what a log's directory has to contain: everything below its recovery point, as the last checkpoint made it durable. Open compares
+// manifest says what a log's directory has to contain: everything below its recovery point, as it was made durable. Open compares
 // the files with it (recover_expected.go). docs/internals/format.md has the layout.
 //
 // Invariant: whatever a crash leaves has at least what the file lists. So the file is written after files have grown, and before
@@ -202,7 +202,7 @@ func (s fileSum) extend(fs vfs.FS, path string, size int64) (_ fileSum, err erro
 		return s, err
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
-	buf := make([]byte, min(size-s.Bytes, sumBufferBytes)) // a checkpoint usually adds a few entries
+	buf := make([]byte, min(size-s.Bytes, sumBufferBytes)) // a new recovery point usually adds a few entries
 	for s.Bytes < size {
 		piece := buf[:min(size-s.Bytes, int64(len(buf)))]
 		if n, err := f.ReadAt(piece, s.Bytes); n < len(piece) {

@@ -153,8 +153,8 @@ func TestALogOpensAfterARollback(t *testing.T) {
 		change(b)
 		want := b.all()
 		b.must(b.log.Close())
-		b.must(b.disk.Checkpoint())
-		for _, path := range []string{filepath.Join(testDir, LedgerCheckpoint), b.log.path(ManifestFile)} {
+		b.must(b.disk.AdvanceRecoveryPoints())
+		for _, path := range []string{filepath.Join(testDir, LedgerFile), b.log.path(ManifestFile)} {
 			data, err := readFile(old, path)
 			b.must(err)
 			b.must(vfs.WriteFileAtomically(mem, path, data))

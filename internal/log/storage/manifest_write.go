@@ -75,8 +75,8 @@ func (st *savedState) describeSealed(s *logSegment) (segmentRecord, error) {
 	return record, nil
 }
 
-// nextManifest returns the manifest of a checkpoint, and whether the caller has to write it once all that it lists is durable.
-func (st *savedState) nextManifest(c *checkpointState) (_ manifest, changed bool, _ error) {
+// nextManifest returns the manifest of a recovery point, and whether the caller has to write it once all that it lists is durable.
+func (st *savedState) nextManifest(c *recoveryPointState) (_ manifest, changed bool, _ error) {
 	l := st.log
 	m := manifest{manifestHead: st.manifest.manifestHead, epochs: c.epochs, segments: make([]segmentRecord, len(c.segments))}
 	m.Recovery, m.Snapshot = c.end, sumOf(c.producers)

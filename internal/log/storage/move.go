@@ -20,12 +20,12 @@ import (
 //
 //  1. <topic>-<partition>.<uuid>-future is made in the other directory (NewFuture), and
 //     filled: Copy, again and again, until little is missing
-//  2. appends are blocked and a checkpoint is made; what is missing is copied; all of it is synced, with the file
+//  2. appends are blocked and the recovery point is advanced; what is missing is copied; all of it is synced, with the file
 //     .moved beside it
-//  3. the recovery point, start offset and cleaner offset are written to the other directory's checkpoints
+//  3. the recovery point, start offset and cleaner offset are written to the other directory's offset files
 //  4. the copy gets its name, <topic>-<partition>, which is synced: it has taken over.
 //     The log is opened there, and goes on (Finish)
-//  5. the old directory is renamed to -delete, which is synced, and the log is removed from its checkpoints
+//  5. the old directory is renamed to -delete, which is synced, and the log is removed from its offset files
 //  6. .moved is removed, which is synced (Retire)
 //
 // Crash points: before 4 is durable there is a -future directory, which the next start removes, and the old log, to
@@ -345,9 +345,9 @@ func (m *Move) copyFile(name string, must bool) error {
 // for the 2^31 offsets of a segment, but segment.index.bytes is an int.
 const indexBytesMax = 1 << 31
 
-// Checkpoint makes a checkpoint of the log, so that Finish has little left to sync while nobody may
+// AdvanceRecoveryPoint advances the log's recovery point, so that Finish has little left to sync while nobody may
 // append.
-func (m *Move) Checkpoint() error { return m.log.saved.checkpoint() }
+func (m *Move) AdvanceRecoveryPoint() error { return m.log.saved.advanceRecoveryPoint() }
 
 // HoldCleaner keeps the cleaner away from the log until release is called. It waits for a pass in progress, which
 // Finish must not do while appends are blocked.
@@ -374,7 +374,7 @@ func (m *Move) Finish(durable func(model.Offset), replaced func(*Log)) error {
 	if err := l.active().seal(l.fs); err != nil {
 		return l.disk.fail("write index of "+l.active().logPath, err)
 	}
-	if err := l.saved.checkpointLocked(); err != nil {
+	if err := l.saved.advanceRecoveryPointLocked(); err != nil {
 		return err
 	}
 	if err := l.leaveJournal(); err != nil { // the log may move back

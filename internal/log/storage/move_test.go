@@ -110,7 +110,7 @@ func TestMovedLogIsTheSameInEverything(t *testing.T) {
 	m.mustAppend(values(3, "w"), Append{LeaderEpoch: 8, Now: testNow})
 	m.must(m.log.TruncateTo(20))
 	m.must(m.log.Close())
-	m.must(m.other.Checkpoint())
+	m.must(m.other.AdvanceRecoveryPoints())
 	again := m.reopened(fs, false)
 	if m.log.EndOffset() != again.log.EndOffset() || len(again.all()) == 0 || again.log.StartOffset() != 5 {
 		t.Errorf("opened again: [%d, %d)", again.log.StartOffset(), again.log.EndOffset())
@@ -155,7 +155,7 @@ func TestLogChangesWhileItMoves(t *testing.T) {
 				_, err := m.log.Compactor().Clean(CleanOptions{Now: time.UnixMilli(int64(testNow)).Add(time.Hour), EndOffset: m.log.EndOffset()})
 				m.must(err)
 			case 4:
-				m.must(m.disk.Checkpoint())
+				m.must(m.disk.AdvanceRecoveryPoints())
 			case 5:
 				m.must(m.log.TruncateFullyAndStartAt(m.log.EndOffset()))
 				m.mustAppend(values(20, "anew"), Append{LeaderEpoch: 9, Now: testNow})
@@ -197,7 +197,7 @@ func TestMoveSurvivesACrashAnywhere(t *testing.T) {
 		m = newMover(t, fs, smallSegments())
 		m.fill()
 		m.sync()
-		m.must(m.disk.Checkpoint())
+		m.must(m.disk.AdvanceRecoveryPoints())
 		want = m.content()
 		checking = false
 		require.NoError(t, m.move(func(*mover) {}))

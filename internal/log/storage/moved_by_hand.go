@@ -8,7 +8,7 @@ import (
 )
 
 // While a node is down, an operator may move a partition's directory to another log directory, as is usual with Kafka when a disk is
-// full. Two things stay behind: the log's writes in the journal, and its record in the checkpoint files. Both follow it at the next
+// full. Two things stay behind: the log's writes in the journal, and its record in the offset files. Both follow it at the next
 // start. For example, orders-0 is moved from /a to /b after a kill:
 //
 //  1. The replay of /a's journal finds no orders-0 there, and writes to /b/orders-0. It notes in /a's ledger how far the log is durable.
@@ -102,7 +102,7 @@ func (d *Disk) passOnRecords(disks []*Disk, moved map[model.TopicPartition]bool)
 		}
 	}
 	for to, logs := range followed {
-		err := to.changeLedger(func(p *checkpointFiles) {
+		err := to.changeLedger(func(p *offsetFiles) {
 			for _, tp := range logs {
 				*p.recordLocked(tp) = absent[tp]
 			}
@@ -115,7 +115,7 @@ func (d *Disk) passOnRecords(disks []*Disk, moved map[model.TopicPartition]bool)
 		return nil
 	}
 	// A log that comes back must not look as if it had never left, whether its record has followed it or not.
-	return ignoreNoSpace(d.changeLedger(func(p *checkpointFiles) {
+	return ignoreNoSpace(d.changeLedger(func(p *offsetFiles) {
 		for _, tp := range left {
 			p.dropLocked(tp)
 		}

@@ -18,7 +18,7 @@ const secondDir = "second"
 func withJournalOnly(t *testing.T, fs vfs.FS) *fixture {
 	require.NoError(t, vfs.MkdirAllSynced(fs, secondDir))
 	b := newJournaled(t, fs)
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	b.append(2)
 	b.sync()
 	return b
@@ -91,7 +91,7 @@ func TestTheWritesOfADeletedLogAreNotSetAside(t *testing.T) {
 func TestALaterLogOfTheSameNameIsNotTakenForAMovedOne(t *testing.T) {
 	mem := vfs.NewMem()
 	b := withJournalOnly(t, mem)
-	b.must(errors.Join(b.disk.Checkpoint(), b.disk.Delete(b.log))) // the checkpoint files still have it
+	b.must(errors.Join(b.disk.AdvanceRecoveryPoints(), b.disk.Delete(b.log))) // the offset files still have it
 	openOn(t, newQuietDisk(mem, secondDir))
 	wantOnSecond(t, mem.Clone(), 0)
 }
@@ -103,7 +103,7 @@ func TestAnOldJournalDoesNotReachALogThatHasGoneOnElsewhere(t *testing.T) {
 	moveByHand(t, mem)
 	b := openOn(t, newQuietDisk(mem, secondDir)) // without the first disk
 	b.mustAppend(values(5, "later"), Append{Now: testNow})
-	b.must(errors.Join(b.log.Close(), b.disk.Checkpoint()))
+	b.must(errors.Join(b.log.Close(), b.disk.AdvanceRecoveryPoints()))
 
 	first, second, err := startTwoDisks(mem)
 	require.NoError(t, err)

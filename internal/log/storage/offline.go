@@ -16,7 +16,7 @@ func ParseSegmentName(name string) (base model.Offset, suffix string, ok bool) {
 	return parseName(name)
 }
 
-// CheckSmallFile reads a producer snapshot, a checkpoint or a partition.metadata as a start would.
+// CheckSmallFile reads a producer snapshot, an offset file or a partition.metadata as a start would.
 // Damage is a *CorruptError. A file of any other name passes. So does a manifest, which a crash may tear.
 func CheckSmallFile(fs vfs.FS, path string) (err error) {
 	dir, name := filepath.Split(path)
@@ -25,10 +25,10 @@ func CheckSmallFile(fs vfs.FS, path string) (err error) {
 	case name == metadataFile:
 		_, err = ReadTopicID(fs, dir)
 		return err
-	case name == RecoveryPointCheckpoint, name == LogStartCheckpoint, name == CleanerCheckpoint, name == HighWatermarkCheckpoint:
-		_, err = ReadOffsetCheckpoint(fs, dir, name)
+	case name == RecoveryPointFile, name == LogStartFile, name == CleanerFile, name == HighWatermarkFile:
+		_, err = ReadOffsetFile(fs, dir, name)
 		return err
-	case name == LedgerCheckpoint:
+	case name == LedgerFile:
 		_, err = readLedger(fs, path)
 		return err
 	case name == removalFile:

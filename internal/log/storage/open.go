@@ -68,14 +68,14 @@ func open(o Options, accepting bool) (*Log, Recovered, error) {
 	}
 	if r.mended {
 		l.saved.incomplete = true
-		if err := l.saved.checkpoint(); err != nil {
+		if err := l.saved.advanceRecoveryPoint(); err != nil {
 			l.markClosed(false)
 			return nil, r.found, fmt.Errorf("open %s: %w", l.tp, err)
 		}
 	}
 	l.countProducers()
 	if l.saved.incomplete {
-		l.saved.queueCheckpoint()
+		l.saved.queueAdvance()
 	}
 	l.saved.addUnchecked(r.found.BytesChecked) // otherwise the next crash would have all of it checked again
 	r.found.Took = time.Since(r.started)

@@ -11,13 +11,13 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// A partition's directory was copied shortly before a checkpoint. It has all records, but its derived files lag behind them.
+// A partition's directory was copied shortly before a recovery point. It has all records, but its derived files lag behind them.
 func TestAnOldDirectoryWithAllRecordsGetsItsDerivedFilesRebuilt(t *testing.T) {
 	for transactions := 1; transactions < 12; transactions++ {
 		mem := vfs.NewMem()
 		b := newFixture(t, mem, txnConfig())
 		b.append(1)
-		b.must(b.disk.Checkpoint())
+		b.must(b.disk.AdvanceRecoveryPoints())
 		for i := range transactions {
 			id, epoch := model.ProducerID(i), model.LeaderEpoch(i+1)
 			b.mustAppend(keyed(&record.Producer{ID: id}, true, "k", "v"), Append{Now: testNow, LeaderEpoch: epoch, SkipVerification: true})
@@ -25,7 +25,7 @@ func TestAnOldDirectoryWithAllRecordsGetsItsDerivedFilesRebuilt(t *testing.T) {
 		}
 		b.sync()
 		old, dir, epochs := mem.Crash(), b.log.dir, b.log.Epochs()
-		b.must(b.disk.Checkpoint())
+		b.must(b.disk.AdvanceRecoveryPoints())
 
 		disk := mem.Crash()
 		b.must(disk.RemoveAll(dir))

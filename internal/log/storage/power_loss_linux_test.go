@@ -92,10 +92,12 @@ func TestAcknowledgedRecordsSurviveAPowerLossOnExt4(t *testing.T) {
 			for _, l := range m.logs[:3] {
 				err = errors.Join(err, do(l))
 			}
-			return errors.Join(err, m.disk.checkpointJournal(true, nil))
+			return errors.Join(err, m.disk.rotateJournal(true, nil))
 		}
 	}
-	closeAll := func(_ *ext4Image, m *logSet) error { return errors.Join(CloseLogs(m.logs), m.disk.Checkpoint()) }
+	closeAll := func(_ *ext4Image, m *logSet) error {
+		return errors.Join(CloseLogs(m.logs), m.disk.AdvanceRecoveryPoints())
+	}
 	for name, c := range map[string]struct {
 		do func(*ext4Image, *logSet) error
 		// cutAtSync, if not 0, cuts the power before that sync of the file system.
@@ -103,18 +105,18 @@ func TestAcknowledgedRecordsSurviveAPowerLossOnExt4(t *testing.T) {
 	}{
 		"in the journal alone": {do: func(*ext4Image, *logSet) error { return nil }},
 		"a roll":               {do: each(func(l *Log) error { return l.activeEnd.roll(l.end) })},
-		"a checkpoint":         {do: each(func(l *Log) error { return l.saved.checkpoint() })},
+		"a recovery point":     {do: each(func(l *Log) error { return l.saved.advanceRecoveryPoint() })},
 		"a truncation": {do: each(func(l *Log) error {
 			appended, err := l.Append(values(1, "truncated"), Append{Now: testNow})
 			l.disk.commitJournal(nil)
 			return errors.Join(err, l.TruncateTo(appended.BaseOffset))
 		})},
 		"the journal retired after a sync of the file system": {do: func(_ *ext4Image, m *logSet) error {
-			old, _ := m.disk.rotateJournal(true)
+			old, _ := m.disk.endGeneration(true)
 			return errors.Join(syncedVolume(m.disk), old.Recycle())
 		}},
 		"a disk that another file has filled": {do: func(e *ext4Image, m *logSet) error {
-			return errors.Join(e.fill(), m.disk.writeBuffers.flush(), os.Remove(filepath.Join(e.dir, "others")), m.disk.checkpointJournal(true, nil))
+			return errors.Join(e.fill(), m.disk.writeBuffers.flush(), os.Remove(filepath.Join(e.dir, "others")), m.disk.rotateJournal(true, nil))
 		}},
 		"closing, step 1": {closeAll, 1}, "closing, step 2": {closeAll, 2}, "closing, step 3": {closeAll, 3}, "a clean stop": {do: closeAll},
 	} {

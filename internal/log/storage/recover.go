@@ -15,12 +15,12 @@ import (
 // cutting it off would lose them silently, so Open fails with a CorruptError and keeps the files.
 //
 // Two offsets decide. Below the recovery point, records were synced together with their indexes, leader epochs and a producer
-// snapshot (savedState.checkpoint), so they are trusted and not checked again. And the log is known to have been durable up to
+// snapshot (savedState.advanceRecoveryPoint), so they are trusted and not checked again. And the log is known to have been durable up to
 // expectation.durable, which may be higher. That is a lower bound: recording each acknowledgement would take a second fsync.
 //
 //  1. Once for the whole disk, the journal is written to the segments, which are synced (Disk.ReplayJournal). From here on the
 //     segments have every durable record, whichever path it took.
-//  2. The log's manifest and the disk's checkpoint files give the two offsets, and the segments that must exist
+//  2. The log's manifest and the disk's offset files give the two offsets, and the segments that must exist
 //     (recover_expected.go). A compaction that was interrupted is finished or undone. Indexes that differ from the manifest are
 //     rebuilt (recover_derived.go).
 //  3. The newest producer snapshot at or below the recovery point is loaded, and the batches from there on are read
@@ -61,7 +61,7 @@ type recovery struct {
 	started       time.Time
 	lastProgress  time.Time // when progress was last reported
 
-	// expected is what the log should contain, according to its manifest and the disk's checkpoints.
+	// expected is what the log should contain, according to its manifest and the disk's offset files.
 	expected expectation
 	// onDisk is the offset below which the segments are known to be on the disk. rewritten is set if batches above it were written again.
 	onDisk    model.Offset
@@ -74,7 +74,7 @@ type recovery struct {
 	// replayFrom is lowered to rebuild a transaction index or leader epochs: batches are then read from this offset at
 	// the latest, even if there is a newer producer snapshot.
 	replayFrom model.Offset
-	// mended is set if faulty indexes are rebuilt. The manifest is then outdated, so Open makes a checkpoint.
+	// mended is set if faulty indexes are rebuilt. The manifest is then outdated, so Open advances the recovery point.
 	mended bool
 	// epochsDiffer is set if the leader epochs were taken from the manifest, and their own file must be written again.
 	epochsDiffer bool

@@ -136,7 +136,7 @@ func (m *manifest) countSound(cause error) int {
 	return max(n, 0)
 }
 
-// isBareEnd reports whether the record is of a last segment that no checkpoint has described yet.
+// isBareEnd reports whether the record is of a last segment that no recovery point has described yet.
 func (s *segmentRecord) isBareEnd() bool {
 	return s.Bytes == 0 && s.State == segmentGrowing && !s.Offsets.known()
 }

@@ -68,7 +68,7 @@ func (r *recovery) checkIndexes(found *dirListing) (map[*logSegment]indexFaults,
 
 // outdatedIndexes returns the indexes to rebuild because the manifest is an old copy, and has load read the same batches for their
 // leader epochs. A directory that was copied with its manifest at offset 2 and its records at 9 has complete derived files only below
-// 2, although the disk's checkpoint may have reached 9 since.
+// 2, although the disk's offset file may have reached 9 since.
 func (r *recovery) outdatedIndexes() map[*logSegment]indexFaults {
 	old, segments := r.expected.outdated, r.log.segments
 	if old == nil {
@@ -130,7 +130,7 @@ func (r *recovery) checkSnapshots() error {
 		if err != nil && !isNotExist(err) && !isCorrupt(err) {
 			return err
 		}
-		// A crash in the next checkpoint at the same offset may have left a newer one, which alone knows the producers of an empty log.
+		// A crash while the same recovery point was saved again may have left a newer one, which alone knows the producers of an empty log.
 		wrong = sumOf(data) != m.Snapshot && m.Recovery > l.start
 		l.saved.incomplete = l.saved.incomplete || wrong
 	}

@@ -14,8 +14,8 @@ import (
 //
 //	the manifest is            what counts
 //	current                    it, and the ledger's entry unless a truncation has voided that
-//	torn, damaged or older     the ledger's entry, or without one Kafka's checkpoint files
-//	missing                    Kafka's checkpoint files: release 0.4 may have changed the log, and keeps only those
+//	torn, damaged or older     the ledger's entry, or without one Kafka's offset files
+//	missing                    Kafka's offset files: release 0.4 may have changed the log, and keeps only those
 type expectation struct {
 	savedPoints
 	ledger   ledgerEntry  // as it is in the file
@@ -306,7 +306,7 @@ func (r *recovery) describeFound(i int) (segmentRecord, error) {
 func (r *recovery) beginManifest(m manifest) error {
 	l, e := r.log, &r.expected
 	l.saved.manifest.Revision = e.revision
-	if e.hasFile && e.manifest == nil && e.revision > 0 && !r.accepting { // the ledger stands in until the next checkpoint
+	if e.hasFile && e.manifest == nil && e.revision > 0 && !r.accepting { // the ledger stands in until the next recovery point
 		m.Revision, m.Cut = e.revision, 1
 		l.saved.setManifest(m)
 		l.saved.incomplete = l.saved.incomplete || len(m.segments) > 0

@@ -8,10 +8,10 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// A checkpoint has synced a segment's index entries below the recovery point. After a power loss anything
+// A segment's index entries below the recovery point are synced. After a power loss anything
 // may follow them, mostly zeros, which pass for an entry with a small offset. So recovery reads each index
 // from its beginning, and keeps only entries that can follow the one before. It does not sync what it cuts off:
-// until the next checkpoint does, the next recovery would cut it off again.
+// until the next recovery point does, the next recovery would cut it off again.
 
 // scanStart returns where to start reading in a segment: at the last index entry below r.begin. If the segment is not
 // trusted, its indexes are cut off there and written again.

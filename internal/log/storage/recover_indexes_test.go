@@ -31,7 +31,7 @@ func TestZerosInAnIndexAreNoEntries(t *testing.T) {
 	for range 5 {
 		b.append(1)
 	}
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	b.appendZeros(b.log.active().aborted.path, segment.TxnEntrySize)
 	b.appendZeros(b.log.active().times.path, 8*segment.TimeEntrySize)
 	b = b.crashed()
@@ -58,7 +58,7 @@ func TestEntriesBehindZerosAreKept(t *testing.T) {
 }
 
 // The snapshot at the recovery point is all that a trimmed or compacted log has of its producers.
-func TestANewSegmentLeavesTheSnapshotOfACheckpoint(t *testing.T) {
+func TestANewSegmentLeavesTheSnapshotOfARecoveryPoint(t *testing.T) {
 	for _, during := range []bool{false, true} {
 		var b *fixture
 		created := 0
@@ -70,14 +70,14 @@ func TestANewSegmentLeavesTheSnapshotOfACheckpoint(t *testing.T) {
 		}), compacted())
 		b.append(1)
 		if during {
-			_, err := b.log.saved.beginCheckpoint()
+			_, err := b.log.saved.beginRecoveryPoint()
 			b.must(err)
 		} else {
-			b.must(b.disk.Checkpoint())
+			b.must(b.disk.AdvanceRecoveryPoints())
 		}
 		b.must(b.log.activeEnd.roll(b.log.end))
 		if created > 0 || !slices.Contains(b.log.write.snapshots, 1) {
-			t.Errorf("during the checkpoint: %t; the file was emptied %d times, snapshots %v", during, created, b.log.write.snapshots)
+			t.Errorf("during the recovery point: %t; the file was emptied %d times, snapshots %v", during, created, b.log.write.snapshots)
 		}
 	}
 }
@@ -87,7 +87,7 @@ func TestRecoveryKeepsTheEpochsOfACompactedLog(t *testing.T) {
 	for epoch := range model.LeaderEpoch(3) {
 		b.fillAndClean(epoch, CleanOptions{}, 0)
 	}
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	b.must(b.log.dropSnapshots(func(model.Offset) bool { return true })) // recovery has to read all batches
 	b.must(b.fs.SyncDir(b.log.dir))
 	if got := b.crashed().log.epochs; !slices.Equal(got, b.log.epochs) {

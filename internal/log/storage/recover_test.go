@@ -12,7 +12,7 @@ import (
 func TestASegmentSealedAtTheRecoveryPointIsNotTrusted(t *testing.T) {
 	m := vfs.NewMem()
 	b := trickled(t, m)
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	old := b.log.active()
 	b.log.write.Lock()
 	b.must(b.log.activeEnd.roll(b.log.end))

@@ -14,7 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// withTransactions returns a checkpointed log of several segments. Transactions of three producers span them; half are aborted.
+// withTransactions returns a saved log of several segments. Transactions of three producers span them; half are aborted.
 func withTransactions(t *testing.T, fs vfs.FS) *fixture {
 	b := newFixture(t, fs, txnConfig())
 	var sequences [3]model.Sequence
@@ -29,7 +29,7 @@ func withTransactions(t *testing.T, fs vfs.FS) *fixture {
 		sequences[id]++
 	}
 	b.sync()
-	b.must(b.log.saved.checkpoint())
+	b.must(b.log.saved.advanceRecoveryPoint())
 	return b
 }
 
@@ -215,7 +215,7 @@ func TestAReadErrorIsDamageUntilItPasses(t *testing.T) {
 func TestALogThatLacksItsEndKeepsTheSegmentsBefore(t *testing.T) {
 	b := withTransactions(t, vfs.NewMem())
 	last, want := b.log.active(), b.all()
-	b.must(errors.Join(b.log.Close(), b.disk.Checkpoint(), setFileSize(b.fs, last.logPath, 10, true)))
+	b.must(errors.Join(b.log.Close(), b.disk.AdvanceRecoveryPoints(), setFileSize(b.fs, last.logPath, 10, true)))
 	aside, ok, err := b.disk.SetDamagedEndAside(testPartition, b.openKeepingDamage())
 	b.must(err)
 	if !ok {

@@ -185,7 +185,7 @@ func TestTheRemovalOfATombstoneIsRecorded(t *testing.T) {
 func TestStartingOverForgetsTheCompaction(t *testing.T) {
 	b := newFixture(t, vfs.NewMem(), compacted())
 	b.fillAndClean(0, CleanOptions{}, 0)
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	b.must(b.log.TruncateFullyAndStartAt(0))
 	for range 20 {
 		b.append(1)
@@ -230,7 +230,7 @@ func TestStartingOverSurvivesEveryCrash(t *testing.T) {
 		leader.mustAppend(keyed(&record.Producer{ID: 1, BaseSequence: 2 * i}, false, "a", "v", "b", "v"), Append{Now: testNow})
 		if i == 20 {
 			follower.copyFrom(leader)
-			follower.must(follower.disk.Checkpoint())
+			follower.must(follower.disk.AdvanceRecoveryPoints())
 		}
 	}
 	leader.must(leader.log.AdvanceStart(61))

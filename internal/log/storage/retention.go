@@ -26,7 +26,7 @@ func (l *Log) AdvanceStart(start model.Offset) error {
 }
 
 // FollowStart is AdvanceStart for a start offset that comes from the metadata or the leader, who will repeat it after
-// a crash. So it does not wait for the disk: the offset becomes durable with the next checkpoint.
+// a crash. So it does not wait for the disk: the offset becomes durable with the next recovery point.
 func (l *Log) FollowStart(start model.Offset) error {
 	l.write.Lock()
 	defer l.write.Unlock()
@@ -47,12 +47,12 @@ func (l *Log) checkStart(start model.Offset) error {
 	return nil
 }
 
-// raiseStartLazily moves the start up, and leaves its file to the next checkpoint.
+// raiseStartLazily moves the start up, and leaves its file to the next recovery point.
 func (l *Log) raiseStartLazily(start model.Offset) {
 	if start > l.start {
 		l.raiseStart(start)
 		l.disk.points.startsRaised.Add(1)
-		signal(l.disk.checkpointing.wake)
+		signal(l.disk.advancing.wake)
 	}
 }
 
@@ -110,7 +110,7 @@ func (l *Log) RemoveBelowStart() (Retained, error) { return l.RemoveBelow(l.Star
 // RemoveBelow is RemoveBelowStart for a start that the caller has seen, and may have checked. The log's start may be higher by now.
 //
 // Crash points: before the first file is renamed, what remains is synced, with its name, and the
-// start is in the log-start checkpoint and the manifest. A later crash may bring any of the
+// start is in the log-start file and the manifest. A later crash may bring any of the
 // files back, and recovery removes them.
 func (l *Log) RemoveBelow(start model.Offset) (Retained, error) {
 	l.maintenance.Lock()

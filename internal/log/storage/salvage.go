@@ -16,7 +16,7 @@ import (
 // Evidence is what the files other than the segments say about a closed log.
 type Evidence struct {
 	Expected
-	// Recorded is set if the log has a directory, or a checkpoint file names it.
+	// Recorded is set if the log has a directory, or an offset file names it.
 	Recorded bool
 	// Compacted is set if offsets may be missing between batches.
 	Compacted bool
@@ -153,7 +153,7 @@ func (d *Disk) FinishCleaning(tp model.TopicPartition) error {
 
 // RecordStart makes a log begin at an offset. It is for a directory that has this one log, before the log is opened.
 func (d *Disk) RecordStart(tp model.TopicPartition, start model.Offset) error {
-	return d.WriteFile(LogStartCheckpoint, formatOffsetCheckpoint(map[model.TopicPartition]model.Offset{tp: start}))
+	return d.WriteFile(LogStartFile, formatOffsetFile(map[model.TopicPartition]model.Offset{tp: start}))
 }
 
 // DamagedName returns a new name for a directory with damaged files of a partition.

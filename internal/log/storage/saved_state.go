@@ -7,15 +7,15 @@ import (
 )
 
 // savedPoints has the offsets that a log keeps across a restart. The manifest and the ledger store it as it is, and Kafka's three
-// checkpoint files have one field each.
+// offset files have one field each.
 type savedPoints struct {
 	Start    model.Offset // the log start offset
 	Recovery model.Offset // nothing below needs to be checked after a crash
 	Cleaned  model.Offset // how far the cleaner has come
 }
 
-// savedState owns what a log has recorded about itself: its manifest, its recovery point, and the checkpoints that move them
-// (checkpoint_log.go, manifest_write.go). The files of the log directory get their part from update.
+// savedState owns what a log has recorded about itself: its manifest, its recovery point, and the steps that advance them
+// (recovery_point.go, manifest_write.go). The files of the log directory get their part from update.
 //
 // Invariants:
 //
@@ -29,18 +29,18 @@ type savedState struct {
 
 	// Log.maintenance guards these.
 	manifest   manifest
-	incomplete bool // the next checkpoint has something to add although no record was appended
+	incomplete bool // the next recovery point has something to add although no record was appended
 
 	// Log.write guards these.
-	checkpointing model.Offset // the offset whose snapshot a checkpoint is about to write, or 0
-	raising       int          // how many callers have raised the start offset, and wait until that is durable
+	nextRecoveryPoint model.Offset // the offset whose snapshot advanceRecoveryPoint is about to write, or 0
+	raising           int          // how many callers have raised the start offset, and wait until that is durable
 
 	// Log.mu guards these.
-	recoveryPoint    model.Offset
-	revision         int64
-	cutting          bool  // the log is being truncated or started over: between beginCut and endCut
-	uncheckedBytes   int64 // how much recovery would have to check; it may be too much after a truncation
-	checkpointQueued bool  // the log is in Disk.checkpointing's queue
+	recoveryPoint  model.Offset
+	revision       int64
+	cutting        bool  // the log is being truncated or started over: between beginCut and endCut
+	uncheckedBytes int64 // how much recovery would have to check; it may be too much after a truncation
+	advanceQueued  bool  // the log is in Disk.advancing's queue
 
 	rollQueued atomic.Bool // the log is in Disk.rolled
 }
@@ -83,7 +83,7 @@ func (st *savedState) lowerRecoveryPoint(to model.Offset) error {
 	return l.disk.lowerRecoveryPoint(l.tp, to)
 }
 
-// isQuickToCheck reports whether checking all of a log costs less than a checkpoint of it, and
+// isQuickToCheck reports whether checking all of a log costs less than advancing its recovery point, and
 // where checking would begin.
 func (st *savedState) isQuickToCheck() (from model.Offset, quickly bool) {
 	l := st.log

@@ -15,8 +15,8 @@ import (
 // work is done in small steps, and before each step the job asks the disk's scheduler (docs/adr/0021):
 //
 //	job                              a step                 is due
-//	checkpoint of the journal        syncs a log            when the other file is full, or after a third of the checkpoint interval
-//	checkpoints of logs              is that of one log     after the interval; a second after a roll; at diskUncheckedBytesMax
+//	rotation of the journal          syncs a log            when the other file is full, or after a third of the recovery point interval
+//	recovery points of logs          is that of one log     after the interval; a second after a roll; at diskUncheckedBytesMax
 //	write-behind, write buffers      writes up to 1 MiB     after a second
 //	retention, removal of files      is a log, or a file    after DeletionsWithin
 //	compaction                       reads or writes 1 MiB  after a tenth of max.compaction.lag.ms; until then it has a floor
@@ -31,9 +31,9 @@ import (
 
 // The costs of steps, in bytes of the budget. Disks limit operations as well as bytes.
 const (
-	accessCost     = 32 << 10
-	syncCost       = 128 << 10
-	checkpointCost = 8 * syncCost // also of other changes to a log's list of segments
+	accessCost        = 32 << 10
+	syncCost          = 128 << 10
+	recoveryPointCost = 8 * syncCost // also of other changes to a log's list of segments
 )
 
 const (
@@ -220,7 +220,7 @@ func (d *Disk) Yield(ctx context.Context, floor *pacing.Floor, bytes int, growth
 // may remove more.
 func (l *Log) AwaitRemoval(ctx context.Context, plan pacing.Spread, done, all int) {
 	job := spreadJob{scheduler: &l.disk.scheduler, plan: plan, stop: ctx.Done()}
-	job.await(done, all, checkpointCost)
+	job.await(done, all, recoveryPointCost)
 }
 
 // rounds calls round whenever the queue has logs, but at most once an interval, and at first after one. It returns when ctx ends, or

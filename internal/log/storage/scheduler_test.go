@@ -68,16 +68,16 @@ func TestJobsAreSpreadUntilTheyAreDueUnlessNobodyGains(t *testing.T) {
 	}
 	jobs := map[string]job{
 		"journal": {
-			func(op vfs.Op) bool { return op.Kind == vfs.OpSyncData && strings.HasSuffix(op.Name, logSuffix) }, testInterval / journalCheckpointShare,
-			func(t *testing.T, m *logSet) { require.NoError(t, m.disk.checkpointJournal(true, t.Context().Done())) },
+			func(op vfs.Op) bool { return op.Kind == vfs.OpSyncData && strings.HasSuffix(op.Name, logSuffix) }, testInterval / journalRotationShare,
+			func(t *testing.T, m *logSet) { require.NoError(t, m.disk.rotateJournal(true, t.Context().Done())) },
 		},
 		"logs": {
 			func(op vfs.Op) bool { return op.Kind == vfs.OpCreate && strings.Contains(op.Name, ManifestFile) }, testInterval,
 			func(t *testing.T, m *logSet) {
 				for _, l := range m.logs {
-					l.saved.queueCheckpoint()
+					l.saved.queueAdvance()
 				}
-				require.NoError(t, m.disk.checkpointWaiting(t.Context(), testInterval))
+				require.NoError(t, m.disk.advanceWaiting(t.Context(), testInterval))
 			},
 		},
 		"removals": {
@@ -153,7 +153,7 @@ func TestAJobThatIsNeverDueGetsTheBudgetOrItsFloor(t *testing.T) {
 	}
 }
 
-// Logs that grow faster than the budget admits their checkpoints still have a bounded amount to check.
+// Logs that grow faster than the budget admits their recovery points still have a bounded amount to check.
 func TestTheBoundOnRecoveryHoldsWhateverTheBudget(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 200 << 10
@@ -274,7 +274,7 @@ func TestCommitsOnALimitedDiskKeepADistance(t *testing.T) {
 			}
 			return nil
 		}))
-		b.disk.checkpointInterval = testInterval
+		b.disk.recoveryPointInterval = testInterval
 		stop := runDisk(b.disk)
 		defer func() { b.must(stop()) }()
 		longest := func(length time.Duration) (wait time.Duration) {

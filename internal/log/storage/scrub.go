@@ -258,7 +258,7 @@ func (s *segmentScrub) noteFiller(b record.Batch) {
 	l.listIfDamaged()
 }
 
-// recordGaps has the next checkpoint record the sums of a sealed segment, if some were unknown.
+// recordGaps has the next recovery point record the sums of a sealed segment, if some were unknown.
 func (s *segmentScrub) recordGaps(found *gapSums) {
 	found.coverGapBefore(s.end)
 	l, seg := s.log, s.segment

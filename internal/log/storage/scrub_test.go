@@ -132,7 +132,7 @@ func TestScrubResumesWithinASegment(t *testing.T) {
 
 func TestScrubRebuildsTheIndexesOfASealedSegment(t *testing.T) {
 	b := scrubbedFixture(t, vfs.NewMem())
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	s := b.log.segments[1]
 	want, err := readFile(b.fs, s.offsets.path)
 	b.must(err)

@@ -9,13 +9,13 @@ func (l *Log) SealDamage(at model.Offset) error {
 	if done, err := l.sealSegmentOf(at); done || err != nil {
 		return err
 	}
-	if err := l.saved.checkpoint(); err != nil {
+	if err := l.saved.advanceRecoveryPoint(); err != nil {
 		return err
 	}
 	return l.disk.writeAll()
 }
 
-// sealSegmentOf rolls if the offset is in the active segment. It reports whether no checkpoint has to follow.
+// sealSegmentOf rolls if the offset is in the active segment. It reports whether no new recovery point has to follow.
 func (l *Log) sealSegmentOf(at model.Offset) (done bool, err error) {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
@@ -38,7 +38,7 @@ func (l *Log) sealSegmentOf(at model.Offset) (done bool, err error) {
 	return false, l.activeEnd.roll(l.end)
 }
 
-// hasSealed reports whether a checkpoint has recorded a segment in its final state. m may be nil.
+// hasSealed reports whether a recovery point has recorded a segment in its final state. m may be nil.
 func (m *manifest) hasSealed(base model.Offset) bool {
 	if m == nil {
 		return false

@@ -13,14 +13,14 @@ import (
 func (l *Log) snapshotPath(at model.Offset) string { return segmentPath(l.dir, at) + snapshotSuffix }
 
 // writeSnapshot writes the producers' state as of the log's end. It is not durable yet; a torn
-// file is recognized by its CRC. So it must not replace the snapshot of a checkpoint at the same offset, on
+// file is recognized by its CRC. So it must not replace the snapshot of a recovery point at the same offset, on
 // which the recovery point relies.
 func (l *Log) writeSnapshot(at model.Offset) error {
 	n := len(l.write.snapshots)
 	if n > 0 && l.write.snapshots[n-1] == at {
 		return nil
 	}
-	if at != l.saved.checkpointing {
+	if at != l.saved.nextRecoveryPoint {
 		if err := l.writeSnapshotUnsynced(at, l.write.producers.Snapshot()); err != nil {
 			return err
 		}

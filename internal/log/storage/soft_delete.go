@@ -16,7 +16,7 @@ import (
 //
 //	<topic>.<topic id>.<partition>.<recovery point>.<start>.<cleaned end>-kept
 //
-// The checkpoint files identify logs by name, and a new topic may reuse the name. So the log's points (the three
+// The offset files identify logs by name, and a new topic may reuse the name. So the log's points (the three
 // offsets above) are stored in the directory's name, and one atomic rename does everything. The topic's name is only there
 // for operators, and may be shortened or begin with an added underscore.
 type SoftDeletedLog struct {
@@ -72,10 +72,10 @@ func (d *Disk) sizeOf(name string) (bytes int64) {
 }
 
 // SoftDelete soft-deletes partitions: it closes their logs if they are open, and durably renames their directories. Their
-// records are synced, and the rest is left to recovery: a checkpoint would cost each log several syncs. Any failure
+// records are synced, and the rest is left to recovery: a new recovery point would cost each log several syncs. Any failure
 // fences the disk.
 //
-// Crash: a directory has its old name, and its points are still in the checkpoint files, or it has
+// Crash: a directory has its old name, and its points are still in the offset files, or it has
 // the new name.
 func (d *Disk) SoftDelete(topics map[model.TopicPartition]model.TopicID) ([]SoftDeletedLog, error) {
 	var all []SoftDeletedLog
@@ -120,7 +120,7 @@ func (d *Disk) softDeleteOne(tp model.TopicPartition, topic model.TopicID) (_ So
 	return deleted, d.fs.Rename(dir, filepath.Join(d.dir, deleted.name))
 }
 
-// syncAndClose closes a log whose records are durable, without a checkpoint.
+// syncAndClose closes a log whose records are durable, without advancing its recovery point.
 func (l *Log) syncAndClose() error {
 	defer l.lockForClosing()()
 	if err := l.checkUsable(); err != nil {
@@ -179,7 +179,7 @@ func (d *Disk) Intact(k SoftDeletedLog) bool {
 // Undelete durably renames soft-deleted logs back to their partitions' names, which must be unused. They must be
 // opened as after a crash. Any failure fences the disk.
 //
-// Crash: a directory is still soft-deleted, or it has its name, and its points are in the checkpoint files.
+// Crash: a directory is still soft-deleted, or it has its name, and its points are in the offset files.
 func (d *Disk) Undelete(logs map[model.TopicPartition]SoftDeletedLog) error {
 	for tp, k := range logs {
 		if err := d.setPoints(tp, k.points); err != nil {

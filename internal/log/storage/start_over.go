@@ -43,7 +43,7 @@ func (l *Log) StartOver(start model.Offset, snapshot []byte) (changed bool, err 
 
 // startOver replaces the log by an empty one. It first lowers the recovery point to the log's start, so that recovery
 // accepts what a crash in between leaves: a prefix of the log, or nothing. Segments are removed from the last to the
-// first, and then the new one is created. Without any segment, recovery begins at the log-start checkpoint. The
+// first, and then the new one is created. Without any segment, recovery begins at the log-start file. The
 // producers' snapshot is durable before the new segment is.
 func (l *Log) startOver(start model.Offset, table *producers.Table) error {
 	if err := l.activeEnd.needFile(); err != nil {

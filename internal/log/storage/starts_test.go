@@ -11,21 +11,21 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// A log's start stays in the checkpoint until the first segment's name is durable, also while
+// A log's start stays in the log-start file until the first segment's name is durable, also while
 // the directory is being synced: a crash could make the log an empty one that begins at 0.
 func TestAStartIsKeptUntilTheSegmentsNameIsDurable(t *testing.T) {
 	make500 := func(m *vfs.Mem) { // as a log that was started over, and lost its names in a crash
 		require.NoError(t, m.MkdirAll(testDir))
-		if err := vfs.WriteFileAtomically(m, filepath.Join(testDir, LogStartCheckpoint),
-			formatOffsetCheckpoint(map[model.TopicPartition]model.Offset{testPartition: 500})); err != nil {
+		if err := vfs.WriteFileAtomically(m, filepath.Join(testDir, LogStartFile),
+			formatOffsetFile(map[model.TopicPartition]model.Offset{testPartition: 500})); err != nil {
 			t.Fatal(err)
 		}
 	}
 	const end = 600 // where starting over begins again
 	operations := map[string]func(b *fixture){
-		"commit":     func(b *fixture) { b.append(1); b.sync() },
-		"checkpoint": func(b *fixture) { b.append(1); b.must(b.log.saved.checkpoint()) },
-		"start over": func(b *fixture) { b.must(b.log.TruncateFullyAndStartAt(end)) },
+		"commit":         func(b *fixture) { b.append(1); b.sync() },
+		"recovery point": func(b *fixture) { b.append(1); b.must(b.log.saved.advanceRecoveryPoint()) },
+		"start over":     func(b *fixture) { b.must(b.log.TruncateFullyAndStartAt(end)) },
 	}
 	for name, do := range operations {
 		t.Run(name, func(t *testing.T) {

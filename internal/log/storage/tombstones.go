@@ -17,7 +17,7 @@ import (
 //
 // Invariants: everything below end is committed. The file is updated before this replica removes a tombstone or
 // marker. A follower cannot tell what its leader has removed, and counts everything that is missing in the batches.
-// It writes the file with its checkpoints, since recovery finds the same in the batches above the recovery point.
+// It writes the file with its recovery points, since recovery finds the same in the batches above the recovery point.
 type tombstoneRemoval struct {
 	end   atomic.Int64
 	count atomic.Int64 // of removals since the log was opened

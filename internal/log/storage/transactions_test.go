@@ -72,10 +72,10 @@ func (w *txnWorld) restart(t *rapid.T) {
 	clean := rapid.Bool().Draw(t, "clean")
 	if clean {
 		w.b.must(w.b.log.Close())
-		w.b.must(w.b.disk.Checkpoint())
+		w.b.must(w.b.disk.AdvanceRecoveryPoints())
 	} else {
-		if rapid.Bool().Draw(t, "checkpoint") {
-			w.b.must(w.b.disk.Checkpoint())
+		if rapid.Bool().Draw(t, "recovery point") {
+			w.b.must(w.b.disk.AdvanceRecoveryPoints())
 		}
 		w.mem = w.mem.Crash()
 	}

@@ -46,16 +46,16 @@ func severalSegments(t *testing.T, fs vfs.FS) *fixture {
 	return b
 }
 
-// A truncated log ends below its checkpointed recovery point, which must not count as damage.
+// A truncated log ends below its saved recovery point, which must not count as damage.
 func TestATruncatedLogIsOpenedAfterACrash(t *testing.T) {
 	m := vfs.NewMem()
 	b := severalSegments(t, m)
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	want := b.all()[:5]
 	b.must(b.log.TruncateTo(5))
 	crashed := m.Crash()
 	// Recovery would trust whatever is appended below a point that stayed, although it was never synced.
-	points, err := ReadOffsetCheckpoint(crashed, testDir, RecoveryPointCheckpoint)
+	points, err := ReadOffsetFile(crashed, testDir, RecoveryPointFile)
 	b.must(err)
 	if point, ok := points[b.log.tp]; !ok || point > 5 {
 		t.Errorf("the recovery points are %v, and the log ends at 5", points)

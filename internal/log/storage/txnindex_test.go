@@ -17,7 +17,7 @@ func TestTheCleanerDoesNotGoByADamagedTransactionIndex(t *testing.T) {
 	for _, active := range []bool{false, true} {
 		b := newFixture(t, vfs.NewMem(), compacted())
 		b.appendTransactions(10)
-		b.must(b.disk.Checkpoint())
+		b.must(b.disk.AdvanceRecoveryPoints())
 		want, s := table(t, b), b.log.segments[1]
 		if active {
 			s = b.log.active()
@@ -38,7 +38,7 @@ func TestAbortedTransactionsSurviveATruncationAndTwoCrashes(t *testing.T) {
 	mem := vfs.NewMem()
 	b := newFixture(t, mem, compacted())
 	b.appendTransactions(3)
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	b.must(b.log.TruncateTo(6))
 	want := table(t, b)
 	mem = mem.Crash()

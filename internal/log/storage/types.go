@@ -13,7 +13,7 @@ import (
 // Options says which log to open, and where.
 type Options struct {
 	FS             vfs.FS
-	Disk           *Disk  // group commit and checkpoints of the data directory
+	Disk           *Disk  // group commit and offset files of the data directory
 	Dir            string // the partition's directory; created if there is none
 	TopicPartition model.TopicPartition
 	Config         Config

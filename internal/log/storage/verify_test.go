@@ -280,8 +280,8 @@ func (w *txnModel) restart(t *rapid.T) {
 	n := w.nodes[i]
 	n.t = t
 	n.sync()
-	if rapid.Bool().Draw(t, "checkpoint") {
-		n.must(n.disk.Checkpoint())
+	if rapid.Bool().Draw(t, "recovery point") {
+		n.must(n.disk.AdvanceRecoveryPoints())
 	}
 	n.mem = n.mem.Crash()
 	n.fixture = newFixture(t, n.mem, txnConfig())

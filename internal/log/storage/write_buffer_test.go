@@ -109,8 +109,8 @@ func TestWhatIsDeferredIsWrittenBeforeTheFileIsUsed(t *testing.T) {
 	}
 	f("a sync", func(b *deferring) error { return b.log.syncUnlessClosed() })
 	f("a sync of the file system", func(b *deferring) error { b.disk.openVolumes(); return syncedVolume(b.disk) })
-	f("a checkpoint", func(b *deferring) error { return b.log.saved.checkpoint() })
-	f("the retirement of the journal", func(b *deferring) error { return b.disk.checkpointJournal(true, nil) })
+	f("a recovery point", func(b *deferring) error { return b.log.saved.advanceRecoveryPoint() })
+	f("the retirement of the journal", func(b *deferring) error { return b.disk.rotateJournal(true, nil) })
 	f("a roll", func(b *deferring) error { return b.log.activeEnd.roll(b.log.end) })
 	f("closing", func(b *deferring) error { return b.log.Close() })
 	f("closing the file", func(b *deferring) error { b.log.activeEnd.closeFile(); return nil })
@@ -137,7 +137,7 @@ func TestAFailedFlushFencesTheDiskAndKeepsTheJournal(t *testing.T) {
 			t.Errorf("after %v an append returns %v", cause, err)
 		}
 		b.fault = nil
-		if b.disk.checkpointJournal(true, nil) == nil || b.log.Close() == nil || b.disk.Checkpoint() == nil {
+		if b.disk.rotateJournal(true, nil) == nil || b.log.Close() == nil || b.disk.AdvanceRecoveryPoints() == nil {
 			t.Errorf("the disk goes on after %v", cause)
 		}
 		b.wantRecords(b.mem.Crash(), fmt.Sprint("after ", cause))

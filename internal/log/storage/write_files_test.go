@@ -61,7 +61,7 @@ func limitedTo(n int) *WriteFiles { return NewWriteFiles(func() int { return n }
 func openLogs(t *testing.T, o DiskOptions, n int, c Config) (all []*fixture) {
 	t.Helper()
 	require.NoError(t, vfs.MkdirAllSynced(o.FS, testDir))
-	o.Dir, o.Logger, o.CheckpointInterval = testDir, quiet(), time.Hour
+	o.Dir, o.Logger, o.RecoveryPointInterval = testDir, quiet(), time.Hour
 	d := NewDisk(o)
 	require.NoError(t, d.ReplayJournal(func() error { return errors.New("the journal is damaged") }))
 	d.EnableJournal()

@@ -56,8 +56,8 @@ func (d *testDisk) Open() (Store, error) { return d.open(1, 2) }
 func (d *testDisk) open(voters ...model.NodeID) (*store, error) {
 	fs := vfs.NewFaulty(d.mem, d.before)
 	logger := slog.New(slog.DiscardHandler)
-	// The power is to fail in what the test does, and not in a checkpoint beside it.
-	disk := storage.NewDisk(storage.DiskOptions{FS: fs, Dir: dataDir, Logger: logger, CheckpointInterval: time.Hour})
+	// The power is to fail in what the test does, and not in the saving of a recovery point beside it.
+	disk := storage.NewDisk(storage.DiskOptions{FS: fs, Dir: dataDir, Logger: logger, RecoveryPointInterval: time.Hour})
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- disk.Run(ctx) }()

@@ -221,9 +221,9 @@ func (m *machine) readControllerMetadata(cluster string) (*kraft.Cluster, error)
 }
 
 // refuseIfController reports whether the node was a dedicated controller, and adds a refusal if so. Such a node is not
-// registered as a broker, and has no recovery point checkpoint, which only brokers write.
+// registered as a broker, and has no file of recovery points, which only brokers write.
 func (m *machine) refuseIfController(s *inspection, found listing) bool {
-	_, isBroker := found[storage.RecoveryPointCheckpoint]
+	_, isBroker := found[storage.RecoveryPointFile]
 	isSelf := func(b kraft.Broker) bool { return b.ID == m.Config.NodeID }
 	if isBroker || s.Metadata == nil || slices.ContainsFunc(s.Metadata.Brokers, isSelf) {
 		return false

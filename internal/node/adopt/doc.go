@@ -13,7 +13,7 @@
 //     with KRaft's metadata log comes first, because without that directory Kafka neither starts nor formats.
 //  2. Kafka's other entries are renamed into .kafka. The stage becomes Building.
 //  3. chronik's files from an interrupted run are removed. The partition directories, with hard links to Kafka's
-//     segments, and the checkpoints are created, and one sync of the file system makes them durable. The inventory
+//     segments, and the offset files are created, and one sync of the file system makes them durable. The inventory
 //     is written.
 //  4. The log directories get new ids and the stage Adopted, the data directory last. Only now can a node start.
 //

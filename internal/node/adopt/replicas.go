@@ -28,7 +28,7 @@ type replica struct {
 	inventory.Replica
 	dir            *directory
 	path           string       // where the directory is during the checks, before Run moves it
-	start, cleaned model.Offset // the log start offset and the cleaner offset, from Kafka's checkpoints
+	start, cleaned model.Offset // the log start offset and the cleaner offset, from Kafka's offset files
 
 	// The remaining fields are the results of inspectReplica. log stays nil if the directory is not adopted.
 	log           *storage.KafkaLog
@@ -50,8 +50,8 @@ func (m *machine) findReplicas(s *inspection, d *directory, found listing) {
 		m.refuse("Kafka did not shut down cleanly on %s, so its logs may be torn: "+
 			"start it, let it recover, and stop it with SIGTERM", d.path)
 	}
-	starts := m.readCheckpoint(found, storage.LogStartCheckpoint)
-	cleaned := m.readCheckpoint(found, storage.CleanerCheckpoint)
+	starts := m.readOffsetFile(found, storage.LogStartFile)
+	cleaned := m.readOffsetFile(found, storage.CleanerFile)
 	obsolete := 0
 	for _, name := range slices.Sorted(maps.Keys(found)) {
 		e := found[name]
@@ -73,12 +73,12 @@ func (m *machine) findReplicas(s *inspection, d *directory, found listing) {
 	}
 }
 
-func (m *machine) readCheckpoint(found listing, name string) map[model.TopicPartition]model.Offset {
+func (m *machine) readOffsetFile(found listing, name string) map[model.TopicPartition]model.Offset {
 	e := found[name]
 	if e.Size == 0 { // Kafka creates the file before it has anything to write
 		return nil
 	}
-	offsets, err := storage.ReadOffsetCheckpoint(m.FS, e.parent, name)
+	offsets, err := storage.ReadOffsetFile(m.FS, e.parent, name)
 	if c, ok := errors.AsType[*storage.CorruptError](err); ok {
 		m.refuse("%s is damaged (%s): remove it, start Kafka, and stop it again", c.Path, c.Reason)
 	} else if err != nil {

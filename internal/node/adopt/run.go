@@ -145,7 +145,7 @@ func (m *machine) build(s *inspection) error {
 	return datadir.CompleteAdoption(m.FS, paths, m.Config.NodeID, len(m.allDirs))
 }
 
-// linkReplicas durably creates the partition directories and checkpoints of one log directory. It syncs the whole file
+// linkReplicas durably creates the partition directories and offset files of one log directory. It syncs the whole file
 // system once where that succeeds, and otherwise each new file: the error may be that of any other file.
 func (m *machine) linkReplicas(d *directory, all []*replica) (err error) {
 	volume, err := m.FS.Volume(d.path) // opened first, because Sync may not report the errors of earlier writes
@@ -166,7 +166,7 @@ func (m *machine) linkReplicas(d *directory, all []*replica) (err error) {
 	if err != nil {
 		return err
 	}
-	if err := storage.WriteKafkaCheckpoints(m.FS, d.path, logs); err != nil {
+	if err := storage.WriteKafkaOffsetFiles(m.FS, d.path, logs); err != nil {
 		return err
 	}
 	m.progress("syncing "+d.path, 0, 0)

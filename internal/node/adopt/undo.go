@@ -84,9 +84,9 @@ func (m *machine) checkKafkaFiles(d *directory) {
 	case d == m.allDirs[0] && !m.exists(d.kafkaPath(kraft.DirName)):
 		m.refuse("%s is gone, and Kafka needs it: put it back, or go back with `chronik mirror`", d.kafkaPath(kraft.DirName))
 	}
-	// Kafka lists all its logs in this checkpoint when it shuts down. If the file is unreadable, nothing can be
+	// Kafka lists all its logs in this file when it shuts down. If the file is unreadable, nothing can be
 	// checked.
-	logs, _ := storage.ReadOffsetCheckpoint(m.FS, d.kafkaPath(""), storage.RecoveryPointCheckpoint)
+	logs, _ := storage.ReadOffsetFile(m.FS, d.kafkaPath(""), storage.RecoveryPointFile)
 	var gone []string
 	for tp := range logs {
 		isAdopted := func(in *directory) bool { return in.Stage == datadir.Adopted && m.exists(in.join(tp.String())) }

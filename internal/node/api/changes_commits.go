@@ -65,7 +65,7 @@ const (
 	// earlyCommits is how often a committer moves offsets forwards before it counts as a consumer.
 	earlyCommits = 3
 	// commitIntervalMax is the longest time between two commits of a running consumer. Kafka's default is five seconds,
-	// and stream processors commit with each checkpoint.
+	// and stream processors commit whenever they save their state.
 	commitIntervalMax = 10 * time.Minute
 	// committersMax bounds each generation of standaloneCommits, to about 3 MiB.
 	committersMax = 50_000

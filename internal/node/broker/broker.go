@@ -452,7 +452,7 @@ func (b *Broker) stop(running *stages, clean bool) error {
 		errs = append(errs, b.quorum.Close())
 	}
 	for _, disk := range b.disks {
-		if err := disk.Checkpoint(); err != nil && clean {
+		if err := disk.AdvanceRecoveryPoints(); err != nil && clean {
 			errs = append(errs, err)
 		}
 	}

@@ -19,7 +19,7 @@ const (
 	// unfitInterval is how often a node looks at its situation while it is not fit.
 	unfitInterval = 250 * time.Millisecond
 	// changesPerStep is how many changes of directories count as progress with an image. An image that takes long to apply makes
-	// many a second. Checkpoints and new segments make a few, also while the image is stuck.
+	// many a second. Recovery points and new segments make a few, also while the image is stuck.
 	changesPerStep = 8
 )
 

@@ -29,7 +29,7 @@ func (b *Broker) newDisks() {
 	b.producers = producers.NewBudget(b.producerUserBytesMax(), b.replicasOf, time.Now, b.logger)
 	for _, dir := range all {
 		o := storage.DiskOptions{
-			FS: b.fs, Dir: dir.Path, Logger: b.logger, CheckpointInterval: b.config.Storage.CheckpointInterval,
+			FS: b.fs, Dir: dir.Path, Logger: b.logger, RecoveryPointInterval: b.config.Storage.RecoveryPointInterval,
 			Reserve: b.config.Storage.ReserveBytes, OnLowSpace: b.wakePurger,
 			ReadFilesMax: max(b.files.reading()/len(all), 1), SendFilesMax: max(b.files.sending()/len(all), 1), WriteFiles: writeFiles,
 			WriteBufferBytes:   min(b.config.Memory.AvailableBytes/tailsShare, writeBuffersBytesMax) / int64(len(all)),

@@ -75,7 +75,7 @@ func (b *Broker) openToRecover() error {
 // leaveAsFound puts the marks of a clean shutdown back, like a start that is stopped while it waits for other nodes.
 func (b *Broker) leaveAsFound() error {
 	for _, disk := range b.disks {
-		if err := disk.Checkpoint(); err != nil {
+		if err := disk.AdvanceRecoveryPoints(); err != nil {
 			return err
 		}
 	}

@@ -200,7 +200,7 @@ type Storage struct {
 	RetentionCheckInterval time.Duration
 	ProducerCheckInterval  time.Duration // between two searches for expired producers
 	ProducerUserBytesMax   int64         // producer.state.max.bytes.per.user; -1: by the memory
-	CheckpointInterval     time.Duration
+	RecoveryPointInterval  time.Duration
 	CompactionEnabled      bool
 	CompactionBackoff      time.Duration
 	CompactionKeyMemoryMax int64 // bytes

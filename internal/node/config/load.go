@@ -325,7 +325,7 @@ func storage(g given) Storage {
 		RetentionCheckInterval: duration(g, "log.retention.check.interval.ms"),
 		ProducerCheckInterval:  duration(g, "producer.id.expiration.check.interval.ms"),
 		ProducerUserBytesMax:   integer(g, "producer.state.max.bytes.per.user"),
-		CheckpointInterval:     duration(g, "log.flush.offset.checkpoint.interval.ms"),
+		RecoveryPointInterval:  duration(g, "log.flush.offset.checkpoint.interval.ms"),
 		CompactionEnabled:      boolean(g, "log.cleaner.enable"),
 		CompactionBackoff:      duration(g, cleanerBackoff),
 		CompactionKeyMemoryMax: integer(g, cleanerMemory),

@@ -128,7 +128,7 @@ func logDirFamilies() []family {
 		},
 		{
 			name: "chronik_log_dir_background_yielded_seconds_total", kind: counter, labels: []string{"dir"},
-			help:    "Time for which checkpoints, compaction and other background jobs have waited so that commits stay fast, summed over all jobs.",
+			help:    "Time for which compaction, deletions and other background jobs have waited so that commits stay fast, summed over all jobs.",
 			collect: eachLogDir(func(d *logDirUsage) float64 { return d.background.Yielded.Seconds() }),
 		},
 		{

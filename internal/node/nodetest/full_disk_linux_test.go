@@ -236,7 +236,7 @@ func TestAJournalWithoutSpaceTakesTheBallast(t *testing.T) {
 	if code, text := produceOnce(t, client, 1, 0, "t", batchOf(want[0])); code != nil {
 		t.Fatalf("%v: %s", code, text)
 	}
-	require.Until(t, "the checkpoint is written, which would take the ballast before the journal", func() bool {
+	require.Until(t, "the replica state is written, which would take the ballast before the journal", func() bool {
 		_, err := os.Stat(filepath.Join(dir, "replica-checkpoint"))
 		return err == nil
 	})

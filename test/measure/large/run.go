@@ -75,7 +75,7 @@ func (r *run) idle(ctx context.Context) error {
 		return nil
 	}
 	r.env.Logf("watching the idle nodes")
-	if err := retry.Sleep(ctx, watchTime); err != nil { // the new replicas write their checkpoints
+	if err := retry.Sleep(ctx, watchTime); err != nil { // the new replicas write their replica state files
 		return err
 	}
 	return r.watchCPU(ctx, "idle")

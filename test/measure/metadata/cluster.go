@@ -36,7 +36,7 @@ type cluster struct {
 // open starts the quorum, and waits until it has loaded its directory.
 func (s *cluster) open(ctx context.Context) error {
 	logger := slog.New(slog.DiscardHandler)
-	disk := storage.NewDisk(storage.DiskOptions{FS: vfs.OS(), Dir: s.dir, Logger: logger, CheckpointInterval: time.Minute})
+	disk := storage.NewDisk(storage.DiskOptions{FS: vfs.OS(), Dir: s.dir, Logger: logger, RecoveryPointInterval: time.Minute})
 	q, err := quorum.New(quorum.Options{
 		Node: 1, FS: vfs.OS(), Dir: s.dir, Disk: disk, Logger: logger,
 		Env: func() controller.Env { return controller.Env{Partitions: 1, ReplicationFactor: replicas} },

@@ -15,7 +15,7 @@ import (
 	"github.com/chronik/chronik/test/measure/table"
 )
 
-// The load ends when a node has the most to recover: just before its checkpoints begin, which is after a minute or 768 MiB.
+// The load ends when a node has the most to recover: just before its recovery points advance, which is after a minute or 768 MiB.
 const (
 	recoverySeconds = 55
 	recoveryBytes   = 720 << 20

@@ -12,7 +12,7 @@ import (
 // WritesName names the check for which nodes are read twice, WatchTime apart.
 const WritesName = "host.writes"
 
-// WatchTime is several times as long as the pause that one checkpoint or one slow fsync causes.
+// WatchTime is several times as long as the pause that one rotation of the journal or one slow fsync causes.
 const WatchTime = 5 * time.Second
 
 const (
@@ -24,7 +24,7 @@ const (
 	// replicasMany is the number of replicas from which their fsyncs can use up what an ordinary cloud volume allows.
 	replicasMany = 100
 
-	// overflowRecent is how long an overflow is reported: several of the checkpoints whose lag causes one.
+	// overflowRecent is how long an overflow is reported: several of the journal's rotations, whose lag causes one.
 	overflowRecent = 5 * time.Minute
 
 	showDiskLoad = "iostat -dxm 5"

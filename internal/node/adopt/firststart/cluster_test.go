@@ -140,7 +140,7 @@ func (c *cluster) adopt(id model.NodeID, cluster string) {
 	add(transaction.StateTopic, 2, 0, 0).States.IDs = []txnrecovery.History{{
 		ID: "tx", Transactions: []txnrecovery.Transaction{{Producer: producer, State: transaction.CompleteCommit, First: true}},
 	}}
-	require.NoError(c.t, storage.WriteKafkaCheckpoints(fs, dataDir, linked))
+	require.NoError(c.t, storage.WriteKafkaOffsetFiles(fs, dataDir, linked))
 	require.NoError(c.t, inventory.Write(fs, dataDir, inv))
 	identity := fmt.Appendf(nil, "version=1\nsoftware=chronik\nnode.id=%d\ndirectory.id=%s\n", id, model.NewUUID())
 	require.NoError(c.t, vfs.WriteFile(fs, filepath.Join(dataDir, "meta.properties"), identity))

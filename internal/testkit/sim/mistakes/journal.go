@@ -18,7 +18,7 @@ func journals() []Mistake {
 			Edit{storageDir + "/journal_replay.go", `if err := r.run(contents); err != nil {`, `if err := error(nil); contents == nil {`},
 		),
 		tested("journal-retired-early", "retires a generation of the journal without syncing its segments", storageDir, journalCrashTest,
-			Edit{storageDir + "/journal_checkpoint.go", `return l.syncAll()`, `return nil`},
+			Edit{storageDir + "/journal_rotation.go", `return l.syncAll()`, `return nil`},
 		),
 		tested("truncated-writes-replayed", "does not cancel a log's writes in the journal before a truncation",
 			storageDir, journalCrashTest,

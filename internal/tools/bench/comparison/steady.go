@@ -13,7 +13,7 @@ import (
 // Steady is the name of the load that shows the pauses of one node.
 const Steady = "minutes"
 
-// steadyShapes returns everyday loads of one node that last long enough to meet its background work: checkpoints in the first, and
+// steadyShapes returns everyday loads of one node that last long enough to meet its background work: recovery points in the first, and
 // also rolls, retention and compaction in the second.
 func steadyShapes(length time.Duration) []Shape {
 	const partitions, fewer = 288, 24

@@ -18,7 +18,7 @@ const description = `It reads the files of chronik or of Apache Kafka on this ma
 the node may be running.`
 
 const verifyDescription = `Read every batch and record to find corruption. This checks CRCs, the order of offsets and leader
-epochs, the indexes, snapshots and checkpoints, and that nothing that was fsynced is missing.
+epochs, the indexes, snapshots and offset files, and that nothing that was fsynced is missing.
 
   damage   records or metadata are lost or corrupt in this replica
   warning  a file is corrupt but can be rebuilt, or it cannot be read

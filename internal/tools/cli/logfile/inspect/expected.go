@@ -51,7 +51,7 @@ func (v *verifier) lacking(dir string, name model.TopicPartition, q *sequence) (
 }
 
 // missingPartitions reports unfinished repairs, and the partitions that a stopped node has had records of, and has no directory for.
-// The checkpoint of a running node may still name deleted ones.
+// The offset file of a running node may still name deleted ones.
 func missingPartitions(dataDir string) (findings []Finding) {
 	if dataDir == "" || !isChronikDir(dataDir) {
 		return nil
@@ -62,7 +62,7 @@ func missingPartitions(dataDir string) (findings []Finding) {
 			findings = append(findings, Finding{Damage, dir, wholeFile, "its repair was interrupted", "Finish it with: " + repairCommand(dir)})
 		}
 	}
-	points, _ := storage.ReadOffsetCheckpoint(vfs.OS(), dataDir, storage.RecoveryPointCheckpoint) // checkFile reports it
+	points, _ := storage.ReadOffsetFile(vfs.OS(), dataDir, storage.RecoveryPointFile) // checkFile reports it
 	stopped := exists(filepath.Join(dataDir, cleanFile))
 	for name, point := range points {
 		dir := filepath.Join(dataDir, name.String())

@@ -56,7 +56,7 @@ type verifier struct {
 	report   Report
 	progress func(int64)
 
-	// synced and cleaned are the recovery point and cleaner checkpoints of dataDir, the parent directory of the current log.
+	// synced and cleaned are the recovery points and cleaner offsets of dataDir, the parent directory of the current log.
 	dataDir         string
 	synced, cleaned map[model.TopicPartition]model.Offset
 	disk            *storage.Disk // of dataDir; it is only read
@@ -66,9 +66,9 @@ func (v *verifier) add(findings ...Finding) {
 	v.report.Findings = append(v.report.Findings, findings...)
 }
 
-// checkpoint reads an offset checkpoint file of the data directory. A corrupt one yields no offsets; checkFile reports it.
-func (v *verifier) checkpoint(name string) map[model.TopicPartition]model.Offset {
-	offsets, _ := storage.ReadOffsetCheckpoint(vfs.OS(), v.dataDir, name)
+// offsetFile reads an offset file of the data directory. A corrupt one yields no offsets; checkFile reports it.
+func (v *verifier) offsetFile(name string) map[model.TopicPartition]model.Offset {
+	offsets, _ := storage.ReadOffsetFile(vfs.OS(), v.dataDir, name)
 	return offsets
 }
 
@@ -83,7 +83,7 @@ func (v *verifier) log(ctx context.Context, l Log) {
 	}
 	if above := filepath.Dir(dir); above != v.dataDir {
 		v.dataDir, v.disk = above, readOnlyDisk(above)
-		v.synced, v.cleaned = v.checkpoint(storage.RecoveryPointCheckpoint), v.checkpoint(storage.CleanerCheckpoint)
+		v.synced, v.cleaned = v.offsetFile(storage.RecoveryPointFile), v.offsetFile(storage.CleanerFile)
 	}
 	name, _ := storage.ParsePartitionDir(filepath.Base(dir))
 	q := sequence{synced: v.synced[name], remedy: remedyReplica(dir), lost: true}
@@ -137,12 +137,12 @@ func (v *verifier) end(l Log, name model.TopicPartition, q *sequence) {
 	if q.next >= v.synced[name] || n > 0 && (q.lost || l.Segments[n-1].Limit != NoLimit || !l.Segments[n-1].named) {
 		return
 	}
-	// A running node may have rolled a segment since the listing, or truncated the log since the checkpoint.
+	// A running node may have rolled a segment since the listing, or truncated the log since the file was written.
 	now, _, err := list(l.dir)
 	if m := len(now.Segments); err != nil || m > 0 && (n == 0 || now.Segments[m-1].Base != l.Segments[n-1].Base) {
 		return
 	}
-	if point := min(v.synced[name], v.checkpoint(storage.RecoveryPointCheckpoint)[name]); q.next < point {
+	if point := min(v.synced[name], v.offsetFile(storage.RecoveryPointFile)[name]); q.next < point {
 		v.add(Finding{
 			Damage, l.dir, wholeFile, fmt.Sprintf("the log ends before offset %d, though the node had synced it up to %d", q.next, point),
 			q.remedy,

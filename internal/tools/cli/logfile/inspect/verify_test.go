@@ -85,7 +85,7 @@ func TestFindings(t *testing.T) {
 		}
 	}
 	middle, last := name(3, ".log"), name(6, ".log")
-	synced := func(d files) { d[storage.RecoveryPointCheckpoint] = []byte("0\n1\nt 0 9\n") }
+	synced := func(d files) { d[storage.RecoveryPointFile] = []byte("0\n1\nt 0 9\n") }
 	f(9, "", synced)
 	f(10, "", func(d files) { d[last] = append(d[last], batchAt(9, make([]byte, 1<<20))...) })
 	f(9, "", func(d files) {
@@ -105,14 +105,14 @@ func TestFindings(t *testing.T) {
 	f(6, `damage .*3 to 5 is missing`, func(d files) { delete(d, middle) })
 	gap := func(d files) { delete(d, middle); delete(d, name(3, ".timeindex")) }
 	f(6, `note .*3 to 5 are missing`, gap)
-	f(6, "", func(d files) { gap(d); d[storage.CleanerCheckpoint] = []byte("0\n1\nt 0 6\n") })
+	f(6, "", func(d files) { gap(d); d[storage.CleanerFile] = []byte("0\n1\nt 0 6\n") })
 	f(9, `warning .*3.index.*byte 74`, func(d files) { d[name(3, ".index")][7]++ })
 	f(9, `warning .*3.index.*beyond`, func(d files) { d[name(3, ".index")][5]++ })
 	f(9, `warning .*timeindex.*1006`, func(d files) { d[name(3, ".timeindex")][7]++ })
 	f(9, `warning .*snapshot`, func(d files) { d[name(3, ".snapshot")] = []byte("rubbish") })
 	f(9, `warning .*leader-epoch`, func(d files) { d["t-0/leader-epoch-checkpoint"] = []byte("0\n7\n") })
 	f(9, `warning .*replica-checkpoint`, func(d files) { d["replica-checkpoint"] = []byte("0\n0\n00000000\n") })
-	f(9, `warning .*durable-offset`, func(d files) { d[storage.LedgerCheckpoint] = []byte("rubbish") })
+	f(9, `warning .*durable-offset`, func(d files) { d[storage.LedgerFile] = []byte("rubbish") })
 	f(9, `damage .*quorum-state`, func(d files) { d[metadataDir+"/quorum-state"] = []byte("rubbish") })
 	f(9, "", func(d files) { d[metadataDir+"/quorum-state"], d["meta.properties"] = []byte("{}"), nil })
 

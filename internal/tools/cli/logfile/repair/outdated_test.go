@@ -25,7 +25,7 @@ func outdatedHistory(t *testing.T, before, after func(*storage.Log)) *history {
 		require.NoError(t, err)
 		step(l)
 		h.visible, h.end = consume(t, l)
-		require.NoError(t, errors.Join(l.Close(), disk.Checkpoint()))
+		require.NoError(t, errors.Join(l.Close(), disk.AdvanceRecoveryPoints()))
 		return read(t, h.fs, path)
 	}
 	old := run(before)

@@ -98,7 +98,7 @@ func newHistory(t *testing.T, seed uint64) *history {
 	}
 	slices.Sort(h.visible)
 	h.end = l.EndOffset()
-	require.NoError(t, errors.Join(l.Close(), disk.Checkpoint(), vfs.WriteFileAtomically(h.fs, "data/"+datadir.CleanFile, nil)))
+	require.NoError(t, errors.Join(l.Close(), disk.AdvanceRecoveryPoints(), vfs.WriteFileAtomically(h.fs, "data/"+datadir.CleanFile, nil)))
 	h.segments = filesLike(h.fs, testDir, ".log")
 	for _, path := range h.segments {
 		data := read(t, h.fs, path)
@@ -394,7 +394,7 @@ func TestDeletedRecordsStayDeleted(t *testing.T) {
 	disk, l, err := openLog(h.fs, true)
 	require.NoError(t, err)
 	start := h.batches[3].First
-	require.NoError(t, errors.Join(l.AdvanceStart(start), l.Close(), disk.Checkpoint()))
+	require.NoError(t, errors.Join(l.AdvanceStart(start), l.Close(), disk.AdvanceRecoveryPoints()))
 	flip(t, h.fs, h.batches[1], 70)
 	h.visible = slices.DeleteFunc(h.visible, func(o model.Offset) bool { return o < start })
 	if r := h.repair(t, "deleted", h.fs); r.Start != start {

@@ -10,9 +10,9 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// The checkpoints of a deleted partition must not apply to a new one of the same name: it
+// The saved offsets of a deleted partition must not apply to a new one of the same name: it
 // would be refused as damaged, or start at the old one's offset.
-func TestADeletedPartitionsCheckpointsAreNotThoseOfTheNextOfItsName(t *testing.T) {
+func TestADeletedPartitionsSavedOffsetsAreNotThoseOfTheNextOfItsName(t *testing.T) {
 	for _, restarted := range []bool{false, true} {
 		m := vfs.NewMem()
 		b := newFixture(t, m, smallSegments())
@@ -21,7 +21,7 @@ func TestADeletedPartitionsCheckpointsAreNotThoseOfTheNextOfItsName(t *testing.T
 		}
 		b.sync()
 		b.must(b.log.AdvanceStart(5))
-		b.must(b.disk.Checkpoint())
+		b.must(b.disk.AdvanceRecoveryPoints())
 		dir, c := b.log.dir, *b.log.config()
 		b.must(b.disk.Delete(b.log))
 		disk := b.disk
@@ -51,7 +51,7 @@ func TestACrashWhileOpeningStartsOverIsNoDamage(t *testing.T) {
 		b.append(1)
 		b.sync()
 	}
-	b.must(b.disk.Checkpoint())
+	b.must(b.disk.AdvanceRecoveryPoints())
 	b.append(3)
 	start := b.log.EndOffset()
 	b.must(b.log.AdvanceStart(start))
@@ -80,12 +80,12 @@ func TestACrashWhileOpeningStartsOverIsNoDamage(t *testing.T) {
 }
 
 // A returning node truncates many logs in turn. If they are small enough to recover quickly, the recovery point
-// checkpoint is written once for all of them, and each truncation is still durable.
+// file is written once for all of them, and each truncation is still durable.
 func TestTruncationsOfManySmallLogsWriteTheRecoveryPointsOnce(t *testing.T) {
 	const count = 20
 	m, writes := vfs.NewMem(), 0
 	files := vfs.NewFaulty(m, func(op vfs.Op) error {
-		if op.Kind == vfs.OpCreate && strings.Contains(op.Name, RecoveryPointCheckpoint) {
+		if op.Kind == vfs.OpCreate && strings.Contains(op.Name, RecoveryPointFile) {
 			writes++
 		}
 		return nil
@@ -110,7 +110,7 @@ func TestTruncationsOfManySmallLogsWriteTheRecoveryPointsOnce(t *testing.T) {
 		b.append(1)
 	}
 	logs[0].sync()
-	logs[0].must(logs[0].disk.Checkpoint())
+	logs[0].must(logs[0].disk.AdvanceRecoveryPoints())
 	writes = 0
 	for i, b := range logs {
 		b.must(b.log.TruncateTo(1))

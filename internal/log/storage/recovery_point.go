@@ -7,9 +7,9 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// checkpointState is what a checkpoint makes durable: the state of a log at one offset, which recovery would
+// recoveryPointState is what advanceRecoveryPoint makes durable: the state of a log at one offset, which recovery would
 // otherwise have to rebuild.
-type checkpointState struct {
+type recoveryPointState struct {
 	end         model.Offset
 	segments    []*logSegment // the last one was written to
 	producers   []byte        // a snapshot
@@ -22,9 +22,9 @@ type checkpointState struct {
 	activeGaps     []gapSum
 }
 
-// checkpoint makes everything durable that recovery would otherwise rebuild, and moves the
-// recovery point to where the log ended when the checkpoint began. If the log has not changed
-// since the last one, it costs nothing.
+// advanceRecoveryPoint makes everything durable that recovery would otherwise rebuild, and moves the
+// recovery point to where the log ended when the call began. If the log has not changed
+// since the last call, it costs nothing.
 //
 // Appends continue meanwhile, and are acknowledged. The write lock is held only to read the log's state and to store
 // the result, the syncing lock while records are synced, and the maintenance lock for the rest. Sealed segments are
@@ -33,7 +33,7 @@ type checkpointState struct {
 // Crash points: the new recovery point takes effect with the manifest, which is written last, and for release 0.4
 // when Disk writes it to its file. Indexes, epochs and snapshots that are durable before do no harm: recovery cuts them back to the old
 // point.
-func (st *savedState) checkpoint() error {
+func (st *savedState) advanceRecoveryPoint() error {
 	l := st.log
 	if !l.activeEnd.isInPlace() {
 		return nil // its appends fail, and the other logs go on
@@ -44,14 +44,14 @@ func (st *savedState) checkpoint() error {
 	l.maintenance.Lock()
 	defer l.maintenance.Unlock()
 	l.write.Lock()
-	if st.unchangedSinceCheckpoint() {
+	if st.unchangedSinceRecoveryPoint() {
 		l.mu.Lock()
 		st.clearUncheckedLocked() // truncated since they were counted
 		l.mu.Unlock()
 		l.write.Unlock()
 		return nil
 	}
-	s, err := st.beginCheckpoint()
+	s, err := st.beginRecoveryPoint()
 	l.write.Unlock()
 	if err != nil {
 		return err
@@ -60,35 +60,35 @@ func (st *savedState) checkpoint() error {
 	err = l.syncAll()
 	l.syncing.Unlock()
 	if err == nil {
-		err = st.syncCheckpoint(&s)
+		err = st.syncRecoveryPoint(&s)
 	}
 	if err != nil {
 		return err
 	}
 	l.write.Lock()
 	defer l.write.Unlock()
-	return st.endCheckpoint(&s)
+	return st.endRecoveryPoint(&s)
 }
 
-// unchangedSinceCheckpoint reports whether there is nothing to do for a checkpoint. The caller holds maintenance and write.
-func (st *savedState) unchangedSinceCheckpoint() bool {
+// unchangedSinceRecoveryPoint reports whether advanceRecoveryPoint has nothing to do. The caller holds maintenance and write.
+func (st *savedState) unchangedSinceRecoveryPoint() bool {
 	l := st.log
 	return l.closed || l.RecoveryPoint() == l.end && !l.write.epochsDirty && !st.incomplete
 }
 
-// checkpointLocked is checkpoint for callers that exclude appends: they hold maintenance, write and syncing.
-func (st *savedState) checkpointLocked() error {
-	s, err := st.beginCheckpoint()
+// advanceRecoveryPointLocked is advanceRecoveryPoint for callers that exclude appends: they hold maintenance, write and syncing.
+func (st *savedState) advanceRecoveryPointLocked() error {
+	s, err := st.beginRecoveryPoint()
 	if err != nil {
 		return err
 	}
 	if err := st.log.syncAll(); err != nil {
 		return err
 	}
-	if err := st.syncCheckpoint(&s); err != nil {
+	if err := st.syncRecoveryPoint(&s); err != nil {
 		return err
 	}
-	return st.endCheckpoint(&s)
+	return st.endRecoveryPoint(&s)
 }
 
 // sealedSyncsAtOnce is how many sealed segments have their files synced at a time. Each sync of a new
@@ -160,30 +160,30 @@ func (st *savedState) syncIndexesAndSnapshots(sealed []*logSegment) error {
 	return nil
 }
 
-// beginCheckpoint returns what has to be made durable. The caller holds maintenance and write.
-func (st *savedState) beginCheckpoint() (checkpointState, error) {
+// beginRecoveryPoint returns what has to be made durable. The caller holds maintenance and write.
+func (st *savedState) beginRecoveryPoint() (recoveryPointState, error) {
 	l := st.log
 	if err := l.checkUsable(); err != nil {
-		return checkpointState{}, err
+		return recoveryPointState{}, err
 	}
 	active := l.active()
 	if err := active.flushIndexes(l.fs); err != nil {
-		return checkpointState{}, l.disk.fail("write index of "+active.logPath, err)
+		return recoveryPointState{}, l.disk.fail("write index of "+active.logPath, err)
 	}
 	l.write.producers.Expire(nowOr(0), l.config().ProducerIDExpiration)
-	s := checkpointState{end: l.end, segments: l.segments, producers: l.write.producers.Snapshot()}
-	st.checkpointing = s.end
+	s := recoveryPointState{end: l.end, segments: l.segments, producers: l.write.producers.Snapshot()}
+	st.nextRecoveryPoint = s.end
 	s.epochs, s.epochsDirty, l.write.epochsDirty = l.epochs, l.write.epochsDirty, false
 	s.start, s.cleaned, s.activeSizes = l.start, l.compactor.cleanedTo, active.lastingSizes()
 	s.activeLast, s.activeGaps = active.last, active.gaps.all()
 	l.mu.Lock()
-	st.clearUncheckedLocked() // later records belong to the next checkpoint
+	st.clearUncheckedLocked() // later records belong to the next recovery point
 	l.mu.Unlock()
 	return s, nil
 }
 
-// syncCheckpoint makes a checkpoint's state durable, except for the records. The caller holds maintenance.
-func (st *savedState) syncCheckpoint(s *checkpointState) error {
+// syncRecoveryPoint makes a recovery point's state durable, except for the records. The caller holds maintenance.
+func (st *savedState) syncRecoveryPoint(s *recoveryPointState) error {
 	l := st.log
 	last := len(s.segments) - 1
 	if err := st.syncIndexesAndSnapshots(s.segments[firstUnsynced(s.segments):last]); err != nil {
@@ -217,8 +217,8 @@ type smallFile struct {
 	data []byte
 }
 
-// smallFiles returns the producer snapshot of a checkpoint, and its leader epochs if they have changed.
-func (st *savedState) smallFiles(s *checkpointState) []smallFile {
+// smallFiles returns the producer snapshot of a recovery point, and its leader epochs if they have changed.
+func (st *savedState) smallFiles(s *recoveryPointState) []smallFile {
 	files := []smallFile{{st.log.snapshotPath(s.end), s.producers}}
 	if s.epochsDirty {
 		files = append(files, smallFile{st.log.path(epochsFile), s.epochs.format()})
@@ -226,10 +226,10 @@ func (st *savedState) smallFiles(s *checkpointState) []smallFile {
 	return files
 }
 
-// endCheckpoint moves the recovery point. The caller holds maintenance and write.
-func (st *savedState) endCheckpoint(s *checkpointState) error {
+// endRecoveryPoint moves the recovery point. The caller holds maintenance and write.
+func (st *savedState) endRecoveryPoint(s *recoveryPointState) error {
 	l := st.log
-	st.checkpointing = 0
+	st.nextRecoveryPoint = 0
 	l.noteSnapshot(s.end)
 	if err := l.dropStraySnapshots(); err != nil {
 		return l.disk.fail("remove producer snapshots", err)

@@ -8,74 +8,75 @@ import (
 	"time"
 )
 
-// uncheckedBytesMax is how much a log may have above its recovery point before it gets a checkpoint, which costs
+// uncheckedBytesMax is how much a log may have above its recovery point before that is advanced, which costs
 // about six syncs. After a crash, opening a log and checking that much takes a millisecond or two, mostly for the
 // opening. Without this threshold, ten thousand partitions with few records each would keep a disk busy with
-// checkpoints alone.
+// recovery points alone.
 const uncheckedBytesMax = 64 << 10
 
 const (
 	// diskUncheckedBytesMax is how much all logs of a disk may have above their recovery points.
 	// It bounds the time of a recovery, whatever the load.
 	diskUncheckedBytesMax = 768 << 20
-	// checkpointsPerIntervalMax limits the checkpoints that are made only because time has passed. Other logs wait for the next
+	// advancesPerIntervalMax limits the recovery points that are advanced only because time has passed. Other logs wait for the next
 	// interval: thousands at once would take most of a cloud disk's allowance of writes.
-	checkpointsPerIntervalMax = 512
-	// A log that has rolled gets a checkpoint after rolledCheckpointDelay, and rolledCheckpointsMax logs get one in that time. Until
+	advancesPerIntervalMax = 512
+	// A log that has rolled gets a new recovery point after rolledAdvanceDelay, and rolledAdvancesMax logs get one in that time. Until
 	// the manifest lists a sealed segment, recovery takes its loss or damage for a torn end, and cuts off all later segments.
-	rolledCheckpointDelay, rolledCheckpointsMax = time.Second, 8
+	rolledAdvanceDelay, rolledAdvancesMax = time.Second, 8
 	// The ledger is written ledgerDelay after the logs have grown by ledgerStepBytes. It says how far they are synced, and so spares a
 	// start from writing all their unchecked bytes again (recover_rewrite.go).
 	ledgerDelay, ledgerStepBytes = time.Second, 32 << 20
 )
 
-// serveCheckpoints makes checkpoints until ctx ends: once an interval of the logs that have exceeded uncheckedBytesMax, of logs
+// serveRecoveryPoints advances recovery points until ctx ends: once an interval of the logs that have exceeded uncheckedBytesMax, of logs
 // that have rolled, and if the disk nears diskUncheckedBytesMax. In between it updates the ledger. Each kind is due at another time, and so has
 // its own goroutine. They sleep otherwise, so idle logs cost nothing. After an error the disk is fenced: nothing more will be written.
-func (d *Disk) serveCheckpoints(ctx context.Context) {
+func (d *Disk) serveRecoveryPoints(ctx context.Context) {
 	var kinds sync.WaitGroup
 	defer kinds.Wait()
 	kinds.Go(func() {
-		d.checkpointing.rounds(ctx, d.checkpointInterval, func() error { return d.checkpointWaiting(ctx, d.checkpointInterval) })
+		d.advancing.rounds(ctx, d.recoveryPointInterval, func() error { return d.advanceWaiting(ctx, d.recoveryPointInterval) })
 	})
-	kinds.Go(func() { d.rolled.rounds(ctx, rolledCheckpointDelay, func() error { return d.checkpointRolled(ctx) }) })
+	kinds.Go(func() { d.rolled.rounds(ctx, rolledAdvanceDelay, func() error { return d.advanceRolled(ctx) }) })
 	kinds.Go(func() { d.ledgerBehind.rounds(ctx, ledgerDelay, d.writeLedger) })
 	for err := error(nil); err == nil; {
 		select {
 		case <-d.muchUnchecked:
-			err = d.checkpointLargest(ctx)
+			err = d.advanceLargest(ctx)
 		case <-ctx.Done():
 			return
 		}
 	}
 }
 
-// checkpointWaiting makes checkpoints of the queued logs, spread over some time. Logs that are queued meanwhile wait for the next round.
-func (d *Disk) checkpointWaiting(ctx context.Context, within time.Duration) error {
-	logs := d.checkpointing.takeUpTo(checkpointsPerIntervalMax)
+// advanceWaiting advances the recovery points of the queued logs, spread over some time.
+// Logs that are queued meanwhile wait for the next round.
+func (d *Disk) advanceWaiting(ctx context.Context, within time.Duration) error {
+	logs := d.advancing.takeUpTo(advancesPerIntervalMax)
 	for _, l := range logs {
 		l.mu.Lock()
-		l.saved.checkpointQueued = false
+		l.saved.advanceQueued = false
 		l.mu.Unlock()
 	}
-	return d.checkpointLogs(ctx, logs, d.scheduler.spread(ctx.Done(), within))
+	return d.advanceLogs(ctx, logs, d.scheduler.spread(ctx.Done(), within))
 }
 
-// checkpointRolled makes checkpoints of the logs that have waited longest since they rolled.
-func (d *Disk) checkpointRolled(ctx context.Context) error {
-	logs := d.rolled.takeUpTo(rolledCheckpointsMax)
+// advanceRolled advances the recovery points of the logs that have waited longest since they rolled.
+func (d *Disk) advanceRolled(ctx context.Context) error {
+	logs := d.rolled.takeUpTo(rolledAdvancesMax)
 	for _, l := range logs {
 		l.saved.rollQueued.Store(false)
 	}
-	return d.checkpointLogs(ctx, logs, d.scheduler.spread(ctx.Done(), rolledCheckpointDelay))
+	return d.advanceLogs(ctx, logs, d.scheduler.spread(ctx.Done(), rolledAdvanceDelay))
 }
 
 // uncheckedBytesNear is from how many bytes on a disk nears diskUncheckedBytesMax.
 func (d *Disk) uncheckedBytesNear() int64 { return d.diskUncheckedBytesMax / 4 * 3 }
 
-// checkpointLargest makes checkpoints of the logs with the most unchecked bytes, until the others have half of the disk's limit. It is
-// due when appends have used up the room that is left below the limit.
-func (d *Disk) checkpointLargest(ctx context.Context) error {
+// advanceLargest advances the recovery points of the logs with the most unchecked bytes, until the others have half of the disk's limit.
+// It is due when appends have used up the room that is left below the limit.
+func (d *Disk) advanceLargest(ctx context.Context) error {
 	all, appended := d.uncheckedBytes.Load(), d.scheduler.appended.bytes.Load()
 	if all < d.uncheckedBytesNear() { // an earlier round has seen to it
 		return nil
@@ -94,24 +95,24 @@ func (d *Disk) checkpointLargest(ctx context.Context) error {
 	}
 	job := d.scheduler.spread(ctx.Done(), 0)
 	if room := d.diskUncheckedBytesMax - all; room > 0 {
-		job.plan.Within = d.checkpointInterval
+		job.plan.Within = d.recoveryPointInterval
 		job.filled = func() float64 { return float64(d.scheduler.appended.bytes.Load()-appended) / float64(room) }
 	}
-	return d.checkpointLogs(ctx, logs[:n], job)
+	return d.advanceLogs(ctx, logs[:n], job)
 }
 
-// checkpointLogs makes checkpoints, as the steps of a job, and writes the checkpoint files.
-func (d *Disk) checkpointLogs(ctx context.Context, logs []*Log, job spreadJob) error {
+// advanceLogs advances recovery points, as the steps of a job, and writes the offset files.
+func (d *Disk) advanceLogs(ctx context.Context, logs []*Log, job spreadJob) error {
 	starts := d.points.startsRaised.Load()
 	if len(logs) == 0 && starts == d.points.startsSaved.Load() {
 		return nil
 	}
 	for i, l := range logs {
-		job.await(i, len(logs), checkpointCost)
-		if ctx.Err() != nil { // stopping makes a checkpoint of everything
+		job.await(i, len(logs), recoveryPointCost)
+		if ctx.Err() != nil { // stopping advances all recovery points
 			break
 		}
-		if err := l.saved.checkpoint(); err != nil {
+		if err := l.saved.advanceRecoveryPoint(); err != nil {
 			return err
 		}
 	}
@@ -130,7 +131,7 @@ func (st *savedState) addUnchecked(n int64) {
 	due := st.addUncheckedLocked(n)
 	l.mu.Unlock()
 	if due {
-		l.disk.checkpointing.add(l)
+		l.disk.advancing.add(l)
 	}
 }
 
@@ -146,27 +147,27 @@ func (st *savedState) addUncheckedLocked(n int64) bool {
 		signal(l.disk.ledgerBehind.wake)
 	}
 	if limit := l.disk.diskUncheckedBytesMax; all >= limit && all-n < limit {
-		l.disk.scheduler.wake() // checkpointLargest is due
+		l.disk.scheduler.wake() // advanceLargest is due
 	}
-	return st.uncheckedBytes >= l.disk.uncheckedBytesMax && st.queueCheckpointLocked()
+	return st.uncheckedBytes >= l.disk.uncheckedBytesMax && st.queueAdvanceLocked()
 }
 
-// queueCheckpoint has a checkpoint made after the next interval.
-func (st *savedState) queueCheckpoint() {
+// queueAdvance has the recovery point advanced after the next interval.
+func (st *savedState) queueAdvance() {
 	l := st.log
 	l.mu.Lock()
-	due := st.queueCheckpointLocked()
+	due := st.queueAdvanceLocked()
 	l.mu.Unlock()
 	if due {
-		l.disk.checkpointing.add(l)
+		l.disk.advancing.add(l)
 	}
 }
 
-// queueCheckpointLocked marks the log as queued for a checkpoint, and reports whether the caller has to add it to the
+// queueAdvanceLocked marks the log as queued for a new recovery point, and reports whether the caller has to add it to the
 // queue.
-func (st *savedState) queueCheckpointLocked() bool {
-	add := !st.checkpointQueued
-	st.checkpointQueued = true
+func (st *savedState) queueAdvanceLocked() bool {
+	add := !st.advanceQueued
+	st.advanceQueued = true
 	return add
 }
 

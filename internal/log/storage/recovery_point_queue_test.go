@@ -12,8 +12,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// checkpointing is a fixture whose disk is running. It counts the changes made to files.
-type checkpointing struct {
+// runningDisk is a fixture whose disk is running. It counts the changes made to files.
+type runningDisk struct {
 	*fixture
 	mem     *vfs.Mem
 	changes atomic.Int64
@@ -22,23 +22,23 @@ type checkpointing struct {
 
 const testInterval = time.Minute
 
-// newCheckpointing must be called inside synctest.Test.
-func newCheckpointing(t *testing.T, c Config) *checkpointing {
-	s := &checkpointing{mem: vfs.NewMem()}
+// newRunningDisk must be called inside synctest.Test.
+func newRunningDisk(t *testing.T, c Config) *runningDisk {
+	s := &runningDisk{mem: vfs.NewMem()}
 	s.fixture = newFixture(t, vfs.NewFaulty(s.mem, func(op vfs.Op) error {
 		if op.Kind.Changes() {
 			s.changes.Add(1)
 		}
 		return nil
 	}), c)
-	s.disk.checkpointInterval = testInterval
+	s.disk.recoveryPointInterval = testInterval
 	stop := runDisk(s.disk)
 	s.stop = func() { s.must(stop()) }
 	return s
 }
 
 // write appends about so many bytes, which are synced when it returns.
-func (s *checkpointing) write(bytes int64) {
+func (s *runningDisk) write(bytes int64) {
 	s.t.Helper()
 	for end := s.log.Size() + bytes; s.log.Size() < end; {
 		s.append(20)
@@ -52,12 +52,12 @@ func bigSegments() Config {
 	return c
 }
 
-// Goal: a crash after a checkpoint costs no more than what was written after it.
+// Goal: a crash after a recovery point costs no more than what was written after it.
 // Method: crash before and after the interval has passed, and ask recovery how
 // much it read.
 func TestACrashAfterTheIntervalChecksWhatCameAfter(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCheckpointing(t, bigSegments())
+		s := newRunningDisk(t, bigSegments())
 		defer s.stop()
 		checked := func() int64 {
 			t.Helper()
@@ -84,11 +84,11 @@ func TestACrashAfterTheIntervalChecksWhatCameAfter(t *testing.T) {
 	})
 }
 
-// A log gets no checkpoint if it has little above its recovery point, or if nothing was written
+// A log keeps its recovery point if it has little above it, or if nothing was written
 // since the last one.
-func TestNothingIsCheckpointedWithoutNeed(t *testing.T) {
+func TestNoRecoveryPointAdvancesWithoutNeed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCheckpointing(t, bigSegments())
+		s := newRunningDisk(t, bigSegments())
 		defer s.stop()
 		idle := func(when string) {
 			t.Helper()
@@ -107,19 +107,19 @@ func TestNothingIsCheckpointedWithoutNeed(t *testing.T) {
 		if s.log.RecoveryPoint() == 0 {
 			t.Error("the recovery point has not moved")
 		}
-		idle("after a checkpoint")
+		idle("after a recovery point")
 	})
 }
 
 // Records that recovery has checked after one crash need not be checked after the next.
-func TestRecoveryIsFollowedByACheckpoint(t *testing.T) {
+func TestRecoveryIsFollowedByANewRecoveryPoint(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCheckpointing(t, bigSegments())
+		s := newRunningDisk(t, bigSegments())
 		s.write(2 * uncheckedBytesMax)
 		crashed := s.mem.Crash()
 		s.stop()
 		after := newFixture(t, crashed, bigSegments())
-		s.must(after.disk.checkpointWaiting(t.Context(), 0))
+		s.must(after.disk.advanceWaiting(t.Context(), 0))
 		again := newFixture(t, crashed.Crash(), bigSegments())
 		if got := again.found.BytesChecked; got > 2*4096 {
 			t.Errorf("%d bytes checked after the second crash, %d after the first", got, after.found.BytesChecked)
@@ -128,7 +128,7 @@ func TestRecoveryIsFollowedByACheckpoint(t *testing.T) {
 }
 
 // A crash does not lose how far the cleaner has come.
-func TestTheCleanersProgressIsCheckpointed(t *testing.T) {
+func TestTheCleanersProgressIsSaved(t *testing.T) {
 	c := smallSegments()
 	c.Compact, c.Delete = true, false
 	m := vfs.NewMem()
@@ -140,7 +140,7 @@ func TestTheCleanersProgressIsCheckpointed(t *testing.T) {
 	if _, err := b.log.Compactor().Clean(CleanOptions{Now: testNow.Time(), EndOffset: b.log.EndOffset()}); err != nil {
 		t.Fatal(err)
 	}
-	b.must(b.disk.checkpointWaiting(t.Context(), 0))
+	b.must(b.disk.advanceWaiting(t.Context(), 0))
 	after := newFixture(t, m.Crash(), c)
 	if got, want := after.log.compactor.cleanedTo, b.log.compactor.cleanedTo; got != want || want == model.Offset(0) {
 		t.Errorf("cleaned up to %d, want %d", got, want)
@@ -148,10 +148,10 @@ func TestTheCleanersProgressIsCheckpointed(t *testing.T) {
 }
 
 // However fast logs are written, a recovery has a bounded amount to check.
-func TestADiskWithMuchToCheckGetsCheckpointsAtOnce(t *testing.T) {
+func TestADiskWithMuchToCheckAdvancesRecoveryPointsAtOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const limit = 100 << 10
-		s := newCheckpointing(t, bigSegments())
+		s := newRunningDisk(t, bigSegments())
 		defer s.stop()
 		synctest.Wait()
 		s.disk.diskUncheckedBytesMax = limit
@@ -167,10 +167,10 @@ func TestADiskWithMuchToCheckGetsCheckpointsAtOnce(t *testing.T) {
 // Goal: the loss of a sealed segment is not taken for a torn end after a crash, although the interval has not passed.
 func TestASealedSegmentIsRecordedSoonAfterTheRoll(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := newCheckpointing(t, smallSegments())
+		s := newRunningDisk(t, smallSegments())
 		defer s.stop()
 		s.write(4 * smallSegments().SegmentBytes)
-		time.Sleep(2 * rolledCheckpointDelay)
+		time.Sleep(2 * rolledAdvanceDelay)
 		synctest.Wait()
 		crashed, missing := s.mem.Crash(), s.log.segments[1]
 		s.must(crashed.Remove(missing.logPath))
@@ -182,14 +182,14 @@ func TestASealedSegmentIsRecordedSoonAfterTheRoll(t *testing.T) {
 	})
 }
 
-// Linux reports a failed write-back to one sync only, and may drop the pages. A checkpoint that has begun before the failure
+// Linux reports a failed write-back to one sync only, and may drop the pages. An advance that has begun before the failure
 // must not take the success of its own sync for proof that the records are on the disk.
-func TestACheckpointDoesNotRepeatAFailedSync(t *testing.T) {
+func TestAdvancingARecoveryPointDoesNotRepeatAFailedSync(t *testing.T) {
 	var b *fixture
 	armed, failing := false, false
 	b = newFixture(t, vfs.NewFaulty(vfs.NewMem(), func(op vfs.Op) error {
 		switch {
-		case armed && op.Kind == vfs.OpWrite: // of an index: the checkpoint has begun, and does not hold syncing yet
+		case armed && op.Kind == vfs.OpWrite: // of an index: the advance has begun, and does not hold syncing yet
 			armed, failing = false, true
 			b.log.commit()
 		case failing && op.Kind == vfs.OpSyncData:
@@ -202,8 +202,8 @@ func TestACheckpointDoesNotRepeatAFailedSync(t *testing.T) {
 		b.append(1)
 	}
 	armed = true
-	err := b.log.saved.checkpoint()
+	err := b.log.saved.advanceRecoveryPoint()
 	if l := b.log; !errors.Is(err, ErrFenced) || l.SyncedEnd() != 0 || l.DurableEnd() != 0 || l.RecoveryPoint() != 0 {
-		t.Errorf("the checkpoint: %v; synced to %d, durable to %d, recovery point %d", err, l.SyncedEnd(), l.DurableEnd(), l.RecoveryPoint())
+		t.Errorf("the advance: %v; synced to %d, durable to %d, recovery point %d", err, l.SyncedEnd(), l.DurableEnd(), l.RecoveryPoint())
 	}
 }

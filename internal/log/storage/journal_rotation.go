@@ -11,26 +11,26 @@ import (
 )
 
 const (
-	// journalCheckpointShare is the part of the checkpoint interval after which a checkpoint of the journal is due, unless the other file
+	// journalRotationShare is the part of the recovery point interval after which a rotation of the journal is due, unless the other file
 	// is full before.
-	journalCheckpointShare = 3
-	// journalSyncsAtOnce is how many logs a checkpoint syncs at a time if it is late or must not pause. Otherwise it syncs one.
+	journalRotationShare = 3
+	// journalSyncsAtOnce is how many logs a rotation syncs at a time if it is late or must not pause. Otherwise it syncs one.
 	journalSyncsAtOnce = 4
 )
 
-// serveJournalCheckpoints retires a generation of the journal when it is full, and after the checkpoint interval, until ctx
+// serveJournalRotations retires a generation of the journal when it is full, and after the recovery point interval, until ctx
 // ends. Under load the files are recycled. Otherwise they are removed, so that records which retention or compaction have erased
 // do not linger there; on a full disk at once. It sleeps while there is no file.
-func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
+func (d *Disk) serveJournalRotations(ctx context.Context) {
 	j := &d.journal
-	timer := time.NewTimer(d.checkpointInterval)
+	timer := time.NewTimer(d.recoveryPointInterval)
 	defer timer.Stop()
 	for files := 0; ; { // how many removals it takes until both files are gone
 		if files == 0 {
 			select {
 			case <-j.used:
 				files = 1
-				timer.Reset(d.checkpointInterval)
+				timer.Reset(d.recoveryPointInterval)
 			case <-ctx.Done():
 				return
 			}
@@ -45,8 +45,8 @@ func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
 				return
 			}
 		}
-		timer.Reset(d.checkpointInterval)
-		if d.checkpointJournal(recycle, ctx.Done()) != nil {
+		timer.Reset(d.recoveryPointInterval)
+		if d.rotateJournal(recycle, ctx.Done()) != nil {
 			return // the disk is fenced: nothing more will be written
 		}
 		files--
@@ -56,15 +56,15 @@ func (d *Disk) serveJournalCheckpoints(ctx context.Context) {
 	}
 }
 
-// checkpointJournal begins a new generation, syncs the logs that have writes in the old one, and retires that. Appends go on
+// rotateJournal begins a new generation, syncs the logs that have writes in the old one, and retires that. Appends go on
 // meanwhile. It makes no pauses once stop is closed, or if stop is nil: then the caller waits for it.
 //
 // Crash points: until the old generation is retired, both are replayed, which writes the same bytes once more.
-func (d *Disk) checkpointJournal(recycle bool, stop <-chan struct{}) error {
+func (d *Disk) rotateJournal(recycle bool, stop <-chan struct{}) error {
 	j := &d.journal
-	j.checkpointing.Lock()
-	defer j.checkpointing.Unlock()
-	old, logs := d.rotateJournal(recycle)
+	j.rotating.Lock()
+	defer j.rotating.Unlock()
+	old, logs := d.endGeneration(recycle)
 	if err := d.syncJournaled(logs, stop); err != nil {
 		return err
 	}
@@ -88,9 +88,9 @@ func (d *Disk) checkpointJournal(recycle bool, stop <-chan struct{}) error {
 	return d.writeLedger() // the journal no longer shows how far the logs reach
 }
 
-// rotateJournal ends the generation with a last commit, and returns it with the logs that have writes in it. The buffers are
+// endGeneration ends the generation with a last commit, and returns it with the logs that have writes in it. The buffers are
 // released unless the journal is busy.
-func (d *Disk) rotateJournal(busy bool) (journal.Generation, []*Log) {
+func (d *Disk) endGeneration(busy bool) (journal.Generation, []*Log) {
 	j := &d.journal
 	j.writing.Lock()
 	defer j.writing.Unlock()
@@ -121,7 +121,7 @@ func (d *Disk) rotateJournal(busy bool) (journal.Generation, []*Log) {
 func (d *Disk) syncJournaled(logs []*Log, stop <-chan struct{}) error {
 	job := d.scheduler.spread(stop, 0)
 	if stop != nil {
-		job.plan.Within, job.lock, job.filled = d.checkpointInterval/journalCheckpointShare, &d.journal.checkpointing, d.journal.filledShare
+		job.plan.Within, job.lock, job.filled = d.recoveryPointInterval/journalRotationShare, &d.journal.rotating, d.journal.filledShare
 	}
 	for done := 0; done < len(logs); {
 		job.await(done, len(logs), syncCost)
@@ -184,7 +184,7 @@ func (d *Disk) emptyJournal() error {
 		return nil
 	}
 	for range 2 {
-		if err := d.checkpointJournal(false, nil); err != nil {
+		if err := d.rotateJournal(false, nil); err != nil {
 			return err
 		}
 	}

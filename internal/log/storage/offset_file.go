@@ -15,7 +15,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// An offset checkpoint is Kafka's text file:
+// An offset file is Kafka's text file with an offset for each partition:
 //
 //	0                      version
 //	2                      number of entries
@@ -25,8 +25,8 @@ import (
 // It is replaced atomically, so it is old or new after a crash. Recovery has to
 // cope with an old one.
 
-// smallFileBytesMax limits files that are read as a whole, such as checkpoints and snapshots. A
-// checkpoint of 100,000 partitions has about 5 MiB.
+// smallFileBytesMax limits files that are read as a whole, such as offset files and snapshots. An
+// offset file of 100,000 partitions has about 5 MiB.
 const smallFileBytesMax = 64 << 20
 
 // readFile reads a small file whole.
@@ -39,8 +39,8 @@ func readFile(fs vfs.FS, path string) ([]byte, error) {
 	return data, err
 }
 
-// ReadOffsetCheckpoint reads one of a data directory's checkpoint files. A missing file counts as empty.
-func ReadOffsetCheckpoint(fs vfs.FS, dir, name string) (map[model.TopicPartition]model.Offset, error) {
+// ReadOffsetFile reads one of a data directory's offset files. A missing file counts as empty.
+func ReadOffsetFile(fs vfs.FS, dir, name string) (map[model.TopicPartition]model.Offset, error) {
 	path := filepath.Join(dir, name)
 	data, err := readFile(fs, path)
 	if errors.Is(err, iofs.ErrNotExist) {
@@ -49,14 +49,14 @@ func ReadOffsetCheckpoint(fs vfs.FS, dir, name string) (map[model.TopicPartition
 	if err != nil {
 		return nil, fmt.Errorf("read %s: %w", path, err)
 	}
-	return parseOffsetCheckpoint(path, data)
+	return parseOffsetFile(path, data)
 }
 
 func comparePartitions(a, b model.TopicPartition) int {
 	return cmp.Or(strings.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 }
 
-func formatOffsetCheckpoint(offsets map[model.TopicPartition]model.Offset) []byte {
+func formatOffsetFile(offsets map[model.TopicPartition]model.Offset) []byte {
 	keys := slices.SortedFunc(maps.Keys(offsets), comparePartitions)
 	const entryBytes = 32
 	b := fmt.Appendf(make([]byte, 0, entryBytes*(len(keys)+1)), "0\n%d\n", len(keys))
@@ -68,8 +68,8 @@ func formatOffsetCheckpoint(offsets map[model.TopicPartition]model.Offset) []byt
 	return b
 }
 
-func parseOffsetCheckpoint(path string, data []byte) (map[model.TopicPartition]model.Offset, error) {
-	lines, err := checkpointLines(path, data)
+func parseOffsetFile(path string, data []byte) (map[model.TopicPartition]model.Offset, error) {
+	lines, err := countedLines(path, data)
 	if err != nil {
 		return nil, err
 	}
@@ -89,8 +89,8 @@ func parseOffsetCheckpoint(path string, data []byte) (map[model.TopicPartition]m
 	return offsets, nil
 }
 
-// checkpointLines reads version and count and returns the lines that follow.
-func checkpointLines(path string, data []byte) ([]string, error) {
+// countedLines reads version and count and returns the lines that follow.
+func countedLines(path string, data []byte) ([]string, error) {
 	text := strings.TrimSuffix(string(data), "\n")
 	lines := strings.Split(text, "\n")
 	if len(lines) < 2 || strings.TrimSpace(lines[0]) != "0" {

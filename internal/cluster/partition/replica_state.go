@@ -17,18 +17,18 @@ import (
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
-// checkpointFile says which replicas this node should have, and how far it knows each to be committed (ADR 39). It has the format
+// replicaStateFile says which replicas this node should have, and how far it knows each to be committed (ADR 39). It has the format
 // of normalFile, with that offset after each normal epoch. A line before that one has the leader epoch of the last committed record in the
 // place of the normal epoch. Release 0.6 writes no such line, and keeps only a replica's last line when it reads.
 //
 // It follows normalFile a moment later, and so is the second opinion on it: a normal epoch that is only here shows that normalFile
 // is missing or outdated. Release 0.4 does not update it, so an entry counts only while normalFile has the same epoch.
-const checkpointFile = "replica-checkpoint"
+const replicaStateFile = "replica-checkpoint"
 
-// checkpointDelay gathers changes for one write of checkpointFile.
-const checkpointDelay = 200 * time.Millisecond
+// replicaStateDelay gathers changes for one write of replicaStateFile.
+const replicaStateDelay = 200 * time.Millisecond
 
-// replicaPoint is an entry of normalFile or checkpointFile.
+// replicaPoint is an entry of normalFile or replicaStateFile.
 type replicaPoint struct {
 	normal    model.LeaderEpoch
 	committed model.Offset
@@ -37,7 +37,7 @@ type replicaPoint struct {
 	hasLastEpoch bool
 }
 
-// replicaPoints is the content of checkpointFile.
+// replicaPoints is the content of replicaStateFile.
 type replicaPoints struct {
 	wake chan struct{} // capacity 1
 
@@ -47,16 +47,16 @@ type replicaPoints struct {
 }
 
 // load reads both files. If the normal epochs are damaged, it calls Options.Incomplete, and then rebuilds them from
-// the checkpoint.
+// replicaStateFile.
 func (n *normalEpochs) load(held func() map[partitionID]bool) error {
-	points, err := readPoints(n.options.FS, filepath.Join(n.options.Dir, checkpointFile), true)
+	points, err := readPoints(n.options.FS, filepath.Join(n.options.Dir, replicaStateFile), true)
 	switch {
 	case errors.Is(err, errPointsDamaged):
-		n.logger.Warn("A checkpoint is damaged, and is written again", "error", err)
+		n.logger.Warn("The replica state file is damaged, and is written again", "error", err)
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
 		return err
 	}
-	n.checkpoint.points = points
+	n.replicaState.points = points
 	normal, err := readPoints(n.options.FS, filepath.Join(n.options.Dir, normalFile), false)
 	switch {
 	case errors.Is(err, fs.ErrNotExist) && len(points) == 0:
@@ -80,13 +80,13 @@ func (n *normalEpochs) load(held func() map[partitionID]bool) error {
 	return n.rewrite()
 }
 
-// checkNotOutdated returns an error if the checkpoint knows of a later epoch than normalFile. An entry that normalFile lacks may have
+// checkNotOutdated returns an error if the replica state knows of a later epoch than normalFile. An entry that normalFile lacks may have
 // been dropped with its partition, so it counts only if the partition's directory exists.
 func (n *normalEpochs) checkNotOutdated(normal, points map[partitionID]replicaPoint, held func() map[partitionID]bool) error {
 	for id, point := range points {
 		known, ok := normal[id]
 		if ok && known.normal < point.normal || !ok && held()[id] {
-			return fmt.Errorf("%s is older than %s", filepath.Join(n.options.Dir, normalFile), checkpointFile)
+			return fmt.Errorf("%s is older than %s", filepath.Join(n.options.Dir, normalFile), replicaStateFile)
 		}
 	}
 	return nil
@@ -95,9 +95,9 @@ func (n *normalEpochs) checkNotOutdated(normal, points map[partitionID]replicaPo
 // knownBefore returns what an earlier process knew of a replica: its normal epoch, and how far it was committed.
 func (n *normalEpochs) knownBefore(id partitionID) replicaPoint {
 	normal := n.of(id)
-	n.checkpoint.mu.Lock()
-	defer n.checkpoint.mu.Unlock()
-	if point, ok := n.checkpoint.points[id]; ok && point.normal == normal {
+	n.replicaState.mu.Lock()
+	defer n.replicaState.mu.Unlock()
+	if point, ok := n.replicaState.points[id]; ok && point.normal == normal {
 		return point
 	}
 	return replicaPoint{normal: normal}
@@ -124,28 +124,28 @@ func (r *reconciler) checkEpochs(to *placement, log *storage.Log, known replicaP
 	return log.CheckEpochAt(known.committed-1, known.lastEpoch)
 }
 
-// checkpointLoop writes the file soon after it was asked to, until ctx ends.
-func (n *normalEpochs) checkpointLoop(ctx context.Context) {
+// replicaStateLoop writes the file soon after it was asked to, until ctx ends.
+func (n *normalEpochs) replicaStateLoop(ctx context.Context) {
 	for {
 		select {
-		case <-n.checkpoint.wake:
+		case <-n.replicaState.wake:
 		case <-ctx.Done():
 			return
 		}
-		if retry.Sleep(ctx, checkpointDelay) != nil {
+		if retry.Sleep(ctx, replicaStateDelay) != nil {
 			return
 		}
-		if n.writeCheckpoint() != nil {
+		if n.writeReplicaState() != nil {
 			return // the disk is fenced, which stops the node
 		}
 	}
 }
 
-// writeCheckpoint brings the file up to date. It never gets ahead of normalFile.
-func (n *normalEpochs) writeCheckpoint() error {
+// writeReplicaState brings the file up to date. It never gets ahead of normalFile.
+func (n *normalEpochs) writeReplicaState() error {
 	n.write.Lock()
 	points := n.points()
-	c := &n.checkpoint
+	c := &n.replicaState
 	c.mu.Lock()
 	n.write.Unlock()
 	defer c.mu.Unlock()
@@ -164,9 +164,9 @@ func (n *normalEpochs) writeCheckpoint() error {
 	return n.writePointsLocked(points)
 }
 
-// forgetCheckpoint durably removes a partition's entry.
-func (n *normalEpochs) forgetCheckpoint(id partitionID) error {
-	c := &n.checkpoint
+// forgetReplicaState durably removes a partition's entry.
+func (n *normalEpochs) forgetReplicaState(id partitionID) error {
+	c := &n.replicaState
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if _, ok := c.points[id]; !ok {
@@ -178,11 +178,11 @@ func (n *normalEpochs) forgetCheckpoint(id partitionID) error {
 }
 
 func (n *normalEpochs) writePointsLocked(points map[partitionID]replicaPoint) error {
-	c := &n.checkpoint
+	c := &n.replicaState
 	data := formatPoints(points, true)
 	if bytes.Equal(data, c.written) || len(points)+len(c.points) == 0 {
 		return nil
 	}
 	c.points, c.written = points, slices.Clip(data)
-	return n.options.Disk.WriteFile(checkpointFile, data)
+	return n.options.Disk.WriteFile(replicaStateFile, data)
 }

@@ -12,10 +12,10 @@ import (
 	"github.com/chronik/chronik/internal/platform/vfs"
 )
 
-// checkpointFiles has a record of each log in a log directory. Four files are derived from the records: the ledger, and Kafka's files of
+// offsetFiles has a record of each log in a log directory. Four files are derived from the records: the ledger, and Kafka's files of
 // recovery points, log start offsets and cleaner offsets. Open logs update theirs whenever a file is written; the others stay as they
 // were read.
-type checkpointFiles struct {
+type offsetFiles struct {
 	// write is held while the files are written, so that an older state cannot
 	// overwrite a newer one.
 	write sync.Mutex
@@ -31,10 +31,10 @@ type checkpointFiles struct {
 	deleted   map[model.TopicPartition]uint64
 	deletions uint64
 
-	// startsRaised counts the changes of log start offsets, and startsSaved how many of them a checkpoint has saved.
+	// startsRaised counts the changes of log start offsets, and startsSaved how many of them advanceLogs has saved.
 	startsRaised, startsSaved atomic.Int64
 
-	// inOrder makes checkpoints sync one file after the other, for tests that need a fixed order.
+	// inOrder makes a Disk sync one file after the other, for tests that need a fixed order.
 	inOrder bool
 }
 
@@ -46,33 +46,33 @@ type logRecord struct {
 	listed bool // the file of recovery points names the log, even if its point is 0
 }
 
-// kafkaFile is one of Kafka's checkpoint files, with the field of savedPoints that it has.
+// kafkaFile is one of Kafka's offset files, with the field of savedPoints that it has.
 type kafkaFile struct {
 	name  string
 	point func(*savedPoints) *model.Offset
 }
 
 func recoveryPointFile() kafkaFile {
-	return kafkaFile{RecoveryPointCheckpoint, func(p *savedPoints) *model.Offset { return &p.Recovery }}
+	return kafkaFile{RecoveryPointFile, func(p *savedPoints) *model.Offset { return &p.Recovery }}
 }
 
 func logStartFile() kafkaFile {
-	return kafkaFile{LogStartCheckpoint, func(p *savedPoints) *model.Offset { return &p.Start }}
+	return kafkaFile{LogStartFile, func(p *savedPoints) *model.Offset { return &p.Start }}
 }
 
 func cleanerFile() kafkaFile {
-	return kafkaFile{CleanerCheckpoint, func(p *savedPoints) *model.Offset { return &p.Cleaned }}
+	return kafkaFile{CleanerFile, func(p *savedPoints) *model.Offset { return &p.Cleaned }}
 }
 
 // formatLocked returns the content of the file.
-func (f kafkaFile) formatLocked(p *checkpointFiles) []byte {
+func (f kafkaFile) formatLocked(p *offsetFiles) []byte {
 	offsets := make(map[model.TopicPartition]model.Offset)
 	for tp, r := range p.records {
-		if point := *f.point(&r.kafka); point > 0 || r.listed && f.name == RecoveryPointCheckpoint {
+		if point := *f.point(&r.kafka); point > 0 || r.listed && f.name == RecoveryPointFile {
 			offsets[tp] = point
 		}
 	}
-	return formatOffsetCheckpoint(offsets)
+	return formatOffsetFile(offsets)
 }
 
 // record returns what the files say about a log that is not open, and reads them first if that was not done.
@@ -114,7 +114,7 @@ func (d *Disk) loadRecordsLocked() error {
 		}
 		for tp, offset := range offsets {
 			r := p.recordLocked(tp)
-			*f.point(&r.kafka), r.listed = offset, r.listed || f.name == RecoveryPointCheckpoint
+			*f.point(&r.kafka), r.listed = offset, r.listed || f.name == RecoveryPointFile
 		}
 	}
 	entries, err := d.loadLedger()
@@ -126,7 +126,7 @@ func (d *Disk) loadRecordsLocked() error {
 }
 
 // recordLocked returns a log's record, which it adds if there is none.
-func (p *checkpointFiles) recordLocked(tp model.TopicPartition) *logRecord {
+func (p *offsetFiles) recordLocked(tp model.TopicPartition) *logRecord {
 	r := p.records[tp]
 	if r == nil {
 		r = new(logRecord)
@@ -136,9 +136,9 @@ func (p *checkpointFiles) recordLocked(tp model.TopicPartition) *logRecord {
 }
 
 func (d *Disk) readPoints(name string) (map[model.TopicPartition]model.Offset, error) {
-	points, err := ReadOffsetCheckpoint(d.fs, d.dir, name)
+	points, err := ReadOffsetFile(d.fs, d.dir, name)
 	if isCorrupt(err) {
-		d.logger.Warn("checkpoint file is corrupt and will be rewritten", "dir", d.dir, "file", name, "err", err)
+		d.logger.Warn("offset file is corrupt and will be rewritten", "dir", d.dir, "file", name, "err", err)
 		return make(map[model.TopicPartition]model.Offset), nil
 	}
 	return points, err
@@ -172,7 +172,7 @@ func (d *Disk) unregister(l *Log, deleted bool) {
 }
 
 // dropLocked removes a partition's points from memory. The files still have them.
-func (p *checkpointFiles) dropLocked(tp model.TopicPartition) {
+func (p *offsetFiles) dropLocked(tp model.TopicPartition) {
 	delete(p.records, tp)
 	p.deletions++
 	p.deleted[tp] = p.deletions
@@ -251,13 +251,13 @@ func (d *Disk) openLogs() []*Log {
 	return slices.Collect(maps.Values(d.points.open))
 }
 
-// Checkpoint moves the recovery points of all open logs to what is durable now,
-// removes the journal's files, and writes the directory's recovery-point, log-start and cleaner checkpoints. Call it
+// AdvanceRecoveryPoints moves the recovery points of all open logs to what is durable now,
+// removes the journal's files, and writes the directory's recovery-point, log-start and cleaner files. Call it
 // after the logs were closed: what it records need not be checked after a crash.
-// Meanwhile Run does the same for logs that need it (serveCheckpoints).
-func (d *Disk) Checkpoint() error {
+// Meanwhile Run does the same for logs that need it (serveRecoveryPoints).
+func (d *Disk) AdvanceRecoveryPoints() error {
 	for _, l := range d.openLogs() {
-		if err := l.saved.checkpoint(); err != nil {
+		if err := l.saved.advanceRecoveryPoint(); err != nil {
 			return err
 		}
 	}
@@ -275,7 +275,7 @@ func (d *Disk) Checkpoint() error {
 func (d *Disk) lowerRecoveryPoint(tp model.TopicPartition, to model.Offset) error {
 	f, lowered := recoveryPointFile(), make(map[*Log]model.Offset)
 	d.lowerPoint(f, tp, to)
-	return d.writeCheckpointFile(f.name, func(p *checkpointFiles) []byte {
+	return d.writeOffsetFile(f.name, func(p *offsetFiles) []byte {
 		for tp, l := range p.open {
 			if start, small := l.saved.isQuickToCheck(); small && start < p.records[tp].kafka.Recovery {
 				p.records[tp].kafka.Recovery, lowered[l] = start, start
@@ -314,12 +314,12 @@ func (d *Disk) writeStarts() error {
 }
 
 func (d *Disk) writePoints(f kafkaFile) error {
-	return d.writeCheckpointFile(f.name, f.formatLocked, nil)
+	return d.writeOffsetFile(f.name, f.formatLocked, nil)
 }
 
-// writeCheckpointFile updates the records of the open logs, and writes one of the files. written, if not nil, is called when that is
+// writeOffsetFile updates the records of the open logs, and writes one of the files. written, if not nil, is called when that is
 // durable, and before any of them is written again.
-func (d *Disk) writeCheckpointFile(name string, content func(*checkpointFiles) []byte, written func()) error {
+func (d *Disk) writeOffsetFile(name string, content func(*offsetFiles) []byte, written func()) error {
 	p := &d.points
 	p.write.Lock()
 	defer p.write.Unlock()
