@@ -14,7 +14,7 @@ import (
 )
 
 const usage = `chronik-explore visits all states that three brokers with one partition can reach within
-bounds, breadth first, and checks the invariants of docs/internals/replication.md in each.
+bounds, breadth first, and checks the invariants of replication in each.
 The brokers run the production state machines. If an invariant is violated, it prints a
 shortest trace and exits with 1.
 

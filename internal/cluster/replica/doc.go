@@ -5,7 +5,7 @@
 //
 // A replica is "normal" in a leader epoch, as in Viewstamped Replication, once it durably has everything that the
 // epoch's leader had when it was elected. Only normal replicas count for the high watermark, and elections prefer the
-// highest normal epoch. docs/internals/replication.md has the protocol, and the reasons for its rules.
+// highest normal epoch. docs/internals/replication.md says where to read on, and has the limits.
 //
 // Three more terms. A View is what the metadata says about the partition: leader, epochs and ISR. A stream is one follower's
 // replication from the moment that it reports its position; any break begins a new one. To start over is to discard a log and begin it

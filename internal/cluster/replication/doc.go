@@ -1,5 +1,5 @@
 // Package replication carries the messages of partitions' replicas between nodes. Each node has a stream to each
-// node that leads partitions it follows, shared by all those partitions (docs/internals/replication.md). On a machine with many
+// node that leads partitions it follows, shared by all those partitions. On a machine with many
 // cores it has several, each for a Shard of them.
 //
 //	follower's node                                   leader's node

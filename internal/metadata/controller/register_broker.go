@@ -12,7 +12,7 @@ import (
 )
 
 // RegisterBroker registers one incarnation of a broker. It ends the leaderships of earlier incarnations, and elects
-// the broker where it is the only candidate (docs/internals/replication.md). A broker takes no role before it has
+// the broker where it is the only candidate. A broker takes no role before it has
 // applied its registration.
 //
 // A different or unknown directory id means an emptied disk. The broker is then marked lost in every ISR that contains

@@ -501,7 +501,7 @@ func started(ready <-chan struct{}) bool {
 //
 // Images without this incarnation's registration are history that the quorum replays. Their roles belong to an
 // earlier incarnation, and their leader epochs may be older than those in the logs. So nothing is applied before
-// the registration, and then everything at once (replication.md: a broker takes no role before it has applied its
+// the registration, and then everything at once (a broker takes no role before it has applied its
 // registration).
 func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 	b.applying.Lock()

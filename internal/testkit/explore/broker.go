@@ -16,7 +16,7 @@ type broker struct {
 	// The disk.
 	log           diskLog
 	normal        model.LeaderEpoch
-	highWatermark model.Offset // checkpointed
+	highWatermark model.Offset // as saved
 	directory     uint8        // how often it was emptied
 	unclean       bool         // power was lost since its last registration
 	// lossy means that a fault may have destroyed records that it has acknowledged. Only the checks use it.

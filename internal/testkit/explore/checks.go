@@ -8,7 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// Violation is a broken invariant of docs/internals/replication.md. Invariants are named as in package sim.
+// Violation is a broken invariant of replication. Invariants are named as in package sim.
 type Violation struct {
 	Invariant string
 	What      string

@@ -1,5 +1,5 @@
 // Package explore is a bounded model checker for replication. It visits all states that three brokers with one partition
-// can reach within Bounds, and checks the invariants of docs/internals/replication.md in each. Package sim runs long
+// can reach within Bounds, and checks the invariants of replication in each. Package sim runs long
 // random histories of many brokers; this package runs every short history of a few. It starts no goroutine.
 //
 // The brokers run the production state machines: replica.Replica, the controller's commands on meta.Image, and

@@ -14,7 +14,7 @@ type disk struct {
 	directory      model.DirectoryID
 	logs           []*partitionLog     // by partition of the cluster
 	normal         []model.LeaderEpoch // by partition
-	highWatermarks []model.Offset      // checkpointed, by partition
+	highWatermarks []model.Offset      // as saved, by partition
 	dropped        []model.LeaderEpoch // the epoch in which the replica was last removed, by partition; 0: never
 	raft           raftDisk
 
