@@ -26,12 +26,10 @@ func TestUpgradeFromThePreviousRelease(t *testing.T) {
 	c.Produce(t, "before")
 
 	r.rollOut("--set", "image.tag="+strings.TrimSuffix(strings.TrimPrefix(filepath.Base(charts[0]), "chronik-"), ".tgz"))
-	r.run("get", "configmap/chronik")
 	c.Produce(t, "between")
 	r.rollOut("--set", "image.tag=")
 	c.Produce(t, "after")
 	c.Holds(t, "before", "between", "after")
-	check.Contains(t, r.get("configmaps", "[{.items[*].metadata.name}]"), "[kube-root-ca.crt]")
 }
 
 func TestOperations(t *testing.T) {

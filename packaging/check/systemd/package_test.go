@@ -2,6 +2,7 @@ package systemd
 
 import (
 	"os"
+	"path/filepath"
 	"testing"
 
 	"github.com/chronik/chronik/packaging/check"
@@ -23,13 +24,11 @@ func (m *machine) isRemoved() {
 	m.shell("test -e /var/lib/chronik/data/meta.properties")
 }
 
-// Release 0.2 had no package, so its program is put into a copy of this one. It does not notify systemd.
 func TestDebIsInstalledUpgradedAndRemoved(t *testing.T) {
 	m := newMachines(t, 1)[0]
-	m.shell(`dpkg-deb -R new.deb old; sed -i 's/^Version:.*/Version: 0.2.0-1/' old/DEBIAN/control
-		sed -i s/^Type=.*/Type=exec/ old` + unitFile)
-	check.Run(t, "cp", os.Getenv("CHECK_PREVIOUS"), m.root+"/root/old/usr/bin/chronik-server")
-	m.prints("systemctl enable --now", "dpkg-deb -Znone -b old old.deb; dpkg -i old.deb")
+	previous, _ := filepath.Glob(filepath.Join(os.Getenv("CHECK_PREVIOUS"), check.ForHost+".deb"))
+	check.Run(t, "cp", previous[0], m.root+"/root/old.deb")
+	m.prints("systemctl enable --now", "dpkg -i old.deb")
 	m.shell("echo log.retention.hours=7 >>" + settings + "; systemctl enable --now chronik")
 	m.await("chronik is ready", "journalctl -u chronik")
 	m.shell(produce)
