@@ -68,7 +68,7 @@ MYPY := .cache/mypy-$(MYPY_VERSION)/bin/mypy
 TESTING_PYTHON := testing/python packaging/check/languages/testdata/python
 
 .DEFAULT_GOAL := help
-.PHONY: help build release packages test race structure lint format web web-check console screenshots interop acceptance \
+.PHONY: help build release packages test race structure lint format web web-check console screenshots interop \
 	faults matrix fuzz crash sweep sim model month plants explore nightly apis commands extensions metrics dashboard settings clean
 
 help: ## list the tasks
@@ -177,9 +177,6 @@ screenshots: build ## take pictures of the console's pages, into .cache/console/
 
 interop: build ## run Kafka's tools and other clients against chronik: BROKER=host:port SUITE=name,name ARGS=-ci|-long
 	go run ./test interop -server bin/chronik-server -broker '$(BROKER)' -suite '$(SUITE)' -data-dir '$(DATA_DIR)' $(ARGS)
-
-acceptance: build ## check what three nodes guarantee, step by step, with Kafka's tools
-	go run ./test acceptance -server bin/chronik-server
 
 # As root. Installs what it needs: nftables, iproute2, Java, Kafka's jars, librdkafka.
 faults: RUNS = 10

@@ -2,5 +2,5 @@
 // and under load. Anything that installs programs, takes minutes or needs a quiet machine is here rather than in go test.
 // Without arguments it lists its subcommands.
 //
-//	go run ./test acceptance
+//	go run ./test interop -suite kcat
 package main

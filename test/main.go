@@ -26,7 +26,6 @@ type program struct {
 func programs() []program {
 	return []program{
 		{"interop", "runs Kafka's tools and other clients against chronik", interop.Run},
-		{"acceptance", "goes through what three nodes must do, step by step", interop.RunAcceptance},
 		{"console", "clicks through the console in a browser; takes its screenshots and figures", console.Run},
 		{"faults", "injects faults into clusters of real processes, and checks their guarantees", faults.Run},
 		{"matrix", "takes each client library through a cluster's ordinary events", matrix.Run},

@@ -1,3 +1,3 @@
-// Package goclients tests sarama and kafka-go against nodes in the test process. The same tests for franz-go, which
-// chronik itself depends on, are in internal/node/nodetest. It has only tests.
+// Package goclients tests sarama and kafka-go with every codec and kind of login. The same tests for franz-go, which
+// chronik itself depends on, are in internal/node/nodetest. Restarts and failures are left to the client matrix.
 package goclients

@@ -86,31 +86,3 @@ func TestKafkaGoProducesAndConsumesWithAGroup(t *testing.T) {
 		t.Errorf("the group committed offset %d, want 50", at.At)
 	}
 }
-
-func TestSaramaProducesOnOverRestarts(t *testing.T) {
-	t.Parallel()
-	listener := "listeners=PLAINTEXT://127.0.0.1:" + brokertest.FreePort(t)
-	b := brokertest.Start(t, t.TempDir(), listener)
-	b.Client().CreateTopic("t", 1, 1)
-	cfg := sarama.NewConfig()
-	cfg.Version = sarama.V2_8_0_0
-	cfg.Producer.Idempotent, cfg.Net.MaxOpenRequests = true, 1
-	cfg.Producer.RequiredAcks, cfg.Producer.Return.Successes = sarama.WaitForAll, true
-	cfg.Producer.Retry.Max = 100
-	producer, err := sarama.NewSyncProducer([]string{b.Addr}, cfg)
-	require.NoError(t, err)
-	defer producer.Close()
-	var want []string
-	for i := range 60 {
-		want = append(want, fmt.Sprint(i))
-		message := &sarama.ProducerMessage{Topic: "t", Value: sarama.StringEncoder(want[i])}
-		if _, offset, err := producer.SendMessage(message); err != nil || offset != int64(i) {
-			t.Fatalf("record %d: offset %d, %v", i, offset, err)
-		}
-		if i%20 == 10 {
-			b.Stop()
-			b = brokertest.Start(t, b.Dir, listener)
-		}
-	}
-	expectValues(t, b, want)
-}

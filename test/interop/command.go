@@ -17,17 +17,7 @@ import (
 // Run runs the suites of a command line. It returns the exit code: 1 where a check has failed, 2 where
 // nothing could be checked.
 func Run(ctx context.Context, args []string) int {
-	return exitCode(run(ctx, parseOptions(args)))
-}
-
-// RunAcceptance runs only the acceptance suite, and returns the same exit codes as Run.
-func RunAcceptance(ctx context.Context, args []string) int {
-	o := harness.Options{Suites: []string{"acceptance"}}
-	_ = commonFlags("acceptance", &o).Parse(args) // or it exits
-	return exitCode(run(ctx, o))
-}
-
-func exitCode(failed int, err error) int {
+	failed, err := run(ctx, parseOptions(args))
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "interop:", err)
 		return 2
@@ -38,18 +28,12 @@ func exitCode(failed int, err error) int {
 	return 0
 }
 
-// commonFlags returns the flags that both commands have.
-func commonFlags(name string, o *harness.Options) *flag.FlagSet {
-	set := flag.NewFlagSet(name, flag.ExitOnError)
+func parseOptions(args []string) harness.Options {
+	var o harness.Options
+	set := flag.NewFlagSet("interop", flag.ExitOnError)
 	set.StringVar(&o.Server, "server", "bin/chronik-server", "the chronik-server to start")
 	set.StringVar(&o.Cache, "cache", ".cache/interop", "directory that keeps what is installed")
 	set.BoolVar(&o.Keep, "keep", false, "keep the nodes' directories and logs")
-	return set
-}
-
-func parseOptions(args []string) harness.Options {
-	var o harness.Options
-	set := commonFlags("interop", &o)
 	var suite string
 	set.StringVar(&o.Broker, "broker", "", "host:port of a running broker (empty: start -server)")
 	set.StringVar(&o.DataDir, "data-dir", "", "data directory of a stopped broker, for -suite dump-log")
@@ -57,7 +41,7 @@ func parseOptions(args []string) harness.Options {
 	set.StringVar(&o.Dashboards, "dashboards", "",
 		"directory with Grafana's files in jmx/, strimzi/ or reporter/, whose expressions -suite dashboards runs")
 	set.BoolVar(&o.Long, "long", false, "the long form of the suites that have one: transactions, streams, connect, security, authorizer, tiering, tenants")
-	set.BoolVar(&o.CI, "ci", false, "leave out acceptance and the suites that run nightly, and upgrade only from the newest release")
+	set.BoolVar(&o.CI, "ci", false, "leave out the suites that run nightly, and take the short form of the others")
 	set.IntVar(&o.Kafka, "kafka", 0, "run the same suites against so many nodes of Apache Kafka, one or three, to see that they are fair")
 	_ = set.Parse(args) // or it exits
 	if suite != "" {

@@ -7,7 +7,6 @@
 // group names, in the stages that suites.go lists: against one node, against that node's files after
 // it has stopped, against a shared cluster of three, and against nodes that the suite starts itself.
 // Checks that change the shared node's settings, or describe all its topics, belong in a suite's runAlone.
-// The acceptance suite runs last, alone.
 //
 // This package has the command line, the table of suites and the stages. The suites are in the packages below it, one for
 // each subject, and are written with the package harness. To add a suite, export its run function and add a row to the table.

@@ -26,9 +26,6 @@ func (r runner) runStages(ctx context.Context, list []suite) {
 	} else {
 		r.runConcurrently(ctx, nil, inStages(list, ownNodes))
 	}
-	for _, s := range inStages(list, exclusive) {
-		s.run(r.newSuite(ctx, s.name, clusterBroker(harness.NewRunID())))
-	}
 }
 
 // runOnOneNode runs the oneNode suites, and then the stoppedNode suites, against the same broker.

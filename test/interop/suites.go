@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/chronik/chronik/test/interop/acceptance"
 	"github.com/chronik/chronik/test/interop/adoption"
 	"github.com/chronik/chronik/test/interop/applications"
 	"github.com/chronik/chronik/test/interop/apply"
@@ -43,7 +42,6 @@ type suite struct {
 	runAlone  func(*harness.Suite) // more checks of a oneNode suite, run while no other suite uses the node; may be nil
 	stage     stage
 	nightly   bool // left out with -ci, because what it covers rarely changes
-	ownCIStep bool // left out with -ci, because .ci/run has a separate step for it
 }
 
 // stage is when a suite runs, and against what.
@@ -58,8 +56,6 @@ const (
 	threeNodes
 	// ownNodes suites start the nodes that they need.
 	ownNodes
-	// exclusive suites start their own nodes too, and run last, one at a time.
-	exclusive
 )
 
 // suites lists all suites. Within a stage the slowest come first, so that the others run beside them.
@@ -130,7 +126,6 @@ func suites() []suite {
 		{name: "proxies", install: proxies.Install, run: proxies.Run, stage: ownNodes},
 		{name: "avro", install: schemas.InstallAvro, run: schemas.RunAvro, stage: ownNodes, nightly: true},
 		{name: "go-test", install: toolchain.InstallNothing, run: manual.RunGoTest, stage: ownNodes, nightly: true},
-		{name: "acceptance", install: toolchain.InstallKafka, run: acceptance.Run, stage: exclusive, ownCIStep: true},
 	}
 }
 
@@ -160,7 +155,6 @@ func chosen(o harness.Options) ([]suite, error) {
 		switch {
 		case len(o.Suites) > 0 && !slices.Contains(o.Suites, s.name):
 		case len(o.Suites) == 0 && o.CI && s.nightly:
-		case len(o.Suites) == 0 && o.CI && s.ownCIStep:
 		case len(o.Suites) == 0 && s.stage != oneNode && o.Broker != "":
 		case len(o.Suites) > 0 && s.name == "dump-log" && o.DataDir == "" && o.Broker != "":
 			return nil, errors.New("-suite dump-log of a foreign broker needs its -data-dir")

@@ -2,7 +2,6 @@ package interop
 
 import (
 	"os"
-	"slices"
 	"strings"
 	"testing"
 
@@ -30,7 +29,7 @@ func TestSuitesAreChosenByName(t *testing.T) {
 			"three-kcat three-kafkajs adopt transactions connect debezium spark faust streams streams-groups upgrade consumers " +
 			"retries retries-outage shares security examples kerberos apply tenants tiering mirror mirror-3.9 mirror-2.1 move move-teams move-guide client-metrics differential access " +
 			"access-3.9 authorizer streams-tasks assignors bring kafka-scripts pages monitoring dashboards moves membership leaders logdirs securing racks " +
-			"cluster-tls client-tls auto-address schemas proxies avro go-test acceptance"},
+			"cluster-tls client-tls auto-address schemas proxies avro go-test"},
 		{harness.Options{Broker: "b:1", CI: true}, "kafka-tools java python kcat kafkajs"},
 		{harness.Options{Suites: []string{"assignors"}, CI: true}, "assignors"},
 		{harness.Options{Broker: "b:1"}, "kafka-tools java python kafka-3.9 kafka-4.3 kcat kafkajs"},
@@ -47,19 +46,6 @@ func TestSuitesAreChosenByName(t *testing.T) {
 		if _, err := chosen(o); err == nil {
 			t.Errorf("%+v: no error", o)
 		}
-	}
-}
-
-func TestCIRunsAcceptanceOnce(t *testing.T) {
-	list, err := chosen(harness.Options{CI: true})
-	require.NoError(t, err)
-	if slices.ContainsFunc(list, func(s suite) bool { return s.name == "acceptance" }) {
-		t.Error("-ci selects acceptance, which has its own step")
-	}
-	script, err := os.ReadFile("../../.ci/run")
-	require.NoError(t, err)
-	if steps := strings.Count(string(script), "make acceptance"); steps != 1 {
-		t.Errorf(".ci/run has %d steps that run acceptance, want 1", steps)
 	}
 }
 

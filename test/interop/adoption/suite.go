@@ -101,7 +101,7 @@ func adoptions(ci bool) []*adoption {
 // Run stops Kafka under running clients, adopts its directories, and checks that the clients go on.
 func Run(s *harness.Suite) {
 	all, together := adoptions(s.Options.CI), harness.SuitesAtOnce
-	if s.Options.CI { // another suite runs beside this one
+	if s.Options.CI { // other suites run beside this one
 		together = 1
 	}
 	harness.ForEachLimited(together, all, func(_ int, a *adoption) {

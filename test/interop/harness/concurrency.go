@@ -2,8 +2,8 @@ package harness
 
 import "golang.org/x/sync/errgroup"
 
-// SuitesAtOnce is how many suites run concurrently: their JVMs wait for the broker about half of the time.
-const SuitesAtOnce = 2
+// SuitesAtOnce is how many suites run concurrently: their JVMs wait for the broker more than half of the time.
+const SuitesAtOnce = 3
 
 // ForEachLimited calls run for each item, with at most limit calls at a time.
 func ForEachLimited[T any](limit int, items []T, run func(i int, item T)) {
