@@ -94,7 +94,7 @@ func Inventory() []Row {
 		{KindSubscription, "subscriptions to client metrics", true, "chronik client metrics set creates it",
 			fates{named, carried, named, named, named, carried}},
 		{KindDeletedTopic, "deleted topics that are still kept", true, "chronik topic undelete brings it back first",
-			fates{named, named, {Limit: "unless the mirror still has a copy of the topic"}, named, named, notInKafka}},
+			fates{named, named, named, named, named, notInKafka}},
 		{KindMirror, "mirrors", true, "chronik mirror create creates it", fates{named, named, named, named, named, notInKafka}},
 	}
 }

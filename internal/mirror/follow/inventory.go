@@ -165,10 +165,16 @@ func compare(m *site.Mirror, side string, grants rights.Grants, from, to loss.Ho
 		_, group, _ := strings.Cut(name, " of ")
 		return !m.Filter.Group(group)
 	})
-	from.Drop(loss.KindDeletedTopic, func(name string) bool { // the topics' own account has those that were copied
-		return !m.Filter.Topic(site.Topic{Name: name}) || m.Image().Topics.ByName(name) != nil || m.Meta().WasPromoted(name)
+	from.Drop(loss.KindDeletedTopic, func(name string) bool { // a promoted topic's records are all here, or were in an account
+		return !m.Filter.Topic(site.Topic{Name: name}) || m.Meta().WasPromoted(name)
 	})
-	return append(regained, loss.LeftBehind(side, from, to)...)
+	left := loss.LeftBehind(side, from, to)
+	for i, e := range left {
+		if t := m.Image().Topics.ByName(e.Name); e.Kind == loss.KindDeletedTopic && t != nil && t.DeletedAtSource() {
+			left[i].Reason = "this cluster keeps its copy, which may lack the last records; chronik topic undelete at the source lets it catch up"
+		}
+	}
+	return append(regained, left...)
 }
 
 // reversedInventory is Inventory for a reversal. If the old side follows, the applications stay here, and a promotion there compares

@@ -215,10 +215,14 @@ func (w *world) withLogin(o client.Options) client.Options {
 // keptPrefix begins the names of deleted topics that are kept for longer than a scenario takes.
 const keptPrefix = "kept-"
 
-func (w *world) putDeletedTopic(ctx context.Context, c *client.Cluster, _ arguments) error {
+// putDeletedTopic creates a topic, and deletes it. With value=2 a mirror has time to copy the topic in between.
+func (w *world) putDeletedTopic(ctx context.Context, c *client.Cluster, a arguments) error {
 	const grace = "delete.topic.grace.ms"
 	name := fmt.Sprint(keptPrefix, w.nextNumber())
 	w.createOn(w.site, name, 1, map[string]*string{})
+	if a["value"] == 2 {
+		time.Sleep(settingsLagMax)
+	}
 	err := putConfig(ctx, c, kmsg.ConfigResourceTypeBroker, "", grace, new("36000000"))
 	w.deleteOn(w.site, name)
 	return errors.Join(err, putConfig(ctx, c, kmsg.ConfigResourceTypeBroker, "", grace, nil))
