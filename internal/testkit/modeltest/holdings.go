@@ -56,11 +56,12 @@ type retention struct {
 	durability        durability
 }
 
-// heldLog has the records that consumers get under read_committed, or will get when the open transactions have ended.
+// heldLog has the records that consumers get under read_committed, and those behind an open transaction that belong to none.
 type heldLog struct {
 	start, end int64
 	open       int64 // where the first open transaction begins; -1: there is none
 	records    []*heldRecord
+	behindOpen []*kgo.Record // the transactions' records and markers from open on
 	identities map[string]bool
 	batchBytes map[int64]int // by last offset
 }
@@ -93,7 +94,16 @@ func (t *heldTopic) log(partition int) *heldLog {
 // has reports whether a log has a record, at any offset. l may be nil.
 func (l *heldLog) has(r *heldRecord) bool { return l != nil && l.identities[r.identity()] }
 
+// hasKey reports whether consumers get a record with a key, or will get it when the open transactions have ended.
 func (l *heldLog) hasKey(key string) bool {
+	if i := slices.IndexFunc(l.behindOpen, func(r *kgo.Record) bool { return string(r.Key) == key }); i >= 0 {
+		for _, r := range l.behindOpen[i:] {
+			if r.Attrs.IsControl() && r.ProducerID == l.behindOpen[i].ProducerID {
+				var marker kmsg.ControlRecordKey
+				return marker.ReadFrom(r.Key) == nil && marker.Type == kmsg.ControlRecordKeyTypeCommit
+			}
+		}
+	}
 	return slices.ContainsFunc(l.records, func(r *heldRecord) bool { return string(r.Key) == key })
 }
 
@@ -215,6 +225,7 @@ func (w *world) readHeldLog(v *view) (*heldLog, error) {
 		if from < v.stable {
 			isolation, options.IsolationLevel = readCommitted, kgo.ReadCommitted()
 		}
+		options.KeepControlRecords = isolation == readUncommitted
 		answer, err := w.fetchUpTo(v, from, isolation, 1<<20)
 		if err != nil {
 			return nil, err
@@ -230,6 +241,8 @@ func (w *world) readHeldLog(v *view) (*heldLog, error) {
 			if isolation == readCommitted || !r.Attrs.IsTransactional() {
 				held := &heldRecord{Record: r}
 				l.records, l.identities[held.identity()] = append(l.records, held), true
+			} else {
+				l.behindOpen = append(l.behindOpen, r)
 			}
 		}
 		from, l.end = next, max(l.end, next)

@@ -4,9 +4,11 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 )
@@ -55,13 +57,28 @@ func (w *world) checkHeld(p *partition, inDoubt []*node) {
 	}
 }
 
-// accept runs chronik cluster store accept.
+// accept runs chronik cluster store accept. Unless asked allows any loss, only the topics in deletedAtLoss may lack records.
 func (w *world) accept(asked bucketjob.Accept) {
-	asked.AllowLoss = asked.AllowLoss || w.lostOfDeleted
 	w.must("accept the store", func() error {
-		accepted, err := w.bucketJobs().Accept(context.Background(), asked)
-		w.tracef("    accept %+v: %+v, %v", asked, accepted, err)
-		return err
+		q := asked
+		q.AllowLoss = q.AllowLoss || len(w.deletedAtLoss) > 0
+		accepted, err := w.bucketJobs().Accept(context.Background(), q)
+		w.tracef("    accept %+v: %+v, %v", q, accepted, err)
+		if err != nil || asked.AllowLoss {
+			return err
+		}
+		if lost := lostOutside(accepted.Lost, w.deletedAtLoss); len(lost) > 0 {
+			w.report(kindBucket, "the accepted store lacks records that no fault has destroyed: %v", lost)
+		}
+		return nil
+	})
+}
+
+// lostOutside returns the losses of all other topics than the given ones. It goes by the objects' keys, since a deleted topic may
+// have the name of a live one.
+func lostOutside(lost []bucketjob.Loss, topics []model.TopicID) []bucketjob.Loss {
+	return slices.DeleteFunc(slices.Clone(lost), func(l bucketjob.Loss) bool {
+		return slices.ContainsFunc(topics, func(id model.TopicID) bool { return strings.Contains(l.Key, "/logs/"+id.String()+"/") })
 	})
 }
 
@@ -157,7 +174,9 @@ func (w *world) replaceBucket(a arguments) bool {
 		p.deleteBelow = max(p.deleteBelow, offset)
 	}
 	if refusal != nil {
-		w.lostOfDeleted = len(w.image().SoftDeleted.Sorted()) > 0
+		for _, t := range w.image().SoftDeleted.Sorted() {
+			w.deletedAtLoss = append(w.deletedAtLoss, t.ID)
+		}
 		w.accept(bucketjob.Accept{AllowLoss: true})
 	}
 	for _, e := range w.records {

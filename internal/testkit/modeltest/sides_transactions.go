@@ -51,18 +51,7 @@ func (w *world) transactOnSide(commits bool, topics ...string) {
 func (w *world) checkTransactions(last *audit) {
 	h := w.mustReadHoldings(w.site)
 	for _, t := range w.sides.transactions {
-		var has, lacks []string
-		for _, name := range t.topics {
-			l, used := h.topics[name].log(0), last.before[last.from].topics[name].log(0)
-			switch {
-			case l == nil:
-			case l.hasKey(t.key):
-				has = append(has, name)
-			case l.open >= 0: // consumers do not get what lies behind an open transaction yet
-			case l.start == 0 && (used == nil || used.start == 0 || used.hasKey(t.key)): // or else retention or an erasure may have taken it
-				lacks = append(lacks, name)
-			}
-		}
+		has, lacks := t.find(h, last.before[last.from])
 		consented := last.rewinds && last.other != nil && slices.ContainsFunc(last.told.Exceptions(), func(e loss.Entry) bool {
 			return e.Kind == "transaction" || e.Kind == loss.KindPartition && slices.Contains(t.topics, strings.TrimSuffix(e.Name, "-0"))
 		})
@@ -74,4 +63,20 @@ func (w *world) checkTransactions(last *audit) {
 		}
 	}
 	w.sides.transactions = nil
+}
+
+// find returns the topics that have a transaction's record now, and those that lack it without a reason. before is what clients
+// could read before the command.
+func (t sideTransaction) find(now, before *holdings) (has, lacks []string) {
+	for _, name := range t.topics {
+		l, used := now.topics[name].log(0), before.topics[name].log(0)
+		switch {
+		case l == nil:
+		case l.hasKey(t.key):
+			has = append(has, name)
+		case l.start == 0 && (used == nil || used.start == 0 || used.hasKey(t.key)): // or else retention or an erasure may have taken it
+			lacks = append(lacks, name)
+		}
+	}
+	return has, lacks
 }

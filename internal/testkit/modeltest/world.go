@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
@@ -144,8 +145,8 @@ type world struct {
 	harmless     bool        // the scenario has only the work of clients and operators
 	hasItems     bool        // the scenario has an operation that changes a Listed row of the inventory, without sides
 	losesRecords atomic.Bool // the test has destroyed the only copy of some records
-	// lostOfDeleted is set if a deleted topic may have lost records with its store. It cannot be trimmed, so each accept reports them.
-	lostOfDeleted bool
+	// deletedAtLoss has the topics that were deleted when their store was lost. They cannot be trimmed, so each accept reports their records.
+	deletedAtLoss []model.TopicID
 
 	topics        [topicsMax]*topic // by the number in their names; nil: none
 	deleted       [topicsMax]*topic // the last soft-deleted topic of each name
