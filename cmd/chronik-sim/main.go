@@ -44,7 +44,7 @@ func run(ctx context.Context, args []string, out, log io.Writer) int {
 	switch {
 	case o.listPlants:
 		err = listPlants(out)
-	case o.plants || o.plant != "":
+	case len(o.sought) > 0:
 		passed, err = withMistakes(ctx, o, out, log)
 	case o.replays:
 		passed, err = replay(o, out)

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -11,6 +12,7 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/sim"
@@ -115,6 +117,9 @@ func TestBadArgumentsAreRefused(t *testing.T) {
 		{"-plants -replay 3", "not with -plant or -replay"},
 		{"-replay 3 -from 2", "one seed"},
 		{"-plant none-such", "-plant list"},
+		{"-plant vote-not-synced,none-such", `"none-such"`},
+		{"-plant vote-not-synced,gap-appended -replay 3", "one name"},
+		{"-remember", "only with -plant"},
 	} {
 		code, out, log := simulate(strings.Fields(c.args)...)
 		if code != exitUsage || out != "" || !strings.Contains(log, c.want) || strings.Count(log, "\n") != 1 {
@@ -192,16 +197,48 @@ func TestASearchFindsTheLowestSeedThatOnlyTheMistakeBreaks(t *testing.T) {
 	if _, ok := h.next(); ok || h.found.Seed != 4 || len(h.unplanted) != 1 || h.unplanted[0].Seed != 1 {
 		t.Errorf("found %+v, broken without the mistake: %+v", h.found, h.unplanted)
 	}
-	if row := plain(h.row("vote-not-synced", 1)); row != "vote-not-synced NoAckedLoss 4 4" {
-		t.Errorf("the row is %q", row)
+}
+
+func TestASeedThatTimesOutShowsNothing(t *testing.T) {
+	var h search
+	died := &sim.Violation{Checker: "ProcessDied"}
+	h.add(outcome{Result: sim.Result{Seed: 1, Violation: died}, TimedOut: true})
+	h.add(outcome{Result: sim.Result{Seed: 2, Violation: died}, TimedOut: true, Unplanted: died})
+	if h.found != nil || len(h.unplanted) > 0 {
+		t.Errorf("found %+v, broken without the mistake: %+v", h.found, h.unplanted)
+	}
+}
+
+func TestTheSearchGoesOnAfterAMissAndAfterAnError(t *testing.T) {
+	var out bytes.Buffer
+	o := options{workers: 1, sought: []mistakes.Mistake{{Name: "missed"}, {Name: "broken"}, {Name: "easy"}}}
+	found, err := findAll(t.Context(), o, &out, func(m mistakes.Mistake) (mistakes.Finding, error) {
+		f := mistakes.Finding{By: "NoAckedLoss", Seed: 4, Took: 1500 * time.Millisecond}
+		switch m.Name {
+		case "missed":
+			return mistakes.Finding{Details: "not in 9 seeds"}, nil
+		case "broken":
+			return f, errors.New("seed 3 fails anyway")
+		}
+		return f, nil
+	})
+	for _, want := range []string{
+		"missed 0.0 NOT FOUND not in 9 seeds", "broken 1.5 NOT FOUND seed 3 fails anyway", "easy 1.5 4 NoAckedLoss",
+		"1 found, 2 not found", "-plant missed,broken",
+	} {
+		if found || err != nil || !strings.Contains(plain(out.String()), plain(want)) {
+			t.Errorf("found %t, %v, and no %q in\n%s", found, err, want, &out)
+		}
 	}
 }
 
 func TestAnInterruptedSearchClaimsNothing(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
-	cancel()
 	var out bytes.Buffer
-	found, err := findAll(ctx, nil, os.Args[0], options{from: 1, seeds: 1, workers: 1}, &out, io.Discard)
+	found, err := findAll(ctx, options{workers: 1, sought: mistakes.Table()}, &out, func(mistakes.Mistake) (mistakes.Finding, error) {
+		cancel()
+		return mistakes.Finding{}, nil
+	})
 	want := fmt.Sprintf("0 found, 0 not found, %d not searched for", len(mistakes.Table()))
 	if found || err != nil || !strings.Contains(out.String(), want) {
 		t.Errorf("found %t, %v:\n%s", found, err, &out)
@@ -215,17 +252,16 @@ func TestPlantedMistakesAreFound(t *testing.T) {
 	}
 	build, err := mistakes.NewBuild(t.Context(), t.TempDir())
 	require.NoError(t, err)
-	program, err := build.Command(t.Context(), "cmd/chronik-sim")
+	program, err := build.Command(t.Context(), commandDir)
 	require.NoError(t, err)
 	names := []string{
 		"ack-before-quorum", "follower-acks-unsynced", "read-above-hw", "lease-ignored", "gap-appended", "one-answer-elects",
 		"first-in-isr-elected", "throttle-starves-isr", "promise-broken", "shrink-below-floor", "sequence-window-of-one",
 	}
 	for _, name := range names {
-		var out bytes.Buffer
-		found, err := findOne(t.Context(), program, options{from: 1, seeds: 1000, workers: 2, plant: name}, &out, io.Discard)
-		if err != nil || !found || !strings.Contains(out.String(), name+": found after ") {
-			t.Errorf("%s: %v\n%s", name, err, &out)
+		m, _ := mistakes.ByName(name)
+		if f, err := find(t.Context(), build, m, 0, options{from: 1, seeds: 1000, workers: 2}, io.Discard); err != nil || f.By == "" {
+			t.Errorf("%s: %v\n%s", name, err, f.Details)
 		}
 	}
 	var trace bytes.Buffer

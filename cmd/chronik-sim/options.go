@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"runtime"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/testkit/sim/mistakes"
@@ -23,8 +25,9 @@ type options struct {
 	replays bool
 	replay  uint64
 
-	listPlants, plants bool
-	plant              string
+	listPlants, remember bool
+	sought               []mistakes.Mistake // of -plant or -plants
+	plant                string             // the name of the active mistake, within one search
 }
 
 const usage = `chronik-sim runs whole clusters in virtual time. A seed decides each cluster's size,
@@ -37,7 +40,8 @@ totals, and each violation with its seed.
   go run ./cmd/chronik-sim -replay 17                print the trace of one seed
   go run ./cmd/chronik-sim -plant list               list the mistakes that can be planted
   go run ./cmd/chronik-sim -plants                   find each of them
-  go run ./cmd/chronik-sim -plant vote-not-synced
+  go run ./cmd/chronik-sim -plants -remember         and store the seeds that have found them
+  go run ./cmd/chronik-sim -plant vote-not-synced,gap-appended
   go run ./cmd/chronik-sim -plant vote-not-synced -replay 17
 
 -plant and -plants compile chronik's sources, so run them in the repository.
@@ -67,8 +71,9 @@ func parse(args []string, log io.Writer) (options, error) {
 	flags.BoolVar(&o.tiered, "tiered", false, "skip the seeds without an object store; with -plants, also the mistakes that need none")
 	flags.BoolVar(&o.stop, "stop", false, "stop at the first violation")
 	flags.Uint64Var(&o.replay, "replay", 0, "print the trace of `SEED` with a column for each node, then its result and hash")
-	name := flags.String("plant", "", "plant the mistake `NAME` and run seeds until it is found; \"list\" lists the names")
-	flags.BoolVar(&o.plants, "plants", false, "plant every mistake in turn, and run seeds or its test until it is found")
+	names := flags.String("plant", "", "like -plants, for the mistakes `NAME,NAME`; \"list\" lists the names")
+	all := flags.Bool("plants", false, "plant every mistake in turn, and run seeds or its test until it is found")
+	flags.BoolVar(&o.remember, "remember", false, "store the seed that finds each mistake in "+mistakes.SeedsFile+"; a search begins with that seed")
 	if err := flags.Parse(args); err != nil {
 		if errors.Is(err, flag.ErrHelp) {
 			flags.SetOutput(log)
@@ -81,14 +86,26 @@ func parse(args []string, log io.Writer) (options, error) {
 	flags.Visit(func(f *flag.Flag) { given[f.Name] = true })
 	o.replays = given["replay"]
 	o.during = time.Duration(*minutes * float64(time.Minute))
-	o.listPlants = *name == "list"
-	if !o.listPlants {
-		o.plant = *name
+	switch {
+	case *all && (given["plant"] || o.replays || o.groups):
+		return o, errors.New("-plants goes through all mistakes: not with -plant or -replay, nor with -groups")
+	case *all:
+		o.sought = slices.DeleteFunc(mistakes.Table(), func(m mistakes.Mistake) bool { return o.tiered && !m.Tiered })
+	case *names == "list":
+		o.listPlants = true
+	case given["plant"]:
+		for name := range strings.SplitSeq(*names, ",") {
+			m, found := mistakes.ByName(name)
+			if !found {
+				return o, fmt.Errorf("there is no mistake %q to plant; -plant list lists them", name)
+			}
+			o.sought = append(o.sought, m)
+		}
 	}
-	switch searches := o.plants || o.plant != ""; {
+	switch {
 	case given["seeds"] && o.seeds == 0:
 		return o, errors.New("-seeds: at least 1")
-	case searches && !given["seeds"]:
+	case len(o.sought) > 0 && !given["seeds"]:
 		o.seeds = plantSeedsDefault
 	case given["minutes"] && !given["seeds"]:
 		o.seeds = 0
@@ -105,19 +122,16 @@ func (o *options) check(rest []string, given map[string]bool) error {
 		return errors.New("-workers: at least 1")
 	case given["minutes"] && o.during <= 0:
 		return errors.New("-minutes: more than 0")
-	case o.plants && (given["plant"] || o.replays || o.groups):
-		return errors.New("-plants goes through all mistakes: not with -plant or -replay, nor with -groups")
 	case o.tiered && o.groups:
 		return errors.New("-tiered: runs with a group have no object store")
 	case o.replays && (given["seeds"] || given["from"] || given["minutes"] || o.stop):
 		return errors.New("-replay runs one seed: not with -seeds, -from, -minutes or -stop")
-	case o.plant == "":
-		return nil
-	}
-	switch m, found := mistakes.ByName(o.plant); {
-	case !found:
-		return fmt.Errorf("there is no mistake %q to plant; -plant list lists them", o.plant)
-	case m.Test != "" && o.replays:
+	case o.remember && (len(o.sought) == 0 || o.replays):
+		return errors.New("-remember stores what a search finds: only with -plant or -plants, and not with -replay")
+	case o.replays && len(o.sought) > 1:
+		return errors.New("-replay runs with one mistake: give -plant one name")
+	case o.replays && len(o.sought) == 1 && o.sought[0].Test != "":
+		m := o.sought[0]
 		return fmt.Errorf("%s is found by %s of %s, not by a seed", m.Name, m.Test, m.Package)
 	}
 	return nil

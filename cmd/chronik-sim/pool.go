@@ -66,11 +66,12 @@ func (p *pool) keepBusy() error {
 		if !alive {
 			w = nil
 		}
-		if p.planted.program != "" && o.Result.Violation != nil {
-			var err error
-			if o.Unplanted, err = p.unplanted(j); err != nil {
+		if p.planted.program != "" && o.Result.Violation != nil && !o.TimedOut {
+			sound, err := p.unplanted(j)
+			if err != nil {
 				return errors.Join(err, p.end(w))
 			}
+			o.Unplanted, o.TimedOut = sound.Result.Violation, sound.TimedOut
 		}
 		p.mu.Lock()
 		p.take(o)
@@ -80,27 +81,29 @@ func (p *pool) keepBusy() error {
 
 // do runs a seed on a worker. If the worker dies, do reaps it and reports the violation ProcessDied.
 func (p *pool) do(w *worker, j job) (o outcome, alive bool) {
+	hangs := time.AfterFunc(seedTimeout, func() { _ = w.cmd.Process.Kill() }) // it may be dead by then
 	o, err := w.do(j)
-	if err == nil {
+	timedOut := !hangs.Stop()
+	if err == nil && !timedOut {
 		return o, true
 	}
 	died := p.end(w)
-	return outcome{Result: sim.Result{Seed: j.Seed, Groups: j.Groups, Violation: &sim.Violation{
+	return outcome{TimedOut: timedOut, Result: sim.Result{Seed: j.Seed, Groups: j.Groups, Violation: &sim.Violation{
 		Checker: "ProcessDied", What: fmt.Sprintf("the process that ran it has died: %v", died),
 	}}}, false
 }
 
-// unplanted runs a seed without any mistake, and returns its violation.
-func (p *pool) unplanted(j job) (*sim.Violation, error) {
+// unplanted runs a seed without any mistake.
+func (p *pool) unplanted(j job) (outcome, error) {
 	w, err := startWorker(planted{}, p)
 	if err != nil {
-		return nil, err
+		return outcome{}, err
 	}
 	o, alive := p.do(w, j)
 	if alive {
 		err = p.end(w)
 	}
-	return o.Result.Violation, err
+	return o, err
 }
 
 // Write passes a worker's standard error on to log.
@@ -162,7 +165,5 @@ func (w *worker) do(j job) (outcome, error) {
 	if err := w.jobs.Encode(j); err != nil {
 		return o, err
 	}
-	hangs := time.AfterFunc(seedTimeout, func() { _ = w.cmd.Process.Kill() }) // it may be dead by then
-	defer hangs.Stop()
 	return o, w.outcomes.Decode(&o)
 }

@@ -26,6 +26,8 @@ type outcome struct {
 	Took   time.Duration
 	// Unplanted is the violation that a failed seed also has without the planted mistake. Such a seed has not found it.
 	Unplanted *sim.Violation `json:"-"`
+	// TimedOut is set if the seed has not ended within seedTimeout, with or without the planted mistake.
+	TimedOut bool `json:"-"`
 }
 
 const (

@@ -33,6 +33,7 @@ var (
 	disks     = flag.Bool("model.disks", false, "skip the seeds without faulty disks")
 	harmless  = flag.Bool("model.harmless", false, "skip the seeds with faults")
 	dedicated = flag.Bool("model.dedicated", false, "skip the seeds without a dedicated controller")
+	patience  = flag.Duration("model.patience", 2*time.Minute, "the real time after which a scenario counts as hanging")
 	replay    = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
 )
 

@@ -19,8 +19,6 @@ import (
 
 const (
 	workerVariable = "CHRONIK_MODEL_WORKER"
-	// runMax is the real time after which a scenario counts as hanging.
-	runMax = 2 * time.Minute
 	// kindCrash is a panic, a deadlock, an endless loop, or a goroutine that outlives its node.
 	kindCrash Kind = "crash"
 )
@@ -100,7 +98,7 @@ func (w *worker) do(j job) (result Result) {
 		}
 	}
 	process := w.cmd.Process
-	defer time.AfterFunc(runMax, func() { process.Signal(syscall.SIGQUIT) }).Stop()
+	defer time.AfterFunc(*patience, func() { process.Signal(syscall.SIGQUIT) }).Stop()
 	err := json.NewEncoder(w.in).Encode(j)
 	if err == nil {
 		err = w.out.Decode(&result)

@@ -43,7 +43,7 @@ func mirroring() []Mistake {
 	// apache/kafka#23091
 	return append(all, Mistake{
 		Name: "gap-unnoticed", What: "skips records that the source has deleted before they were copied",
-		Package: "internal/testkit/modeltest", Test: "TestScenarios",
+		Package: modelDir, Test: "TestScenarios/mirror-there-and-back",
 		Edits: []Edit{{mirrorDir + "/fetch/rules/decide.go", `f.SkipGaps, f.Log.SkipGap:`, `true:`}},
 	})
 }

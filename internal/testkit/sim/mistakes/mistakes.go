@@ -16,6 +16,8 @@ type Mistake struct {
 	Package, Test string
 	// Kind is the kind of failure that the model test must report; empty for other tests.
 	Kind string
+	// Hangs says that the mistake keeps its test from ending. For no other mistake does a timeout count as a finding.
+	Hangs bool
 	// Transactional says that only runs with transactions can find it.
 	Transactional bool
 	// Groups says that only runs with a group can find it.

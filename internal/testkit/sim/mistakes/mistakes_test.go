@@ -145,3 +145,40 @@ func TestWhatCannotBePlantedIsRefused(t *testing.T) {
 		}
 	}
 }
+
+func TestATimeoutIsNoFailure(t *testing.T) {
+	const began = "=== RUN   TestA\n"
+	for _, c := range []struct {
+		code   int
+		output string
+		want   ending
+	}{
+		{0, began + "--- PASS: TestA (0.01s)", passed},
+		{1, began + "--- FAIL: TestA (0.01s)", failed},
+		{2, began + "panic: deadlock: all goroutines in bubble are blocked", failed},
+		{2, began + "panic: test timed out after 5s", timedOut},
+		{1, began + "crash: the process has ended (EOF):\nSIGQUIT: quit\n--- FAIL: TestA (120.01s)", timedOut},
+		{0, began + "--- SKIP: TestA (0.00s)", undecided},
+		{2, "flag provided but not defined", undecided},
+		{-1, began, undecided},
+	} {
+		if got := endingOf("TestA", c.code, c.output); got != c.want {
+			t.Errorf("exit code %d, %q: the ending is %d, want %d", c.code, c.output, got, c.want)
+		}
+	}
+}
+
+func TestSeedsAreRememberedForTheMistakesThatExist(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "seeds.txt")
+	require.NoError(t, os.WriteFile(path, []byte("none-such 3\nvote-not-synced 17\ngap-appended 1\n"), 0o600))
+	s, err := readSeeds(path)
+	require.NoError(t, err)
+	require.NoError(t, s.Store("gap-appended", 5))
+	s, err = readSeeds(path)
+	require.NoError(t, err)
+	if s.Of("none-such") != 0 || s.Of("vote-not-synced") != 17 || s.Of("gap-appended") != 5 {
+		t.Errorf("the file has %v", s.byName)
+	}
+	_, err = readSeeds(filepath.Join(moduleRoot, SeedsFile))
+	require.NoError(t, err)
+}

@@ -1,8 +1,10 @@
 package mistakes
 
+const modelDir = "internal/testkit/modeltest"
+
 // modelled returns a mistake that the model test finds, as a failure of the given kind.
 func modelled(name, what, kind string, edits ...Edit) Mistake {
-	return Mistake{Name: name, What: what, Package: "internal/testkit/modeltest", Test: "TestSeeds", Kind: kind, Edits: edits}
+	return Mistake{Name: name, What: what, Package: modelDir, Test: "TestSeeds", Kind: kind, Edits: edits}
 }
 
 // nodes returns the mistakes in how deletion, retention and compaction interact with replication. They show
@@ -20,7 +22,7 @@ func nodes() []Mistake {
 		),
 		// Clients rarely see this one: the replica finds that nobody has deleted its records, and is copied again.
 		tested("stale-retention", "lets each replica apply retention with its own, possibly stale, settings",
-			"internal/testkit/modeltest", "TestScenarios/outdated-retention",
+			modelDir, "TestScenarios/outdated-retention",
 			Edit{partitionDir + "/retention.go", `if due = keepExpired(due, parallelism, startOf); len(due) == 0`, `due = keepExpired(due, parallelism, startOf)
 	for _, d := range due {
 		_ = d.Partition.advanceOwnStart(d.Before, d.epoch)

@@ -3,7 +3,7 @@ package mistakes
 // sides returns the mistakes in changing sides. The model test finds each with a scenario in which the clusters differ.
 func sides() []Mistake {
 	foundBy := func(scenario, name, what string, edits ...Edit) Mistake {
-		return Mistake{Name: name, What: what, Package: "internal/testkit/modeltest", Test: "TestScenarios/sides-" + scenario, Edits: edits}
+		return Mistake{Name: name, What: what, Package: modelDir, Test: "TestScenarios/sides-" + scenario, Edits: edits}
 	}
 	return []Mistake{
 		foundBy("keep-their-history", "old-side-takes-the-retention", "gives a reversal's old side the other side's retention and log start",
@@ -21,6 +21,9 @@ func sides() []Mistake {
 		),
 		foundBy("revoked-right-before-a-reversal", "revoked-right-stays", "leaves the old side an ACL that the side in use revokes",
 			Edit{mirrorDir + "/reverse/account.go", `return result.Shared, err`, `return mirrorjob.SharedRights{}, err`},
+		),
+		foundBy("topic-deleted-after-its-copy", "deleted-topic-not-named", "leaves a deleted topic out of the account if the mirror has a copy",
+			Edit{mirrorDir + "/follow/inventory.go", `|| m.Meta().WasPromoted(name)`, `|| m.Image().Topics.ByName(name) != nil`},
 		),
 		foundBy("recreated-topic", "recreated-topic-not-copied", "keeps a topic's copy in the place of its successor's",
 			Edit{mirrorDir + "/follow/absence.go", `controller.SetAsideCopy{Topic: t.ID}`, `controller.SetAsideCopy{}`},
