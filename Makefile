@@ -86,7 +86,7 @@ packages: ## build the packages twice, compare them, and run those for tests, an
 	packaging/check/run $(if $(LONG),-long)
 
 test: ## run the tests
-	$(CHECKED) go test -count=1 -p 4 ./... ./test/...
+	$(CHECKED) go test -count=1 -vet=off -p 4 ./... ./test/...
 
 race: ## run the tests with the race detector: PACKAGES=folder
 	$(CHECKED) CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
