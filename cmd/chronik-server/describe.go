@@ -179,9 +179,6 @@ func explainOne(w io.Writer, d *settings.Definition) error {
 	if d.PerMechanism {
 		row("for one mechanism", settings.ListenerName("NAME.MECHANISM", d.Name)+", with both in lower case")
 	}
-	if d.Since != 0 {
-		row("needs", fmt.Sprintf("metadata.version %d, to be set at run time", d.Since))
-	}
 	if d.Scope == settings.BrokerScope {
 		row("changes", map[settings.Update]string{
 			settings.ReadOnly:    "with a restart",

@@ -38,7 +38,7 @@ func (s *Service) reviewRetention(ctx context.Context, r bucketjob.Restore, clus
 	} else if err != nil {
 		return x, err
 	}
-	static, err := s.staticDefaults(ctx, cluster, p)
+	static, err := s.staticDefaults(ctx, cluster)
 	if err != nil {
 		return x, err
 	}

@@ -81,21 +81,13 @@ type response struct {
 // errDamaged says that a node has met damage which the survey has not seen.
 var errDamaged = errors.New("an object cannot be read")
 
-// staticDefaults asks each node for the defaults of its configuration. It fails if a node cannot restore the point.
-func (s *Service) staticDefaults(ctx context.Context, cluster *meta.Image, p *point.Point) (map[model.NodeID]map[string]string, error) {
+// staticDefaults asks each node for the defaults of its configuration.
+func (s *Service) staticDefaults(ctx context.Context, cluster *meta.Image) (map[model.NodeID]map[string]string, error) {
 	all := make(map[model.NodeID]map[string]string)
 	for b := range cluster.Brokers.All() {
 		resp, err := s.call(ctx, b.ID, request{Defaults: true})
 		if err != nil {
 			return nil, fmt.Errorf("node %d: %w", b.ID, err)
-		}
-		if resp.Defaults == nil && len(p.HeldBack) > 0 {
-			return nil, fmt.Errorf("the restore point holds partitions back, and node %d would split their transactions: upgrade it", b.ID)
-		}
-		if resp.Defaults == nil { // an earlier release does not tell, so assume that it keeps nothing
-			resp.Defaults = point.DefaultsOf(map[string]string{
-				"log.cleanup.policy": "compact,delete", "log.retention.ms": "0", "log.retention.bytes": "0", "log.cleaner.delete.retention.ms": "0",
-			})
 		}
 		all[b.ID] = resp.Defaults
 	}

@@ -54,7 +54,6 @@ func (s *Service) restore(ctx context.Context, j *job, r bucketjob.Restore) (res
 		return nil, refusal
 	} else if refusal != nil {
 		result.Refusal = refusal.Error()
-		result.Notes = append(result.Notes, "This loss needs --allow-loss, or --accept for each part.") // earlier command lines do not know Refusal
 	}
 	if r.TakeOver && result.Already && !result.TakenOver && len(omitted.Repairs) == 0 { // before the old cluster is locked out
 		if err := s.readBack(ctx, &j.progress, r.ReadAll, false); err != nil {
@@ -192,9 +191,6 @@ func (s *Service) describeCompleted(
 func (s *Service) prepare(
 	ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, cluster *meta.Image,
 ) (*plan, *bucketjob.Restored, error) {
-	if !cluster.Version.HasRemoteLogs() {
-		return nil, nil, &meta.VersionNeededError{Needed: meta.Version4, InForce: cluster.Version}
-	}
 	p, notes, err := s.startPlan(ctx, progress, store, r, &cluster.Bucket)
 	if err == nil {
 		err = checkContent(p.point)
@@ -221,7 +217,7 @@ func (s *Service) prepare(
 	if p.topics, err = s.place(p.point, cluster); err != nil {
 		return nil, nil, err
 	}
-	static, err := s.staticDefaults(ctx, cluster, p.point)
+	static, err := s.staticDefaults(ctx, cluster)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -33,7 +33,7 @@ func (r *round) hasWaited() bool {
 // tail back, if that is the longer one.
 func (r *round) holdBack(e *entry, cause error) error {
 	inv := r.inventory
-	if !r.image.Version.HasKeptTails() || !r.hasWaited() && e.stored.Coverage != point.FirstCopy {
+	if !r.hasWaited() && e.stored.Coverage != point.FirstCopy {
 		return cause
 	}
 	if last := inv.lastTail(e); e.stored.Uploaded() < last.end && last.runs != nil {

@@ -24,9 +24,9 @@ const (
 	stepRelease
 	stepUpload
 	stepReport
-	// stepUploadKept is stepUpload for kept tails. It needs meta.Version.HasKeptTails.
+	// stepUploadKept is stepUpload for kept tails.
 	stepUploadKept
-	// stepCopyAhead precedes a round, and has no tasks; see awaitRound. Earlier releases answer it with an error.
+	// stepCopyAhead precedes a round, and has no tasks; see awaitRound.
 	stepCopyAhead
 )
 

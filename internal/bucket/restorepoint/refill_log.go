@@ -82,7 +82,7 @@ func (f *logRefill) begin(image *meta.Image, p *point.Point, overdue bool) {
 		f.tail = replica.StoredTail{}
 		return
 	}
-	if then := *p.Image.Topics.ByID(t.ID).RemoteOf(n); then.End > f.remote.End { // a controller of release 0.4 drops a compacted copy
+	if then := *p.Image.Topics.ByID(t.ID).RemoteOf(n); then.End > f.remote.End { // metadata that release 0.4 wrote may have dropped a compacted copy
 		then.LocalStart = f.remote.LocalStart
 		f.remote, f.whole = &then, true
 	}

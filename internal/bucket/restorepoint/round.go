@@ -111,7 +111,7 @@ func (w *pointWriter) newRound(image *meta.Image, sched schedule, began model.Ti
 		for n := range model.Partition(len(topic.Partitions)) {
 			e := &entry{
 				topic: topic, number: n, stored: &stored[n], coverage: coverage, cut: model.NoOffset, released: model.NoOffset,
-				keepsTail: image.Version.HasKeptTails() && !values.Remote.Discard,
+				keepsTail: !values.Remote.Discard,
 			}
 			e.stored.BeginAt(rules.TailStart(topic, n))
 			if coverage != point.Covered {

@@ -96,7 +96,7 @@ func (s *Service) Run(ctx context.Context) error {
 // schedule determines whether and how often this node runs rounds and sweeps.
 type schedule struct {
 	settings.RemoteValues
-	active bool // this node is the active controller, metadata.version has tiering, and no restore is running
+	active bool // this node is the active controller, and no restore is running
 	// owned counts the folders that were taken over, so that a take-over ends a pause.
 	owned int
 }
@@ -104,7 +104,7 @@ type schedule struct {
 func (s *Service) scheduleIn(image *meta.Image) schedule {
 	return schedule{
 		RemoteValues: image.TopicLayers(new(meta.Topic), s.Relay.Node, s.Static).RemoteValues(),
-		active:       s.Quorum.Leader() == s.Relay.Node && image.Version.HasRemoteLogs() && !image.Bucket.Restoring(),
+		active:       s.Quorum.Leader() == s.Relay.Node && !image.Bucket.Restoring(),
 		owned:        max(len(rules.Folders(image))-1, 0),
 	}
 }
@@ -212,7 +212,7 @@ func (s *Service) Status() Status {
 	if least := now.Add(sched.RestoreRetention); sched.owned > status.holdsRead && least.After(status.HeldUntil) {
 		status.HeldUntil = least
 	}
-	if !status.Enabled || !image.Version.HasRemoteLogs() {
+	if !status.Enabled {
 		status.Failure = ""
 		status.FailingSince = time.Time{}
 		return status

@@ -338,7 +338,7 @@ func (w *pointWriter) haveLeadersCopy(ctx context.Context, due time.Time) bool {
 			nodes[broker.ID] = nil
 		}
 	}
-	w.callAll(ctx, request{step: stepCopyAhead}, nodes) // a node that fails, or does not know the step, uploads longer tails
+	w.callAll(ctx, request{step: stepCopyAhead}, nodes) // a node that fails uploads longer tails
 	changed := w.Relay.Image().Index != image.Index
 	if changed || ctx.Err() != nil {
 		w.copyTime = max(time.Since(began), time.Nanosecond)

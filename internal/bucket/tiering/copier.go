@@ -130,7 +130,7 @@ func New(o Options) *Copier {
 // applied the image. It does not block.
 func (c *Copier) Apply(delta meta.Delta, image *meta.Image) {
 	previous := c.image.Load()
-	all := previous == nil || previous.Version != image.Version || len(delta.Brokers) > 0 ||
+	all := previous == nil || len(delta.Brokers) > 0 ||
 		slices.ContainsFunc(delta.Configs, func(r meta.Resource) bool { return r.Type == meta.BrokerResource })
 	if all {
 		values := image.TopicLayers(new(meta.Topic), c.options.Node, c.options.Static).RemoteValues()
@@ -251,7 +251,7 @@ func (c *Copier) track(p *partition.Partition) *leadership {
 	image := c.image.Load()
 	state := p.State()
 	topic := image.Topics.ByID(p.TopicID())
-	tracked := state.Leading && topic != nil && image.Version.HasRemoteLogs() && c.isOpen(p)
+	tracked := state.Leading && topic != nil && c.isOpen(p)
 	l := c.leadershipOf(p)
 	current := l != nil && tracked && l.epoch == state.LeaderEpoch
 	if l != nil && !current {

@@ -13,7 +13,6 @@ import (
 
 	"github.com/chronik/chronik/internal/bucket/restorepoint"
 	"github.com/chronik/chronik/internal/bucket/tiering"
-	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -253,8 +252,6 @@ func testAllNodesMustSeeTheSameStore(t *testing.T) {
 		handle = nodeWith(store).Handle
 		h.expect(nil)
 	}
-	handle = func(context.Context, []byte) ([]byte, error) { return nil, new(peer.ProtocolError) }
-	h.expect(nil)
 }
 
 func TestOnlyAMinorityOfTheNodesMayLackTheStore(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 func (f *Folder) findOutdated(ctx context.Context, names []string) (string, error) {
 	image := f.options.Image()
 	_, reached := tierpolicy.Stamped(names)
-	if reached == 0 && image.Bucket.Newest.Key != "" { // earlier releases write no stamps
+	if reached == 0 && image.Bucket.Newest.Key != "" { // a folder that release 0.4 has filled has no stamps
 		var err error
 		if reached, err = f.options.NewestPoint(ctx, f.options.Store, image.Bucket.ID); err != nil {
 			return "", err

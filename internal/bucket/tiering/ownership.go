@@ -144,7 +144,7 @@ func (f *Folder) examine(ctx context.Context, names []string) (tierpolicy.Eviden
 	stamped := slices.Contains(names, tierpolicy.StampName(image.Bucket.Generation, image.Bucket.Newest.Key))
 	// The newest point is the only evidence if the listing is stale, or the other cluster's release writes no stamps.
 	var written int64
-	if !stamped || !f.examined.Load() || f.found().owner != nil || image.Version < meta.Version5 {
+	if !stamped || !f.examined.Load() || f.found().owner != nil {
 		var err error
 		if written, err = f.options.NewestPoint(ctx, f.options.Store, image.Bucket.ID); err != nil {
 			return tierpolicy.Evidence{}, err
@@ -241,7 +241,7 @@ func WriteFence(ctx context.Context, store objstore.Store, folder, by string) er
 	if err := putName(ctx, store, OwnerPrefix(folder)+tierpolicy.FenceName(by)); err != nil {
 		return err
 	}
-	// The marker does not depend on a listing, and also stops earlier releases when they start.
+	// The marker does not depend on a listing.
 	err := store.Put(ctx, MarkerKey(folder), []byte(fencedMarker+by+"\n"))
 	if _, refused := errors.AsType[*objstore.RefusedError](err); err != nil && !refused && !errors.Is(err, objstore.ErrImmutable) {
 		return fmt.Errorf("write %s: %w", MarkerKey(folder), err)

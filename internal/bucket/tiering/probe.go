@@ -10,7 +10,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/cluster/tierpolicy"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -29,7 +28,7 @@ const (
 const probeTimeout = 10 * time.Second
 
 // ConfirmAll is Confirm, and also checks that the nodes which are not fenced agree on this node's store now; see judge. That
-// takes a write, and one more request for each node. Nodes of earlier releases cannot be asked, and are left out.
+// takes a write, and one more request for each node.
 func (f *Folder) ConfirmAll(ctx context.Context) error {
 	if f.options.Image().Bucket.ID == "" {
 		return nil
@@ -90,9 +89,7 @@ func (f *Folder) askNodes(ctx context.Context, nodes []model.NodeID) error {
 	counts := make(map[string]int)
 	for i, node := range nodes {
 		response := responses[i]
-		switch _, older := errors.AsType[*peer.ProtocolError](errs[i]); {
-		case older:
-			continue
+		switch {
 		case errs[i] != nil:
 			failure = cmp.Or(failure, fmt.Errorf("node %d does not confirm that it can read the object store: %w", node, errs[i]))
 		case response == probeSeen:

@@ -68,5 +68,5 @@ func (h *host) settingsAreCurrent(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, confirmWait)
 	defer cancel()
 	_, err := h.options.Metadata.Newest(ctx)
-	return err == nil && h.options.Lease.Serving() // a deposed controller of release 0.3 answers without a proof
+	return err == nil
 }

@@ -3,20 +3,17 @@ package partition
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // A leader decides where a log starts, for DeleteRecords and for retention, and has the controller commit that
-// to the metadata. Every replica takes the start from there, so it never goes back (ADR 31). Below
-// metadata.version 32 the leader moves its own start, and the followers take it from the leader.
+// to the metadata. Every replica takes the start from there, so it never goes back (ADR 31).
 
 // Metadata submits commands to the controller. Its methods may be called concurrently.
 type Metadata interface {
@@ -91,12 +88,6 @@ const startsAtOnce = 10_000
 
 // advanceStarts carries out validated deletions, and sets their Err.
 func (r *Retention) advanceStarts(ctx context.Context, all []*Deletion) {
-	if !r.startsInMetadata.Load() {
-		for _, d := range all {
-			d.Err = d.Partition.advanceOwnStart(d.Before, d.epoch)
-		}
-		return
-	}
 	all = slices.DeleteFunc(slices.Clone(all), func(d *Deletion) bool { return d.committed() && !d.unrecorded() })
 	for some := range slices.Chunk(all, startsAtOnce) {
 		command := controller.AdvanceLogStarts{Node: r.node}
@@ -109,7 +100,7 @@ func (r *Retention) advanceStarts(ctx context.Context, all []*Deletion) {
 		_, err := r.options.Metadata.Submit(ctx, command)
 		for _, d := range some {
 			switch {
-			case d.committed() && (err == nil || !d.unrecorded()): // a controller of an earlier release records no erasure
+			case d.committed() && (err == nil || !d.unrecorded()): // done
 			case err != nil && ctx.Err() != nil:
 				d.Err = ctx.Err()
 			default:
@@ -126,23 +117,6 @@ func (d *Deletion) committed() bool { return d.Partition.State().Start >= d.Befo
 func (d *Deletion) unrecorded() bool {
 	state := d.Partition.State()
 	return d.ByUser && state.Mirror != nil && state.Mirrored.Erased < d.Before
-}
-
-// advanceOwnStart durably moves the start of this replica's log, unless the epoch has ended, and wakes consumers and
-// followers.
-func (p *Partition) advanceOwnStart(start model.Offset, epoch model.LeaderEpoch) error {
-	if p.State().LeaderEpoch != epoch {
-		return ErrNotLeader
-	}
-	_, err := onLog(p, func(l *storage.Log) (struct{}, error) { return struct{}{}, l.AdvanceStart(start) })
-	if err != nil {
-		return fmt.Errorf("delete records of %s: %w", p.name, err)
-	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.wakeFollowersLocked(StreamSends)
-	p.notifyLocked()
-	return nil
 }
 
 // followStart moves the start of the log to where the metadata has it; see replica.PlanStart.
@@ -182,10 +156,10 @@ func (p *Partition) starts(ofLog model.Offset) (start, local model.Offset) {
 	start = max(state.Start, state.Remote.Start)
 	local = max(start, ofLog, state.Remote.LocalStart)
 	// A follower may hear of a local start from its leader before its metadata has any copy.
-	if state.Remote.Exists() || !state.Leading && p.set.options.Bucket != nil && p.set.startsInMetadata.Load() {
+	if state.Remote.Exists() || !state.Leading && p.set.options.Bucket != nil {
 		return start, local
 	}
-	return local, local // the log's own start counts: below metadata.version 32 it is the only one
+	return local, local // the log's own start counts: the metadata lacks a start that Kafka or release 0.3 has set
 }
 
 // LogStart returns the log start offset as of the append. Appended.StartOffset is the local start.

@@ -41,11 +41,11 @@ func (c *fakeController) Newest(context.Context) (*meta.Image, error) {
 	return c.n.image, c.down
 }
 
-func withController(t *testing.T, version meta.Version) (*node, *fakePeers, *fakeController) {
+func withController(t *testing.T) (*node, *fakePeers, *fakeController) {
 	n, peers := withFakePeers(t)
 	c := &fakeController{n: n}
 	n.set.options.Metadata = c
-	n.apply(&meta.VersionRecord{Version: version})
+	n.apply(&meta.VersionRecord{Version: meta.Newest})
 	return n, peers, c
 }
 
@@ -60,7 +60,7 @@ func (n *node) deleteRecords(p *Partition, before model.Offset) error {
 }
 
 func TestRecordsAreDeletedOnlyOnceTheMetadataHasTheStart(t *testing.T) {
-	n, _, c := withController(t, meta.Newest)
+	n, _, c := withController(t)
 	p := n.create(self)
 	n.commit("a", "b", "c")
 	c.down = errors.New("no quorum")
@@ -76,7 +76,7 @@ func TestRecordsAreDeletedOnlyOnceTheMetadataHasTheStart(t *testing.T) {
 // A new leader's high watermark may be below what was acknowledged.
 func TestANewLeaderDeletesNothingByAStaleHighWatermark(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		n, _, _ := withController(t, meta.Version3)
+		n, _, _ := withController(t)
 		p := n.create(self, 2, 3)
 		n.append(p, AcksNone, "a")
 		n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: self})
@@ -89,7 +89,7 @@ func TestANewLeaderDeletesNothingByAStaleHighWatermark(t *testing.T) {
 }
 
 func TestALeaderThatHasLostDeletedRecordsGoesOnAtTheStart(t *testing.T) {
-	n, _, _ := withController(t, meta.Newest)
+	n, _, _ := withController(t)
 	p := n.create(2, self)
 	n.apply(topicSetting("min.insync.replicas", "1"), &meta.LogStartRecord{Topic: topicID, Start: 9})
 	n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: self, ISR: []model.NodeID{self}})
@@ -102,7 +102,7 @@ func TestALeaderThatHasLostDeletedRecordsGoesOnAtTheStart(t *testing.T) {
 // The position arrives when the log has its new start, and the rest of the metadata is not applied yet.
 func TestAFollowersPositionDuringADeletionShowsNoLoss(t *testing.T) {
 	for _, decided := range []bool{true, false} {
-		n, _, _ := withController(t, meta.Newest)
+		n, _, _ := withController(t)
 		p := n.create(self, 2)
 		n.append(p, AcksNone, "a", "b", "c")
 		to := placementOf(n.image, n.image.Topics.ByID(topicID), 0, p.values.Load())
@@ -121,33 +121,29 @@ func TestAFollowersPositionDuringADeletionShowsNoLoss(t *testing.T) {
 }
 
 func TestOnlyALeaderWithCurrentSettingsAppliesRetention(t *testing.T) {
-	for _, version := range []meta.Version{meta.Version3, meta.Newest} {
-		t.Run(version.String(), func(t *testing.T) {
-			n, _, c := withController(t, version)
-			p := n.create(self)
-			n.commit("a", "b")
-			retains := func(when string, want model.Offset) {
-				t.Helper()
-				n.set.Retention.apply(t.Context(), model.TimestampOf(time.Now().Add(time.Hour)))
-				if start := p.Offsets().Start; start != want {
-					t.Fatalf("%s the log starts at %d, want %d", when, start, want)
-				}
-			}
-			n.apply(topicSetting("retention.ms", "1000"))
-			c.down = errors.New("cut off")
-			retains("while the node is cut off", 0)
-			c.down, c.missed = nil, []meta.Record{topicSetting("retention.ms", "-1")}
-			retains("by an outdated setting", 0)
-			n.apply(topicSetting("retention.ms", "1000"), &meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: model.NoNode})
-			retains("on a replica that does not lead", 0)
-			n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: self})
-			retains("on the leader", 2)
-		})
+	n, _, c := withController(t)
+	p := n.create(self)
+	n.commit("a", "b")
+	retains := func(when string, want model.Offset) {
+		t.Helper()
+		n.set.Retention.apply(t.Context(), model.TimestampOf(time.Now().Add(time.Hour)))
+		if start := p.Offsets().Start; start != want {
+			t.Fatalf("%s the log starts at %d, want %d", when, start, want)
+		}
 	}
+	n.apply(topicSetting("retention.ms", "1000"))
+	c.down = errors.New("cut off")
+	retains("while the node is cut off", 0)
+	c.down, c.missed = nil, []meta.Record{topicSetting("retention.ms", "-1")}
+	retains("by an outdated setting", 0)
+	n.apply(topicSetting("retention.ms", "1000"), &meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: model.NoNode})
+	retains("on a replica that does not lead", 0)
+	n.apply(&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: self})
+	retains("on the leader", 2)
 }
 
 func TestCompactionNeedsCurrentSettings(t *testing.T) {
-	n, _, c := withController(t, meta.Newest)
+	n, _, c := withController(t)
 	n.create(self)
 	for i := range 3 {
 		n.commit(strconv.Itoa(i))

@@ -18,7 +18,7 @@ func unseen(t *testing.T, image *meta.Image, records ...meta.Record) *meta.Image
 	return next
 }
 
-// copyRecords create topic t as a mirror does. Without a copy index, they are those of the previous release.
+// copyRecords create topic t as a mirror does. Without a copy index, they are those of release 0.4.
 func copyRecords(image *meta.Image, copyIndex bool) []meta.Record {
 	only := []model.NodeID{self}
 	records := []meta.Record{
@@ -46,53 +46,51 @@ func (n *node) restartWith(t *testing.T, image *meta.Image) *node {
 }
 
 func TestANodeThatHasMissedTheEndOfACopyUsesNoneOfItsRecords(t *testing.T) {
-	for _, version := range []meta.Version{meta.Version4, meta.Version5} {
-		for _, name := range []string{"down", "cut off", "created by an earlier release", "created here", "down after the deletion"} {
-			t.Run(name, func(t *testing.T) {
-				n := newNode(t, vfs.NewMem())
-				n.startDisk()
-				n.apply(&meta.VersionRecord{Version: version}, &meta.MirrorRecord{Name: "m"})
-				if name == "created here" {
-					n.create(self)
-					n.commit("a")
-				} else {
-					n.apply(copyRecords(n.image, name != "created by an earlier release")...)
-					n.mirror(n.partition(), sourceBatch(0, 1, nil))
+	for _, name := range []string{"down", "cut off", "created by an earlier release", "created here", "down after the deletion"} {
+		t.Run(name, func(t *testing.T) {
+			n := newNode(t, vfs.NewMem())
+			n.startDisk()
+			n.apply(&meta.VersionRecord{Version: meta.Newest}, &meta.MirrorRecord{Name: "m"})
+			if name == "created here" {
+				n.create(self)
+				n.commit("a")
+			} else {
+				n.apply(copyRecords(n.image, name != "created by an earlier release")...)
+				n.mirror(n.partition(), sourceBatch(0, 1, nil))
+			}
+			wantEnd := func(want model.Offset) {
+				t.Helper()
+				if end := n.partition().log().EndOffset(); end != want || len(n.set.Dirs.softDeleted.byTopic) > 0 {
+					t.Fatalf("the log ends at %d, want %d; soft-deleted: %v", end, want, n.set.Dirs.softDeleted.byTopic)
 				}
-				wantEnd := func(want model.Offset) {
-					t.Helper()
-					if end := n.partition().log().EndOffset(); end != want || len(n.set.Dirs.softDeleted.byTopic) > 0 {
-						t.Fatalf("the log ends at %d, want %d; soft-deleted: %v", end, want, n.set.Dirs.softDeleted.byTopic)
-					}
-				}
-				n = n.restartWith(t, n.image)
-				wantEnd(1)
+			}
+			n = n.restartWith(t, n.image)
+			wantEnd(1)
 
-				var end meta.Record = &meta.RemoveTopicRecord{ID: topicID}
-				if name == "down after the deletion" {
-					n.apply(&meta.SoftDeleteTopicRecord{ID: topicID})
-					end = &meta.PurgeTopicRecord{ID: topicID}
-				}
-				image := unseen(t, n.image, end)
-				image = unseen(t, image, copyRecords(image, true)...)
-				if name == "cut off" {
-					n.set.Apply(meta.Diff(n.image, image), image)
-					n.image = image
-				} else {
-					n = n.restartWith(t, image)
-				}
-				wantEnd(0)
+			var end meta.Record = &meta.RemoveTopicRecord{ID: topicID}
+			if name == "down after the deletion" {
+				n.apply(&meta.SoftDeleteTopicRecord{ID: topicID})
+				end = &meta.PurgeTopicRecord{ID: topicID}
+			}
+			image := unseen(t, n.image, end)
+			image = unseen(t, image, copyRecords(image, true)...)
+			if name == "cut off" {
+				n.set.Apply(meta.Diff(n.image, image), image)
+				n.image = image
+			} else {
+				n = n.restartWith(t, image)
+			}
+			wantEnd(0)
 
-				n.mirror(n.partition(), sourceBatch(0, 2, nil))
-				n = n.restartWith(t, n.image)
-				wantEnd(2)
-				// Neither a missing file nor a missing note is a reason to give the log up.
-				require.NoError(t, n.fs.Remove("data/t-0/mirror-incarnation"))
-				n = n.restartWith(t, n.image)
-				wantEnd(2)
-				n = n.restartWith(t, unseen(t, n.image, phase(model.MirrorPromoted), &meta.MirrorRecord{Name: "m", Remove: true}))
-				wantEnd(2)
-			})
-		}
+			n.mirror(n.partition(), sourceBatch(0, 2, nil))
+			n = n.restartWith(t, n.image)
+			wantEnd(2)
+			// Neither a missing file nor a missing note is a reason to give the log up.
+			require.NoError(t, n.fs.Remove("data/t-0/mirror-incarnation"))
+			n = n.restartWith(t, n.image)
+			wantEnd(2)
+			n = n.restartWith(t, unseen(t, n.image, phase(model.MirrorPromoted), &meta.MirrorRecord{Name: "m", Remove: true}))
+			wantEnd(2)
+		})
 	}
 }

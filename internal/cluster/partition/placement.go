@@ -26,11 +26,8 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 		view: replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas), values: values, undeleted: topic.UndeletedIn(number),
 	}
 	elections := topic.UncleanIn(number)
-	if !image.Version.RecordsUncleanElections() { // so any election may have been doubtful
-		elections.Doubtful = next.LeaderEpoch
-	}
 	to.view.Decisions = replica.Decisions{
-		HasStart: image.Version.HasLogStarts(), Start: to.start, Unclean: elections.Unclean, Doubtful: elections.Doubtful,
+		HasStart: true, Start: to.start, Unclean: elections.Unclean, Doubtful: elections.Doubtful,
 	}
 	to.addFeatures(topic)
 	return to

@@ -19,10 +19,10 @@ import (
 
 // replicaStateFile says which replicas this node should have, and how far it knows each to be committed (ADR 39). It has the format
 // of normalFile, with that offset after each normal epoch. A line before that one has the leader epoch of the last committed record in the
-// place of the normal epoch. Release 0.6 writes no such line, and keeps only a replica's last line when it reads.
+// place of the normal epoch. A file of release 0.6 or earlier has no such lines.
 //
 // It follows normalFile a moment later, and so is the second opinion on it: a normal epoch that is only here shows that normalFile
-// is missing or outdated. Release 0.4 does not update it, so an entry counts only while normalFile has the same epoch.
+// is missing or outdated. It may lag behind, so an entry counts only while normalFile has the same epoch.
 const replicaStateFile = "replica-checkpoint"
 
 // replicaStateDelay gathers changes for one write of replicaStateFile.

@@ -174,9 +174,6 @@ func (f *refiller) election(prev *State, to *placement) lifecycle.Election {
 		normal = prev.LeaderEpoch // it may not be saved yet
 	}
 	unclean := to.view.Decisions.Unclean > max(normal, 0)
-	if !image.Version.RecordsUncleanElections() {
-		unclean = electedUncleanly(&prev.Partition, to.next) || controller.RecoveredIn(to.next.LeaderEpoch) > max(normal, 0)
-	}
 	// The logs that a restore has just built are new too, but have the records of its point.
 	built := image.Bucket.Newest.Key == "" && to.next.LeaderEpoch <= to.undeleted
 	return lifecycle.Election{
@@ -298,8 +295,7 @@ func (r *Refill) Holes() *storage.Holes {
 	return nil
 }
 
-// rememberRefill writes a note without a hole, unless a restart would find the reason for a refill again. An unclean
-// election below metadata.version 33 leaves no other trace.
+// rememberRefill writes a note without a hole, unless a restart would find the reason for a refill again.
 func (f *refiller) rememberRefill(to *placement) error {
 	normal := f.p.set.normalEpochs.of(f.p.id())
 	if normal == model.NoLeaderEpoch || to.view.Decisions.Unclean > normal || f.holes.Load() != nil {

@@ -117,18 +117,13 @@ func keepExpired(all []*Deletion, parallelism int, startOf func(*Partition) mode
 // replica decides. Only records below the high watermark are deleted, since the others are not committed yet.
 func (p *Partition) retentionStart(now model.Timestamp, by rules) model.Offset {
 	state, log := p.State(), p.log()
-	decided, decides := state.Start, state.Leading
-	if !p.set.startsInMetadata.Load() {
-		// A follower with a full disk does not listen to its leader, and would never get room.
-		decided, decides = log.StartOffset(), decides || log.Full() != nil
-	}
 	limits := p.limits()
-	if !decides || limits.noRetention {
+	if !state.Leading || limits.noRetention {
 		return model.NoOffset
 	}
 	start, err := by.expiredBelow(log, now, min(p.Offsets().HighWatermark, limits.keptFrom))
 	p.logRetentionFailure(err)
-	if err != nil || start <= decided {
+	if err != nil || start <= state.Start {
 		return model.NoOffset
 	}
 	return start

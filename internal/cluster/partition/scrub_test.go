@@ -12,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/storage"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/vfs"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
@@ -152,6 +153,8 @@ func TestScrubNotesDamageForAsLongAsItLasts(t *testing.T) {
 }
 
 func (n *node) expireAll() {
+	n.apply(&meta.VersionRecord{Version: meta.Newest})
+	n.set.options.Metadata = &fakeController{n: n}
 	n.set.Retention.apply(n.t.Context(), model.TimestampOf(time.Now().AddDate(1, 0, 0)))
 	n.set.Retention.removeBelowStarts(n.t.Context())
 }

@@ -46,8 +46,8 @@ type Options struct {
 	Peers Peers
 	// Controller takes proposals and answers; nil if this node is alone.
 	Controller Controller
-	// Metadata commits the starts of logs, and confirms that settings are current. Without it the Set
-	// decides alone.
+	// Metadata commits the starts of logs, and confirms that settings are current. Without it no start can move,
+	// and the settings count as current.
 	Metadata Metadata
 	// Bucket reads the records below the local starts; nil if this node has no object store.
 	Bucket *tier.Bucket
@@ -90,9 +90,7 @@ type host struct {
 	debug bool
 	// image is the newest that Apply has begun with.
 	image atomic.Pointer[meta.Image]
-	// startsInMetadata is set once the metadata version has log start offsets.
-	startsInMetadata atomic.Bool
-	table            table
+	table table
 }
 
 // Set has the partitions on this node, and owns the parts that work on them. Apply and Close may be called by one goroutine at a
@@ -214,7 +212,6 @@ func (s *Set) Alarms() []nodeinfo.Alarm {
 // returns once the logs of new partitions are open and every role is applied. A log that cannot
 // be opened is offline: that is logged, and Offline returns why.
 func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
-	s.startsInMetadata.Store(s.options.Metadata != nil && image.Version.HasLogStarts())
 	s.image.Store(image)
 	s.Moves.setRate(image)
 	listPossibleLosses(s.host, image)

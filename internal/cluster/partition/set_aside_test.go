@@ -14,9 +14,9 @@ import (
 )
 
 // cutByAnElection has a new leader truncate a record that this node does not know to be committed.
-func cutByAnElection(t *testing.T, version meta.Version, decisions ...meta.Record) *node {
+func cutByAnElection(t *testing.T, decisions ...meta.Record) *node {
 	n, peers := withFakePeers(t)
-	n.apply(&meta.VersionRecord{Version: version})
+	n.apply(&meta.VersionRecord{Version: meta.Newest})
 	p := n.create(self, 2, 3)
 	n.append(p, AcksNone, "in doubt")
 	n.apply(append([]meta.Record{&meta.PartitionChangeRecord{Topic: topicID, Elect: true, Leader: 3}}, decisions...)...)
@@ -28,16 +28,15 @@ func cutByAnElection(t *testing.T, version meta.Version, decisions ...meta.Recor
 }
 
 func TestWhatACleanElectionCutsIsNotKept(t *testing.T) {
-	if alarms := cutByAnElection(t, meta.Version5).set.Alarms(); len(alarms) > 0 {
+	if alarms := cutByAnElection(t).set.Alarms(); len(alarms) > 0 {
 		t.Errorf("alarms: %+v", alarms)
 	}
 }
 
 func TestWhatOtherElectionsCutIsKeptForSevenDays(t *testing.T) {
 	for election, n := range map[string]*node{
-		"unclean":    cutByAnElection(t, meta.Version5, &meta.UncleanElectionRecord{Topic: topicID, Epoch: 1}),
-		"doubtful":   cutByAnElection(t, meta.Version5, &meta.UncleanElectionRecord{Topic: topicID, Epoch: 1, Doubtful: true}),
-		"unrecorded": cutByAnElection(t, meta.Version4),
+		"unclean":  cutByAnElection(t, &meta.UncleanElectionRecord{Topic: topicID, Epoch: 1}),
+		"doubtful": cutByAnElection(t, &meta.UncleanElectionRecord{Topic: topicID, Epoch: 1, Doubtful: true}),
 	} {
 		const day = 24 * time.Hour
 		n.set.Asides.removeExpired(time.Now().Add(7*day - time.Hour))

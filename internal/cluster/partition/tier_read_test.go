@@ -19,7 +19,7 @@ import (
 )
 
 func withBucket(t *testing.T) (*node, *fakePeers) {
-	n, peers, _ := withController(t, meta.Newest)
+	n, peers, _ := withController(t)
 	n.set.options.Bucket = tier.New(tier.Options{Store: memstore.New()})
 	n.apply(&meta.ConfigRecord{Resource: meta.Resource{Type: meta.BrokerResource}, Name: "min.insync.replicas", Value: "1"})
 	return n, peers

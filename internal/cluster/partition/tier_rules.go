@@ -83,7 +83,7 @@ func (t tiered) delaysStartOverLocked(start model.Offset, now time.Time) bool {
 	}
 	state := p.State()
 	known := max(state.Start, state.Remote.LocalStart, p.log().StartOffset())
-	if p.set.options.Bucket == nil || !p.set.startsInMetadata.Load() || min(start, p.log().EndOffset()) <= known {
+	if p.set.options.Bucket == nil || min(start, p.log().EndOffset()) <= known {
 		return false
 	}
 	if e.unknownStart != start {

@@ -168,9 +168,8 @@ func TestFollowerBeginsWhereTheLogBegins(t *testing.T) {
 		for _, v := range numbered(10, 20) {
 			_ = c.nodes[1].append(0, v)
 		}
-		deletions := []partition.Deletion{{Partition: c.nodes[1].partition(0), Before: 8}}
-		c.nodes[1].set.Retention.DeleteRecords(t.Context(), deletions)
-		require.NoError(t, deletions[0].Err)
+		c.apply(&meta.VersionRecord{Version: meta.Newest})
+		c.apply(&meta.LogStartRecord{Topic: c.nodes[1].partition(0).TopicID(), Start: 8})
 		c.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 2}})
 		c.connect(2)
 		c.start(2, vfs.NewMem())

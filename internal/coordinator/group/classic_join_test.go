@@ -236,6 +236,7 @@ func TestNewGroupIsDurableBeforeTheJoinResponse(t *testing.T) {
 	wantCode(t, failed.join(joinRequest(9, "", "", "x")).Get().ErrorCode, kerr.NotCoordinator)
 	failed.Fail = errAppend
 	wantCode(t, failed.join(joinRequest(3, "", "", "x")).Get().ErrorCode, kerr.CoordinatorNotAvailable)
+	failed.Advance(historyDelay)
 	if due := failed.deadlines(); len(failed.M.groups) != 0 || len(due) != 1 {
 		t.Errorf("%d groups and %d deadlines are left", len(failed.M.groups), len(due))
 	}

@@ -75,9 +75,6 @@ func (s *Groups) maybeEndRebalance(now time.Time, id string) {
 // report queues a report for the log, and schedules the write of the group's history.
 func (s *Groups) report(now time.Time, r Report) {
 	s.reports = append(s.reports, r)
-	if !s.image.Version.HasGroupProtocols() {
-		return // an older node would never delete the records
-	}
 	if len(s.unstored) == 0 {
 		s.deadlines.Set(deadlineKey{kind: historyDeadline}, now.Add(historyDelay))
 	}
@@ -129,7 +126,7 @@ func historyKeyOf(id string, slot int16) []byte {
 }
 
 func (s *Groups) historyTombstones(id string) (list []coordinator.Record) {
-	if l := s.histories[id]; l != nil && s.image.Version.HasGroupProtocols() {
+	if l := s.histories[id]; l != nil {
 		for slot := range l.Slots {
 			list = append(list, coordinator.Record{Key: historyKeyOf(id, slot)})
 		}

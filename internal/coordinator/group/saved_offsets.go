@@ -26,11 +26,8 @@ const changesSavedMax = 3
 // offset. It is small, since every offset has one.
 type manualCommitter struct{ connection, changes uint32 }
 
-// saveForUndo saves the offsets in c for undo, if the cluster's metadata.version allows it.
+// saveForUndo saves the offsets in c for undo.
 func (s *Groups) saveForUndo(id string, c undo.Change) outcome {
-	if !s.image.Version.HasGroupProtocols() {
-		return outcome{} // an older node would never delete the records
-	}
 	return s.saved.Save(id, c, s.image.ACLs)
 }
 
@@ -165,7 +162,7 @@ func (s *Groups) appendRestored(records []coordinator.Record, now time.Time, id 
 
 // Past returns a copy of a group's history and saved offsets.
 func (s *Groups) Past(id string) insight.Past {
-	past := insight.Past{KeepsOffsets: s.image.Version.HasGroupProtocols(), OffsetChanges: []insight.OffsetChange{}, Changes: []insight.Change{}}
+	past := insight.Past{KeepsOffsets: true, OffsetChanges: []insight.OffsetChange{}, Changes: []insight.Change{}}
 	if l := s.histories[id]; l != nil {
 		for _, c := range slices.Backward(l.Changes()) {
 			past.Changes = append(past.Changes, insight.ChangeOf(&c))

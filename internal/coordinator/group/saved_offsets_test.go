@@ -96,16 +96,6 @@ func TestNothingChangesUnlessItIsSaved(t *testing.T) {
 	}
 }
 
-func TestNothingIsSavedBesideOlderNodes(t *testing.T) {
-	d := newDriver(t)
-	d.metadata(&meta.VersionRecord{Version: meta.Version2}, &meta.ClusterRecord{ID: "c"})
-	d.grow("t", 1)
-	d.commitWithoutMember(1, "t", 5)
-	d.wantOffset("t", 5)
-	d.deleteGroup("g")
-	d.wantSaved("")
-}
-
 func TestOffsetsComeBackOnlyWithTheirOwnTopic(t *testing.T) {
 	d := newConsumerDriver(t, 1)
 	remove := func() []*meta.Topic {

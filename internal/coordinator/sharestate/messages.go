@@ -35,7 +35,7 @@ type request struct {
 	group  string
 	keys   []Key   // of opInitialize and opDelete
 	states []State // of opRead, opWrite and opAlter
-	// user is whose memory new states count as, or nil. Nodes of earlier releases neither send nor read it.
+	// user is whose memory new states count as, or nil.
 	user *model.Principal
 }
 

@@ -77,7 +77,7 @@ type Result struct {
 	Recent model.RecentOffset
 	// CommitInterval is the usual time between the moves of a committed offset. It is 0 for a share group.
 	CommitInterval time.Duration
-	// HasRecent is false if nothing may be concluded from Recent: an older node has not sent it, or consumers do not move the offset.
+	// HasRecent is false if nothing may be concluded from Recent: a mirror moves the offset, for example, and not consumers.
 	HasRecent bool
 	Err       *kerr.Error
 }

@@ -13,8 +13,7 @@ import (
 // they are sent when the topic is undeleted, or dropped when it is purged.
 //
 // Invariants: deferred markers are in the log before the record that completes their transaction, and the id adds
-// the topic to no other transaction before their tombstone is in the log. Below meta.Version4 they are in memory
-// only; if they are lost, the partition's leader aborts the transaction as an orphan.
+// the topic to no other transaction before their tombstone is in the log.
 
 // deferred are the markers of one transaction for one topic.
 type deferred struct {
@@ -63,10 +62,8 @@ func (s *Transactions) deferMarkers(now time.Time, t *txn, deleted []topicLifeti
 			parts = append(parts, t.in(topic))
 		}
 	}
-	if HasTopicIDs(image) {
-		for _, part := range parts {
-			out.Records = append(out.Records, deferredRecord(part))
-		}
+	for _, part := range parts {
+		out.Records = append(out.Records, deferredRecord(part))
 	}
 	out.Divisible, out.Then = true, func() outcome {
 		for _, part := range parts {
@@ -120,11 +117,7 @@ func (s *Transactions) deferredWritten(now time.Time, m Markers) outcome {
 func (s *Transactions) dropDeferred(now time.Time, some ...*deferred) outcome {
 	out := outcome{Divisible: true}
 	for _, d := range some {
-		if HasTopicIDs(s.image()) {
-			out.Records = append(out.Records, deferredTombstone(d.txn))
-		} else {
-			s.removeDeferred(d.id, d.topic().id)
-		}
+		out.Records = append(out.Records, deferredTombstone(d.txn))
 	}
 	return s.retryOnFailure(now, deadline{kind: checkDeferred}, out)
 }

@@ -1,7 +1,6 @@
 package transaction
 
 import (
-	"bytes"
 	"slices"
 	"testing"
 
@@ -56,11 +55,11 @@ func (d *driver) inquire(p Producer, topic model.TopicID, abort bool, want State
 	}
 }
 
-// withTopicInTxn creates the topic "a" at metadata version v, and opens a transaction in it.
-func withTopicInTxn(t *testing.T, v meta.Version) (*driver, Producer, model.TopicID) {
+// withTopicInTxn creates the topic "a", and opens a transaction in it.
+func withTopicInTxn(t *testing.T) (*driver, Producer, model.TopicID) {
 	t.Helper()
 	d := newDriver(t)
-	d.metadata(&meta.VersionRecord{Version: v})
+	d.metadata(&meta.VersionRecord{Version: meta.Newest})
 	id := d.create()
 	p := d.init(NoProducer()).ok()
 	d.add(p, 0).ok()
@@ -77,10 +76,10 @@ func TestNoCommitAfterADeletion(t *testing.T) {
 	for name, change := range changes {
 		t.Run(name, func(t *testing.T) {
 			for _, g := range []Version{Version0, Version2} {
-				for _, v := range []meta.Version{meta.Version3, meta.Version4} {
-					d, p, id := withTopicInTxn(t, v)
+				for _, reloads := range []bool{false, true} {
+					d, p, id := withTopicInTxn(t)
 					change(d, id)
-					if v == meta.Version4 || name == "soft-deleted" {
+					if reloads {
 						d.reload()
 					}
 					d.add(p, 1).ok() // adding a partition does not make the transaction committable
@@ -103,7 +102,7 @@ func TestNoCommitAfterADeletion(t *testing.T) {
 
 func TestMarkersWaitForAnUndelete(t *testing.T) {
 	for _, g := range []Version{Version0, Version2} {
-		d, p, id := withTopicInTxn(t, meta.Version4)
+		d, p, id := withTopicInTxn(t)
 		next := d.end(p, true, g).ok()
 		d.metadata(&meta.SoftDeleteTopicRecord{ID: id})
 		d.Fail = errAppend
@@ -148,27 +147,20 @@ func TestMarkersWaitForAnUndelete(t *testing.T) {
 }
 
 func TestDeferredMarkersGoWithTheirTopic(t *testing.T) {
-	for _, v := range []meta.Version{meta.Version3, meta.Version4} {
-		d, p, id := withTopicInTxn(t, v)
-		d.end(p, true, Version2).ok()
-		d.metadata(&meta.SoftDeleteTopicRecord{ID: id})
-		d.markersDelivered()
-		d.Advance(2 * d.M.config.IDExpiration)
-		d.inquire(p, id, false, PrepareCommit)
-		d.metadata(&meta.PurgeTopicRecord{ID: id})
-		d.inquire(p, id, false, Empty)
-		d.reload()
-		d.inquire(p, id, false, Empty)
-		for _, r := range d.Log {
-			if v == meta.Version3 && (bytes.Contains(r.Key, id[:]) || bytes.Contains(r.Value, id[:])) {
-				t.Errorf("a record that an earlier release does not know: %x", r)
-			}
-		}
-	}
+	d, p, id := withTopicInTxn(t)
+	d.end(p, true, Version2).ok()
+	d.metadata(&meta.SoftDeleteTopicRecord{ID: id})
+	d.markersDelivered()
+	d.Advance(2 * d.M.config.IDExpiration)
+	d.inquire(p, id, false, PrepareCommit)
+	d.metadata(&meta.PurgeTopicRecord{ID: id})
+	d.inquire(p, id, false, Empty)
+	d.reload()
+	d.inquire(p, id, false, Empty)
 }
 
 func TestInquiries(t *testing.T) {
-	d, p, id := withTopicInTxn(t, meta.Version4)
+	d, p, id := withTopicInTxn(t)
 	d.inquire(Producer{p.ID + 1, p.Epoch}, id, true, Empty)
 	d.inquire(p.bumped(), id, true, Empty)
 	d.inquire(p, id, false, Ongoing)

@@ -51,7 +51,7 @@ func TestAFencedProducerStaysFenced(t *testing.T) {
 	for seed := range uint64(2000) {
 		rng := rand.New(rand.NewPCG(seed, 2))
 		d := newDriver(t)
-		d.metadata(&meta.VersionRecord{Version: meta.Version3 + meta.Version(rng.IntN(2))})
+		d.metadata(&meta.VersionRecord{Version: meta.Newest})
 		p := d.initAt(math.MaxInt16 - 1 - model.ProducerEpoch(rng.IntN(6)))
 		had := []Producer{p}
 		work := func(check func()) {

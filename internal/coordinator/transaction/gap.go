@@ -8,7 +8,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// gapKeyVersion begins the key of GapRecord. Earlier releases skip it.
+// gapKeyVersion begins the key of GapRecord.
 const gapKeyVersion = 1002
 
 // GapRecord returns the record that `log repair` puts in the place of lost records of the state topic.

@@ -15,7 +15,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
-	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // The records of __transaction_state are Kafka's: a TransactionLogKey with the id, and a
@@ -29,7 +28,7 @@ const (
 	versionTag  = 2 // ClientTransactionVersion
 )
 
-// Extensions that are written from meta.Version4 on. Kafka's tools skip what they do not know.
+// chronik's extensions of the records. Kafka's tools skip what they do not know.
 const (
 	// topicBytes is the size of one topic's entry in the field extension.TransactionTopicsTag.
 	topicBytes = 20
@@ -49,7 +48,7 @@ func (t *txn) startMillis() int64 {
 }
 
 // record encodes the value by hand: kmsg allocates a map for tagged fields that it does not know.
-func record(t *txn, version meta.Version) coordinator.Record {
+func record(t *txn) coordinator.Record {
 	w := make(codec.Writer, 0, 80+48*len(t.topics)+4*len(t.partitions))
 	w = w.Int16(valueVersion).Int64(int64(t.producer.ID)).Int16(int16(t.producer.Epoch))
 	w = w.Int32(int32(t.timeout.Milliseconds())).Int8(int8(t.state))
@@ -62,11 +61,11 @@ func record(t *txn, version meta.Version) coordinator.Record {
 		w = codec.AppendArray(w.Text(topic), numbers, codec.Writer.Int32).End()
 	}
 	w = w.Int64(t.updated.UnixMilli()).Int64(t.startMillis())
-	return coordinator.Record{Key: keyOf(t.id), Value: appendTags(w, t, version)}
+	return coordinator.Record{Key: keyOf(t.id), Value: appendTags(w, t)}
 }
 
 // appendTags ends a value with its tagged fields. As in Kafka, one with its default is left out.
-func appendTags(w codec.Writer, t *txn, version meta.Version) codec.Writer {
+func appendTags(w codec.Writer, t *txn) codec.Writer {
 	var previous, next, generation, last [8]byte
 	tags := make([]codec.Tag, 0, 5)
 	id := t.previousID
@@ -82,14 +81,14 @@ func appendTags(w codec.Writer, t *txn, version meta.Version) codec.Writer {
 	if t.version != Version0 && (t.state == Ongoing || t.lastEpoch != model.NoProducerEpoch) {
 		tags = append(tags, codec.Tag{Number: versionTag, Field: codec.Writer(generation[:0]).Int16(int16(t.version))})
 	}
-	if version >= meta.Version4 && len(t.topics) > 0 {
+	if len(t.topics) > 0 {
 		ids := make(codec.Writer, 0, 8*topicBytes)
 		for _, topic := range t.topics {
 			ids = ids.UUID(topic.id).Int32(int32(topic.undeleted))
 		}
 		tags = append(tags, codec.Tag{Number: extension.TransactionTopicsTag, Field: ids})
 	}
-	if version >= meta.Version4 && t.state == Empty && t.lastEpoch != model.NoProducerEpoch {
+	if t.state == Empty && t.lastEpoch != model.NoProducerEpoch {
 		tags = append(tags, codec.Tag{Number: extension.LastProducerEpochTag, Field: codec.Writer(last[:0]).Int16(int16(t.lastEpoch))})
 	}
 	return w.End(tags...)
@@ -97,7 +96,7 @@ func appendTags(w codec.Writer, t *txn, version meta.Version) codec.Writer {
 
 func deferredRecord(t *txn) coordinator.Record {
 	r := deferredTombstone(t)
-	r.Value = record(t, meta.Version4).Value
+	r.Value = record(t).Value
 	return r
 }
 

@@ -20,6 +20,11 @@ func TestRecordsMatchKafka(t *testing.T) {
 		"00010000000000000000000100009c4002020274020000000000000001a2a2376f80000001a2a2376f29020008000000000000000002020002",
 		"00010000000000000000000100009c400401000001a2a2376f8f000001a2a2376f29020008000000000000000002020002",
 	}
+	// A record with partitions has a third tagged field, which Kafka skips: extension.TransactionTopicsTag, with 20 bytes for the topic.
+	const kafkaTags = "0008000000000000000002020002"
+	for _, i := range []int{1, 2} {
+		want[i] = strings.TrimSuffix(want[i], "02"+kafkaTags) + "03" + kafkaTags + "a84e14" + strings.Repeat("00", topicBytes)
+	}
 	d := newDriver(t)
 	d.Now = time.UnixMilli(0x1a2a2376e40)
 	first := send[Producer](d, func(w *waiter) outcome {

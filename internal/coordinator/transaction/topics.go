@@ -31,9 +31,6 @@ func (i topicLifetime) isDeleted(image *meta.Image) bool {
 	return !i.id.IsZero() && image.Topics.ByID(i.id) == nil
 }
 
-// HasTopicIDs reports whether the metadata version allows topic ids in records and markers.
-func HasTopicIDs(image *meta.Image) bool { return image.Version >= meta.Version4 }
-
 // withTopics returns topics, which are sorted by name, with the topics of partitions added. It does not change its
 // argument.
 func withTopics(image *meta.Image, topics []topicLifetime, partitions []model.TopicPartition) []topicLifetime {

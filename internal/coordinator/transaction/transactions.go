@@ -103,7 +103,7 @@ func refuse(w *waiter, code *kerr.Error) outcome { return answer(w, w.Fail(code)
 // decide produces the record that moves a transactional id to its next state.
 func (s *Transactions) decide(next *txn) outcome {
 	s.decided = next
-	return outcome{Records: []coordinator.Record{record(next, s.image().Version)}}
+	return outcome{Records: []coordinator.Record{record(next)}}
 }
 
 // install makes next the id's current state, and sets its timers.

@@ -399,7 +399,7 @@ func TestOnlyStoredIDsMayBeLong(t *testing.T) {
 		return d.M.Init(d.Now, w, Init{ID: long, Timeout: time.Minute, Expected: NoProducer(), NewProducerID: 7})
 	}
 	send[Producer](d, initialize).refused(kerr.InvalidRequest)
-	d.Log = append(d.Log, record(&txn{id: long, state: Empty, previousID: model.NoProducerID, nextID: model.NoProducerID, updated: d.Now}, 0))
+	d.Log = append(d.Log, record(&txn{id: long, state: Empty, previousID: model.NoProducerID, nextID: model.NoProducerID, updated: d.Now}))
 	d.reload()
 	send[Producer](d, initialize).ok()
 }

@@ -56,7 +56,7 @@ type txn struct {
 	timeout time.Duration
 	// partitions are those of the transaction, sorted.
 	partitions []model.TopicPartition
-	// topics are those of partitions, sorted. The log has them from meta.Version4 on.
+	// topics are those of partitions, sorted. A record of Kafka or of release 0.3 lacks them.
 	topics  []topicLifetime
 	started time.Time // zero: no transaction yet
 	updated time.Time

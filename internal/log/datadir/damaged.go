@@ -18,7 +18,7 @@ const (
 	// line, and allReplicas.
 	damagedFile     = ".damaged"
 	damagedBytesMax = 16 << 20
-	// allReplicas stands for MarkIncomplete. Release 0.4 finds no such directory, and renews the id.
+	// allReplicas stands for MarkIncomplete.
 	allReplicas = "*"
 	// incompleteFile is empty, and repeats allReplicas under a name that a copy without dot files keeps.
 	incompleteFile = "incomplete-checkpoint"

@@ -22,8 +22,8 @@ import (
 //	revision=3
 //
 // The checksum is the CRC-32C of all other lines, and the revision counts the writes. The lines stand near the top, so
-// that a file which is cut before them has no node.id either. Release 0.4 ignores them and the copy, and drops them when
-// it writes: a MetaFile without them counts as it is.
+// that a file which is cut before them has no node.id either. A MetaFile without them, as Kafka and release 0.4
+// write it, counts as it is.
 const (
 	MetaCopyFile = MetaFile + ".copy"
 	checksumKey  = "checksum"

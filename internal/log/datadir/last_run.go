@@ -13,7 +13,7 @@ import (
 )
 
 // BootFile and CleanFile say whether writes that were not synced may be lost. But `cp -a old/* new/` leaves both behind, and keeps
-// those that new/ had. So lastRunFile says the same under a name without a dot. Earlier releases do not update it, which is why it
+// those that new/ had. So lastRunFile says the same under a name without a dot. It is stale if an earlier release has run last, so it
 // can only add to the doubt, and stands in only for a BootFile that is missing.
 const (
 	// lastRunFile has the boot id of the last run that registered, or stoppedCleanly. It has a fixed length of less than a sector, and

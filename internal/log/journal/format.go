@@ -25,7 +25,7 @@ const (
 	kindCancel = 2
 
 	// clockGenerationMin is below all generations of this release, which begin at the clock's nanoseconds so that those of two runs can
-	// be ordered. Release 0.4 counts from 0, and writes neither notes nor ControlFile.
+	// be ordered. A journal of release 0.4 counts from 0, and has neither notes nor ControlFile.
 	clockGenerationMin = 1 << 40
 )
 
@@ -68,7 +68,7 @@ func appendFrame(b []byte, salt uint64, note, entries []byte) []byte {
 	return append(append(b, note...), entries...)
 }
 
-// A note is a cancellation without a log's name, which to release 0.4 means nothing. Its offset is noteTentative, or the size
+// A note is a cancellation without a log's name. Its offset is noteTentative, or the size
 // that the file durably had before the frame.
 const noteTentative model.Offset = -1
 

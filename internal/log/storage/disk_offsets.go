@@ -39,7 +39,7 @@ type offsetFiles struct {
 }
 
 // logRecord is what the files of a log directory say about one log. Its two parts may differ, since a crash can come between two files,
-// and release 0.4 keeps only Kafka's.
+// and a directory of Kafka or of release 0.4 has only Kafka's.
 type logRecord struct {
 	ledger ledgerEntry
 	kafka  savedPoints

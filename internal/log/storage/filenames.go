@@ -65,10 +65,9 @@ const (
 	metadataFile = "partition.metadata"
 	lostFile     = "lost-offsets"
 
-	// ManifestFile is permanent, despite its suffix. Release 0.4 changes a log without updating the manifest, but removes
-	// *.tmp files when it opens the log. So a downgrade leaves no stale manifest.
-	ManifestFile = "manifest" + tempSuffix
-	// firstSnapshotFile has that suffix for the same reason, and so has compactionMarkFile, which release 0.5 does not keep either.
+	// These files are permanent, despite their suffix. A release that does not know one of them removes it as temporary
+	// when it opens the log, so none is stale in the data of such a release.
+	ManifestFile       = "manifest" + tempSuffix
 	compactionMarkFile = "compaction-mark" + tempSuffix
 	firstSnapshotFile  = "first-snapshot" + tempSuffix
 

@@ -87,8 +87,7 @@ func (j *diskJournal) init(d *Disk) {
 	j.commits, j.generation, j.oldest, j.bytesMax = 1, 1, 1, journalFileBytesMax
 }
 
-// EnableJournal lets appends use the journal from now on. Releases before 0.4 would not replay it, so it must not be called
-// while the cluster can go back to one. ReplayJournal has to come first.
+// EnableJournal lets appends use the journal from now on. ReplayJournal has to come first.
 func (d *Disk) EnableJournal() {
 	j := &d.journal
 	if j.enabled.Load() {

@@ -16,9 +16,6 @@ import (
 //
 // Invariant: whatever a crash leaves has at least what the file lists. So the file is written after files have grown, and before
 // they shrink or go (manifest_write.go).
-//
-// Release 0.4 would change the log without it. But that release removes files whose names end in .tmp when it opens a log, so a
-// manifest that exists is not stale for that reason.
 type manifest struct {
 	manifestHead
 	segments []segmentRecord // ascending

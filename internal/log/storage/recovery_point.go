@@ -30,7 +30,7 @@ type recoveryPointState struct {
 // the result, the syncing lock while records are synced, and the maintenance lock for the rest. Sealed segments are
 // synced first, a few at a time, so that a truncation or retention waits for those few only.
 //
-// Crash points: the new recovery point takes effect with the manifest, which is written last, and for release 0.4
+// Crash points: the new recovery point takes effect with the manifest, which is written last, and for a log without one
 // when Disk writes it to its file. Indexes, epochs and snapshots that are durable before do no harm: recovery cuts them back to the old
 // point.
 func (st *savedState) advanceRecoveryPoint() error {

@@ -229,7 +229,7 @@ func (m *mender) copyAgain(ctx context.Context, e entry) ([]entry, error) {
 	if m.Disk == nil || from >= e.end || first < 0 && !e.isPlaceholder() {
 		return []entry{e}, nil
 	}
-	if first >= 0 && from > max(e.start, m.Start) { // intact blocks stay whole: older releases cannot read one that is cut
+	if first >= 0 && from > max(e.start, m.Start) { // intact blocks stay whole, and are not uploaded again
 		from = max(from, e.rangeAt(damage[first].Start, e.end, 0).blocks[0].start)
 	}
 	var entries []entry

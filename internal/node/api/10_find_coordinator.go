@@ -23,8 +23,7 @@ import (
 // Behaviour: returns the leader of the internal partition that the key hashes to. That is a partition of __consumer_offsets for a
 // group, and of __transaction_state for a transactional id. The internal topic is created when it is first needed.
 // Versions: v1 key types; v3 flexible; v4 several keys (KIP-699); v6 keys of __share_group_state, "group:topicId:partition",
-// which need CLUSTER_ACTION (KIP-932). Below metadata.version 31 there are no transactions, and a request for a transactional id
-// gets TRANSACTIONAL_ID_AUTHORIZATION_FAILED.
+// which need CLUSTER_ACTION (KIP-932).
 // Divergence: all partitions of a share group have the same coordinator. A node that is cut off from the other nodes resets the
 // connection, as for Metadata.
 
@@ -114,22 +113,15 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 
 // checkCoordinatorKey authorizes a key, and returns the part of it that determines the coordinator.
 func (c call) checkCoordinatorKey(keyType int8, key string) (string, error) {
-	switch coordinator.KeyType(keyType) {
-	case coordinator.ShareKeys:
+	if coordinator.KeyType(keyType) == coordinator.ShareKeys {
 		return c.groupOfShareKey(key)
-	case coordinator.TransactionKeys:
-		if err := c.h.checkTransactions(); err != nil {
-			return "", err
-		}
-	case coordinator.GroupKeys, coordinator.NoKeys:
 	}
 	return key, c.check(keyResourceType(keyType), key)
 }
 
 func (c call) groupOfShareKey(key string) (string, error) {
-	if c.Version < 6 || !c.image.Version.HasGroupProtocols() {
-		return "", wire.Errorf(kerr.InvalidRequest, "share coordinators need version 6 of the request, and metadata.version %d",
-			meta.Version3.Level())
+	if c.Version < 6 {
+		return "", wire.Errorf(kerr.InvalidRequest, "share coordinators need version 6 of the request")
 	}
 	if err := c.require(acl.ClusterAction, acl.Cluster, acl.ClusterName); err != nil {
 		return "", err
@@ -159,8 +151,7 @@ func errNoCoordinator() error {
 // internalTopic returns the coordinator topic with this name, or nil.
 func (h *Handler) internalTopic(name string) *coordinator.Topic {
 	i := slices.IndexFunc(h.InternalTopics, func(t coordinator.Topic) bool { return t.Name == name })
-	if i < 0 || h.InternalTopics[i].Keys == coordinator.ShareKeys && !h.Image().Version.HasGroupProtocols() ||
-		name == meta.SchemasTopic && !h.Image().Version.HasSchemas() {
+	if i < 0 {
 		return nil
 	}
 	return &h.InternalTopics[i]

@@ -47,8 +47,8 @@ func (h *Handler) apiVersions(_ context.Context, c call, r *kmsg.ApiVersionsRequ
 		c.SetSoftware(r.ClientSoftwareName, r.ClientSoftwareVersion)
 	}
 	image := h.Image()
-	for key := range h.byKey {
-		if e := h.entry(int16(key)); e != nil && e.isListed(image) {
+	for _, e := range h.byKey {
+		if e != nil && e.isListed(image) {
 			resp.ApiKeys = append(resp.ApiKeys, advertised(e))
 		}
 	}

@@ -20,8 +20,7 @@ import (
 //
 // Behaviour: advances the log start offset to an offset, or to the high watermark for -1. It is refused with
 // POLICY_VIOLATION if the topic's cleanup.policy does not contain delete, as in Kafka, and while the topic is mirrored.
-// From metadata.version 32 on, the
-// response comes when the metadata quorum has committed the new start offset, which is then final. A new leader that
+// The response comes when the metadata quorum has committed the new start offset, which is then final. A new leader that
 // does not know its high watermark yet answers OFFSET_NOT_AVAILABLE. A timeout below two seconds counts as two seconds.
 
 // deleteRecordsMillisMin is the least time that a request gets. Kafka deletes the records of a

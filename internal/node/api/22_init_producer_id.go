@@ -42,9 +42,6 @@ func (h *Handler) initProducer(ctx context.Context, r *kmsg.InitProducerIDReques
 	case (r.ProducerID == int64(model.NoProducerID)) != (r.ProducerEpoch == int16(model.NoProducerEpoch)):
 		return transaction.Producer{}, wire.Errorf(kerr.InvalidRequest, "a producer id goes with its epoch")
 	case r.TransactionalID != nil:
-		if err := h.checkTransactional(*r.TransactionalID); err != nil {
-			return transaction.Producer{}, err
-		}
 		return h.Transactions.Init(ctx, transaction.Init{
 			ID: *r.TransactionalID, Expected: producerOf(r.ProducerID, r.ProducerEpoch),
 			Timeout: time.Duration(r.TransactionTimeoutMillis) * time.Millisecond,

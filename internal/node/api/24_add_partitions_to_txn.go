@@ -84,7 +84,7 @@ func (h *Handler) addTransaction(
 			add.Partitions = append(add.Partitions, name)
 		}
 	}
-	err := h.checkTransactional(t.TransactionalID)
+	err := checkTransactional(t.TransactionalID)
 	if err == nil && !refused && !t.VerifyOnly && len(add.Partitions) > 0 {
 		err = c.addToTransaction(ctx, add)
 	}

@@ -19,7 +19,7 @@ import (
 
 func (h *Handler) addOffsetsToTxn(ctx context.Context, c call, r *kmsg.AddOffsetsToTxnRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrAddOffsetsToTxnResponse()
-	err := h.checkTransactional(r.TransactionalID)
+	err := checkTransactional(r.TransactionalID)
 	if err == nil {
 		err = c.addToTransaction(ctx, transaction.Add{
 			ID: r.TransactionalID, Producer: producerOf(r.ProducerID, r.ProducerEpoch),

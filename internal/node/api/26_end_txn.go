@@ -32,7 +32,7 @@ func (h *Handler) endTxn(ctx context.Context, c call, r *kmsg.EndTxnRequest) (km
 	if r.Version >= endBumpsEpochSince {
 		end.Version = transaction.Version2
 	}
-	err := h.checkTransactional(r.TransactionalID)
+	err := checkTransactional(r.TransactionalID)
 	if err == nil {
 		var next transaction.Producer
 		if next, err = h.Transactions.End(ctx, end); err == nil {

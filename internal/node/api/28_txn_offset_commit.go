@@ -32,7 +32,7 @@ func (h *Handler) txnOffsetCommit(ctx context.Context, c call, r *kmsg.TxnOffset
 		_, err := c.topicByNameOrID(txnOffsetsIDsSince, r.Topics[i].Topic, r.Topics[i].TopicID)
 		return err == nil
 	})
-	err := h.checkTransactional(r.TransactionalID)
+	err := checkTransactional(r.TransactionalID)
 	known := *r
 	known.Topics = nil
 	refused := make([][]int16, len(r.Topics)) // why each of the partitions is not passed on

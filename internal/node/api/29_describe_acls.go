@@ -12,7 +12,7 @@ import (
 // DescribeAcls (key 29), v0–v3 (KIP-140, KIP-290).
 //
 // Behaviour: returns the ACLs that match the filter, by resource. That includes ACLs that were created at another node a moment
-// ago. Without an authorizer, or below metadata.version 31, it answers SECURITY_DISABLED.
+// ago. Without an authorizer, it answers SECURITY_DISABLED.
 // MirrorMaker 2 and kafka-acls know that answer.
 // Versions: v0 knows only literal patterns; v2 flexible; v3 resources of the type User (KIP-373).
 // Divergence: a filter with an undefined code, such as an operation that does not exist, gets INVALID_REQUEST.

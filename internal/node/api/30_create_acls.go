@@ -12,8 +12,8 @@ import (
 // CreateAcls (key 30), v0–v3 (KIP-140, KIP-290).
 //
 // Behaviour: creates up to 10,000 ACLs. Each succeeds or fails separately, and creating an ACL that exists is no error. The ACLs
-// are in force at this node when it answers, and at the other nodes a moment later. Without an authorizer, or below
-// metadata.version 31, each is refused with SECURITY_DISABLED.
+// are in force at this node when it answers, and at the other nodes a moment later. Without an authorizer,
+// each is refused with SECURITY_DISABLED.
 // Versions: v0 knows only literal patterns; v2 flexible; v3 resources of the type User (KIP-373).
 // Divergence: an ACL with UNKNOWN, ANY or MATCH is an INVALID_REQUEST, where Kafka closes the
 // connection or answers UNKNOWN_SERVER_ERROR.

@@ -12,7 +12,7 @@ import (
 // DeleteAcls (key 31), v0–v3 (KIP-140, KIP-290).
 //
 // Behaviour: deletes the ACLs that match the filters, and returns them. If more than 10,000 ACLs match, none is deleted. Without
-// an authorizer, or below metadata.version 31, each filter is refused with SECURITY_DISABLED.
+// an authorizer, each filter is refused with SECURITY_DISABLED.
 // Versions: v0 knows only literal patterns; v2 flexible; v3 resources of the type User (KIP-373).
 // Divergence: one request deletes 2 MiB of ACLs at most. The work of matching is limited too: a request may compare each ACL
 // once, and make 500,000 further comparisons. A request beyond these limits gets POLICY_VIOLATION.

@@ -13,7 +13,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
 	"github.com/chronik/chronik/internal/kafka/wire"
-	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/security/acl"
 )
@@ -119,15 +118,12 @@ func (c call) effectiveSettings(resource meta.Resource) ([]settings.Effective, e
 		}
 		return settings.SubscriptionSettings(c.image.Configs.Of(resource)), nil
 	case meta.PrincipalGroupResource, meta.TopicPolicyResource:
-		return storedSettings(c.image, resource)
+		return storedSettings(c.image, resource), nil
 	case brokerLoggerResource:
 		return c.h.loggerSettings(resource.Name)
 	case meta.GroupResource:
 		if resource.Name == "" {
 			return nil, wire.Errorf(kerr.InvalidRequest, "a group has a name")
-		}
-		if !c.image.Version.HasGroupProtocols() {
-			return nil, nil
 		}
 		return c.image.GroupLayers(resource.Name, c.h.Node, c.h.Static).GroupSettings(), nil
 	}
@@ -136,10 +132,7 @@ func (c call) effectiveSettings(resource meta.Resource) ([]settings.Effective, e
 
 // storedSettings returns the members of a principal group, or the rules of a topic policy. Kafka has no source for
 // them, so they have source 0.
-func storedSettings(image *meta.Image, resource meta.Resource) (all []settings.Effective, _ error) {
-	if err := controller.CheckGroupsAndPolicies(image.Version); err != nil {
-		return nil, err
-	}
+func storedSettings(image *meta.Image, resource meta.Resource) (all []settings.Effective) {
 	values := image.Configs.Of(resource)
 	for _, name := range slices.Sorted(maps.Keys(values)) {
 		all = append(all, settings.Effective{Definition: &settings.Definition{Name: name, Type: settings.String}, Value: values[name]})
@@ -150,7 +143,7 @@ func storedSettings(image *meta.Image, resource meta.Resource) (all []settings.E
 			Value: strconv.Itoa(image.Configs.TopicPolicies().ByPrefix(resource.Name).Partitions),
 		})
 	}
-	return all, nil
+	return all
 }
 
 func (h *Handler) effectiveBroker(image *meta.Image, name string) ([]settings.Effective, error) {

@@ -99,7 +99,7 @@ func (c call) checkMirroredRetention(command controller.AlterConfigs, r *control
 // checkGroupBounds validates a group's settings against the bounds in this node's configuration, which the controller
 // does not see.
 func (c call) checkGroupBounds(command controller.AlterConfigs, r *controller.AlterResource) error {
-	if r.Resource.Type != meta.GroupResource || r.Resource.Name == "" || !c.image.Version.HasGroupProtocols() {
+	if r.Resource.Type != meta.GroupResource || r.Resource.Name == "" {
 		return nil
 	}
 	layers := c.image.GroupLayers(r.Resource.Name, c.h.Node, c.h.Static)

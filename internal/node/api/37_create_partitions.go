@@ -25,9 +25,6 @@ func (h *Handler) createPartitions(ctx context.Context, c call, r *kmsg.CreatePa
 		if err := c.check(acl.Topic, t.Topic); err != nil {
 			return err
 		}
-		if topic, err := c.topic(t.Topic); err == nil && topic.Internal { // a controller of release 0.3 would agree
-			return controller.CheckGrowable(topic)
-		}
 		return m.take(c.addedPartitions(t))
 	}
 	errs := checkThenApply(r.Topics, check, justError, func(topics []kmsg.CreatePartitionsRequestTopic) ([]error, error) {

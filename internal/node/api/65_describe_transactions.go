@@ -17,7 +17,7 @@ import (
 func (h *Handler) describeTransactions(ctx context.Context, c call, r *kmsg.DescribeTransactionsRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrDescribeTransactionsResponse()
 	for _, id := range r.TransactionalIDs {
-		err := cmp.Or(c.check(acl.TransactionalID, id), h.checkTransactional(id))
+		err := cmp.Or(c.check(acl.TransactionalID, id), checkTransactional(id))
 		described := kmsg.NewDescribeTransactionsResponseTransactionState()
 		if err == nil {
 			described, err = h.Transactions.Describe(ctx, id)

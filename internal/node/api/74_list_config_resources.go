@@ -82,12 +82,7 @@ func configResourceNames(image *meta.Image, resourceType int8) ([]string, bool) 
 		for b := range image.Brokers.WithoutControllers().All() {
 			names = append(names, strconv.Itoa(int(b.ID)))
 		}
-	case int8(meta.PrincipalGroupResource), int8(meta.TopicPolicyResource):
-		if !image.Version.HasGroupsAndPolicies() {
-			return nil, false
-		}
-		fallthrough
-	case int8(meta.GroupResource), int8(meta.SubscriptionResource):
+	case int8(meta.PrincipalGroupResource), int8(meta.TopicPolicyResource), int8(meta.GroupResource), int8(meta.SubscriptionResource):
 		for resource := range image.Configs.All() {
 			if int8(resource.Type) == resourceType {
 				names = append(names, resource.Name)

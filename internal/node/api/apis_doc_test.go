@@ -15,7 +15,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -98,9 +97,6 @@ func renderApis(t *testing.T) []byte {
 		note := ""
 		if e.advertisedMin != e.min {
 			note = fmt.Sprintf("Versions below %d are advertised, but refused.", e.min)
-		}
-		if e.since() > meta.Oldest {
-			note = fmt.Sprintf("Needs `metadata.version` %s.", e.since())
 		}
 		fmt.Fprintf(&out, "| %d | [%s](#%s) | %d–%d | %s | %s |\n", e.key, e.name, strings.ToLower(e.name), e.advertisedMin, e.max,
 			ruleText(e.rule), note)

@@ -200,12 +200,8 @@ func (h *Handler) Allows(image *meta.Image, who acl.Subject, op acl.Operation, o
 	return !h.enforcesACLs(image) || h.authorizer().Allows(image.ACLs, withGroups(image, who), op, on, name)
 }
 
-// withGroups returns a subject with the groups that count in an image. None count until all nodes know of groups, so
-// that all decide alike.
+// withGroups returns a subject with the principal groups that list it in an image.
 func withGroups(image *meta.Image, who acl.Subject) acl.Subject {
-	if !image.Version.HasGroupsAndPolicies() {
-		who.Claim = ""
-	}
 	who.Listed = image.Configs.GroupsOf(who.Principal)
 	return who
 }

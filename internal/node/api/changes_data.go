@@ -152,7 +152,7 @@ func (c *changeTracker) markersWritten(r *kmsg.WriteTxnMarkersRequest, resp *kms
 // fence its own retry.
 func (h *Handler) openTransaction(kreq kmsg.Request) *kmsg.DescribeTransactionsResponseTransactionState {
 	r, ok := kreq.(*kmsg.InitProducerIDRequest)
-	if !ok || !h.Image().Version.HasTransactions() {
+	if !ok {
 		return nil
 	}
 	return h.Transactions.Ongoing(*r.TransactionalID)

@@ -17,7 +17,7 @@ import (
 )
 
 func TestDeadLetterSettingsNeedRightsOnTheirTopic(t *testing.T) {
-	n := newLaggingNode(t, meta.Newest)
+	n := newLaggingNode(t)
 	n.allow("ann", acl.All, acl.Group, "q")
 	n.Image = func() *meta.Image { return n.newest }
 	f := func(who, setting, missing string) {
@@ -52,7 +52,7 @@ func TestDeadLetterSettingsNeedRightsOnTheirTopic(t *testing.T) {
 
 // The node that is asked has not seen the topic yet.
 func TestADeadLetterTopicIsCheckedByTheNewestMetadata(t *testing.T) {
-	n := newLaggingNode(t, meta.Newest)
+	n := newLaggingNode(t)
 	var err error
 	n.newest, err = n.newest.After([]meta.Record{&meta.TopicRecord{ID: model.TopicID{1}, Name: "team.failed"}, &meta.ConfigRecord{
 		Resource: meta.Resource{Type: meta.TopicResource, Name: "team.failed"}, Name: "errors.deadletterqueue.group.enable", Value: "true",
@@ -72,7 +72,7 @@ func TestADeadLetterTopicIsCheckedByTheNewestMetadata(t *testing.T) {
 }
 
 func TestDeadLetterProblemsNeedRightsOnGroupAndTopic(t *testing.T) {
-	n := newLaggingNode(t, meta.Newest)
+	n := newLaggingNode(t)
 	f := func(group string, want int) {
 		t.Helper()
 		c := call{h: n.Handler, image: n.newest, aclsEnforced: true, Request: &server.Request{Conn: loggedIn("ann")}}

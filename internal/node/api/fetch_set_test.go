@@ -139,7 +139,7 @@ func TestFetchSessionLearnsWhatAFullFetchDoes(t *testing.T) {
 		h.Partitions.(*partition.Set).Apply(delta, next)
 		image = next
 	}
-	apply(&meta.VersionRecord{Version: meta.Version3})
+	apply(&meta.VersionRecord{Version: meta.Newest})
 	admin, stranger := &server.ConnInfo{}, &server.ConnInfo{Principal: model.AnonymousPrincipal()}
 	h.Authorizer = acl.NewAuthorizer(acl.Config{SuperUsers: []model.Principal{admin.Principal}})
 	c := newSessionClient(h, firstPartitions(partitions+1)...) // the last does not exist
@@ -158,8 +158,10 @@ func TestFetchSessionLearnsWhatAFullFetchDoes(t *testing.T) {
 		case 5:
 			c.conn = stranger
 		case 6:
-			all := partition.Deletion{Partition: h.Partitions.Get(topicPartition("b", p)), Before: model.NoOffset}
-			h.Retention.DeleteRecords(t.Context(), []partition.Deletion{all})
+			end := h.Partitions.Get(topicPartition("b", p)).Offsets().HighWatermark
+			if topic := image.Topics.ByName("b"); end > topic.StartOf(model.Partition(p)) {
+				apply(&meta.LogStartRecord{Topic: topic.ID, Index: model.Partition(p), Start: end})
+			}
 		case 7:
 			apply(&meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: "b"}, Name: "retention.ms", Value: "-1"})
 		default:

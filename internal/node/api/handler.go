@@ -48,10 +48,8 @@ type Handler struct {
 	meter             *quota.Meter
 	throttled         [quota.KeysEnd]atomic.Int64 // nanoseconds
 	autoCreateLogged  atomic.Int64                // the Unix minute in which a failed auto-creation was last logged
-	// warnNoTransactions logs only once that the cluster's metadata version has no transactions.
-	warnNoTransactions sync.Once
-	loggers            *logging.Loggers // nil: the log's level is fixed
-	offsetConnections  struct {
+	loggers           *logging.Loggers            // nil: the log's level is fixed
+	offsetConnections struct {
 		sync.Mutex
 		transaction.Connections
 	}
@@ -83,16 +81,12 @@ func New(s Services) *Handler {
 	return h
 }
 
-// entry returns the table's row for an API key, or nil if this cluster does not serve the API.
+// entry returns the table's row for an API key, or nil if the API is not served.
 func (h *Handler) entry(key int16) *entry {
 	if key < 0 || key >= keyEnd {
 		return nil
 	}
-	e := h.byKey[key]
-	if e == nil || e.since() > meta.Oldest && e.since() > h.Image().Version {
-		return nil
-	}
-	return e
+	return h.byKey[key]
 }
 
 // Accepts implements server.Handler. Any version of ApiVersions is answered, so

@@ -83,10 +83,10 @@ func (c call) verifyAndAppend(
 }
 
 // verificationEnabled reports whether the transactions of older clients are verified with the coordinator
-// (transaction.partition.verification.enable). In a cluster without transactions, verification is never skipped.
+// (transaction.partition.verification.enable).
 func (c call) verificationEnabled(name string) bool {
 	topic, err := c.topic(name)
-	if err != nil || !c.image.Version.HasTransactions() {
+	if err != nil {
 		return true
 	}
 	values, err := c.h.topicLayers(c.image, topic).TopicValues()
@@ -101,7 +101,7 @@ func (c call) verifyTransaction(
 	if r.TransactionID == nil {
 		return producers.TxnID{}, errNoTransactionalID()
 	}
-	if err := c.h.checkTransactional(*r.TransactionID); err != nil {
+	if err := checkTransactional(*r.TransactionID); err != nil {
 		return producers.TxnID{}, err
 	}
 	add := transaction.Add{ID: *r.TransactionID, VerifyOnly: r.Version < produceAddsPartitionsSince, Version: transaction.Version2}

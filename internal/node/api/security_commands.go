@@ -16,31 +16,18 @@ func (c call) withCommittedImage(ctx context.Context) call {
 	return c.withImage(c.h.committedImage(ctx))
 }
 
-// checkSecurity returns an error if the cluster's metadata version has no ACLs, credentials, quotas and tokens. It also
-// checks the request's rights again, by the ACLs of this image.
-func (c call) checkSecurity(r kmsg.Request) error {
-	if err := controller.CheckSecurity(c.image.Version); err != nil {
-		return err
-	}
-	return c.checkRequestRights(r)
-}
-
-// checkAuthorizer is checkSecurity that answers SECURITY_DISABLED where no ACL can be stored.
+// checkAuthorizer checks the request's rights again, by the ACLs of the call's image. Without an authorizer it answers SECURITY_DISABLED;
 // without is Kafka's text for a broker that has no authorizer.
 func (c call) checkAuthorizer(r kmsg.Request, without string) error {
 	if c.h.Authorizer == nil {
 		return wire.Errorf(kerr.SecurityDisabled, "%s", without)
 	}
-	err := c.checkSecurity(r)
-	if !c.image.Version.HasSecurity() {
-		return wire.Errorf(kerr.SecurityDisabled, "No ACL can be stored yet: %s", *errorMessage(err))
-	}
-	return err
+	return c.checkRequestRights(r)
 }
 
-// submitSecurity is submit for a command that the controller of an earlier release would not know.
+// submitSecurity is submit that first checks the request's rights again, by the ACLs of the call's image.
 func submitSecurity[R any](ctx context.Context, c call, r kmsg.Request, command controller.Command) (R, error) {
-	if err := c.checkSecurity(r); err != nil {
+	if err := c.checkRequestRights(r); err != nil {
 		var none R
 		return none, err
 	}

@@ -12,7 +12,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -34,8 +33,8 @@ type laggingNode struct {
 	err    error  // of the next commands
 }
 
-func newLaggingNode(t testing.TB, version meta.Version) *laggingNode {
-	first := &meta.Image{Version: version}
+func newLaggingNode(t testing.TB) *laggingNode {
+	first := &meta.Image{Version: meta.Newest}
 	n := &laggingNode{t: t, newest: first}
 	n.Handler = New(Services{
 		Image: func() *meta.Image { return first }, CatchUp: func(context.Context) *meta.Image { return n.newest }, Controller: n,
@@ -115,33 +114,12 @@ func (n *laggingNode) setQuota(
 	}).Entries[0]
 }
 
-func TestAnEarlierReleaseIsSentNoSecurity(t *testing.T) {
-	n := newLaggingNode(t, meta.Version2)
-	f := func(code int16, text *string, want *kerr.Error) {
-		t.Helper()
-		if code != want.Code || !strings.Contains(*text, "--feature metadata.version=31") {
-			t.Errorf("%v: %s", kerr.ErrorForCode(code), *cmp.Or(text, new("")))
-		}
-	}
-	a, p, q := n.allow("a", acl.Read, acl.Topic, "t"), n.setPassword("a", []byte("x")), n.setQuota("request_percentage", 1)
-	f(a.ErrorCode, a.ErrorMessage, kerr.SecurityDisabled)
-	f(p.ErrorCode, p.ErrorMessage, kerr.UnsupportedVersion)
-	f(q.ErrorCode, q.ErrorMessage, kerr.UnsupportedVersion)
-	if code := n.newToken(loggedIn("a"), "").ErrorCode; code != kerr.UnsupportedVersion.Code || len(n.sent) > 0 {
-		t.Errorf("%v; sent %s", kerr.ErrorForCode(code), n.sent)
-	}
-	n.wantChanges()
-	n.newest = &meta.Image{Version: meta.Version3}
-	if p := n.setPassword("a", []byte("x")); p.ErrorCode != 0 {
-		t.Errorf("after the version was raised at another node: %s", *p.ErrorMessage)
-	}
-}
-
-// A node that lags has to enforce the ACLs of a version that it hears of in the middle of a request.
-func TestRightsAreCheckedAgainAfterAVersionBump(t *testing.T) {
-	n := newLaggingNode(t, meta.Version2)
-	n.newest = &meta.Image{Version: meta.Version3}
-	n.Authorizer = acl.NewAuthorizer(acl.Config{})
+// A node that lags has to enforce an ACL that it hears of in the middle of a request.
+func TestRightsAreCheckedAgainAfterCatchingUp(t *testing.T) {
+	n := newLaggingNode(t)
+	n.allow("other", acl.Alter, acl.Cluster, acl.ClusterName)
+	n.allow("other", acl.CreateTokens, acl.User, "User:b")
+	n.sent, n.Authorizer = nil, acl.NewAuthorizer(acl.Config{AllowIfNoACL: true})
 	n.allow("a", acl.Read, acl.Topic, "t")
 	n.setPassword("a", []byte("x"))
 	n.newToken(loggedIn("a"), "b")
@@ -151,7 +129,7 @@ func TestRightsAreCheckedAgainAfterAVersionBump(t *testing.T) {
 }
 
 func TestACLsAreDescribedAndRecorded(t *testing.T) {
-	n := newLaggingNode(t, meta.Newest)
+	n := newLaggingNode(t)
 	n.allow("a", acl.Read, acl.Topic, "t")
 	n.allow("b", acl.Write, acl.Topic, "t")
 	n.allow("a", acl.Read, acl.Group, "g\xff")
@@ -175,7 +153,7 @@ func TestACLsAreDescribedAndRecorded(t *testing.T) {
 }
 
 func TestASaltedPasswordStaysOnItsNode(t *testing.T) {
-	n, salted := newLaggingNode(t, meta.Newest), bytes.Repeat([]byte("salted!!"), 8)
+	n, salted := newLaggingNode(t), bytes.Repeat([]byte("salted!!"), 8)
 	n.setPassword("a", salted)
 	n.setPassword("refused", nil)
 	travelled := func(b []byte) bool { return bytes.Contains(n.sent, base64.StdEncoding.AppendEncode(nil, b)) }
@@ -196,7 +174,7 @@ func TestQuotasAreFoundByFilters(t *testing.T) {
 		part      = kmsg.AlterClientQuotasRequestEntryEntity
 		component = kmsg.DescribeClientQuotasRequestComponent
 	)
-	n, a := newLaggingNode(t, meta.Newest), new("a")
+	n, a := newLaggingNode(t), new("a")
 	n.setQuota("producer_byte_rate", 5, part{Type: "client-id"}, part{Type: "user", Name: a})
 	n.setQuota("producer_byte_rate", -1, part{Type: "user"})
 	n.wantChanges("Quota altered entity=user=a client-id=(default) quota=producer_byte_rate old=(not set) new=5")

@@ -29,7 +29,7 @@ func crowdedNode(t testing.TB, users int) *laggingNode {
 			&meta.ACLRecord{Binding: acl.Binding{Type: acl.Topic, Name: "topic-" + strconv.Itoa(i), Pattern: acl.Literal,
 				Principal: who.String(), Host: "*", Operation: acl.Write, Permission: acl.Allow}})
 	}
-	n := newLaggingNode(t, meta.Newest)
+	n := newLaggingNode(t)
 	var err error
 	n.newest, err = meta.Build(records...)
 	require.NoError(t, err)

@@ -1,7 +1,6 @@
 package api
 
 import (
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -21,20 +20,6 @@ type entry struct {
 	start         startFunc
 	// rule has the rights that the API needs. A row without a rule does not compile.
 	rule rule
-}
-
-// since returns the metadata version that introduced an API. Below it the API is neither listed nor served, because the
-// cluster may have nodes that do not support it.
-func (e *entry) since() meta.Version {
-	switch e.key {
-	case 24, 25, 26, 27, 28, 65, 66: // transactions
-		return meta.Version3
-	case 68, 69, 76, 77, 78, 79, 88, 89, 90, 91, 92: // consumer, share and Streams groups
-		return meta.Version3
-	case 71, 72: // client metrics
-		return meta.Version4
-	}
-	return meta.Oldest
 }
 
 // apiTable lists every API that is served, with the versions that Apache Kafka

@@ -10,7 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/security/acl"
 )
@@ -24,7 +23,7 @@ func (n *laggingNode) newToken(conn *server.ConnInfo, owner string) *kmsg.Create
 }
 
 func TestWhoMayAskForTokens(t *testing.T) {
-	n := newLaggingNode(t, meta.Newest)
+	n := newLaggingNode(t)
 	mac := n.newToken(loggedIn("a"), "").HMAC
 	f := func(conn *server.ConnInfo, want int16) {
 		t.Helper()
@@ -49,7 +48,7 @@ func TestWhoMayAskForTokens(t *testing.T) {
 }
 
 func TestTokensOfOthersNeedRights(t *testing.T) {
-	n := newLaggingNode(t, meta.Newest)
+	n := newLaggingNode(t)
 	n.allow("requester", acl.CreateTokens, acl.User, "User:owner")
 	if got := n.newToken(loggedIn("requester"), "admin"); got.ErrorCode != kerr.DelegationTokenAuthorizationFailed.Code ||
 		len(got.HMAC) > 0 {
@@ -79,7 +78,7 @@ func TestTokensOfOthersNeedRights(t *testing.T) {
 }
 
 func TestTokenPeriodsAreBoundedAndRecorded(t *testing.T) {
-	n, conn := newLaggingNode(t, meta.Newest), loggedIn("a")
+	n, conn := newLaggingNode(t), loggedIn("a")
 	token := n.newToken(conn, "")
 	for _, mac := range [][]byte{nil, token.HMAC[:63], []byte(token.TokenID)} {
 		renew := &kmsg.RenewDelegationTokenRequest{HMAC: mac}

@@ -12,7 +12,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/log/producers"
-	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // Transactions is the coordinator of transactions. Errors for clients are a *kerr.Error.
@@ -44,27 +43,12 @@ func transactionCode(err error, version, fenced int16) int16 {
 	return wireCode(err)
 }
 
-// checkTransactional refuses an empty transactional id, and a cluster that has no transactions yet.
-func (h *Handler) checkTransactional(id string) error {
+// checkTransactional refuses an empty transactional id.
+func checkTransactional(id string) error {
 	if id == "" {
 		return wire.Errorf(kerr.InvalidRequest, "the transactional id is empty")
 	}
-	return h.checkTransactions()
-}
-
-// checkTransactions refuses transactions in a cluster that has none yet: some of its nodes may
-// not know what the markers in their logs mean. Most clients show only the code, so the log
-// says once what to do.
-func (h *Handler) checkTransactions() error {
-	inForce := h.Image().Version
-	if inForce.HasTransactions() {
-		return nil
-	}
-	needed := &meta.VersionNeededError{Needed: meta.Version3, InForce: inForce}
-	h.warnNoTransactions.Do(func() {
-		h.Logger.Warn("A producer uses transactions, which the cluster's metadata.version does not support yet", "reason", needed)
-	})
-	return wire.Errorf(kerr.TransactionalIDAuthorizationFailed, "there are no transactions yet: %s", needed)
+	return nil
 }
 
 // verificationError translates the coordinator's error for a producer whose batch could not be verified. Transient

@@ -1,11 +1,7 @@
 package api
 
 import (
-	"bytes"
 	"context"
-	"log/slog"
-	"slices"
-	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -23,83 +19,15 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// Goal: nodes of release 0.2 never meet a transaction. Method: a handler whose cluster has
-// each metadata version is asked for all that begins one.
-func TestTransactionsAreOfAMetadataVersion(t *testing.T) {
-	var log bytes.Buffer
-	image := &meta.Image{Version: meta.Version2}
-	h := New(Services{Logger: slog.New(slog.NewTextHandler(&log, nil)), Image: func() *meta.Image { return image }})
-	h.InternalTopics = []coordinator.Topic{{Keys: coordinator.TransactionKeys}}
-	finalized := func() []string {
-		t.Helper()
-		resp, err := h.apiVersions(t.Context(), call{}, kmsg.NewPtrApiVersionsRequest())
-		require.NoError(t, err)
-		var names []string
-		for _, f := range resp.(*kmsg.ApiVersionsResponse).FinalizedFeatures {
-			names = append(names, f.Name)
-		}
-		return names
-	}
-	id := "t"
-	begin := kmsg.NewPtrInitProducerIDRequest()
-	begin.TransactionalID = &id
-	for range 2 {
-		_, err := h.initProducer(t.Context(), begin)
-		if wireCode(err) != kerr.TransactionalIDAuthorizationFailed.Code ||
-			!strings.Contains(err.Error(), "--feature metadata.version=31") {
-			t.Errorf("a producer begins: %v", err)
-		}
-		_, _, err = h.locateCoordinator(t.Context(), call{h: h}, int8(coordinator.TransactionKeys), id)
-		if wireCode(err) != kerr.TransactionalIDAuthorizationFailed.Code ||
-			!strings.Contains(*errorMessage(err), "--feature metadata.version=31") {
-			t.Errorf("a producer looks for its coordinator: %v", err)
-		}
-	}
-	if n := strings.Count(log.String(), "level=WARN"); n != 1 || !strings.Contains(log.String(), "--feature metadata.version=31") {
-		t.Errorf("the log says it %d times: %s", n, log.String())
-	}
-	if got := finalized(); !slices.Equal(got, []string{"metadata.version"}) {
-		t.Errorf("features in force: %v", got)
-	}
-	image = &meta.Image{Version: meta.Version3}
-	require.NoError(t, h.checkTransactions())
-	if got := finalized(); !slices.Equal(got, []string{"metadata.version", "transaction.version", "group.version", "share.version",
-		"streams.version"}) {
-		t.Errorf("features in force: %v", got)
-	}
-}
-
-// An API is listed and accepted from the metadata version that introduced it.
-func TestAPIsOfLaterVersionsAreNotServed(t *testing.T) {
-	image := &meta.Image{}
-	h := New(Services{Image: func() *meta.Image { return image }})
-	for v := range meta.Newest + 1 {
-		image = &meta.Image{Version: v}
-		resp, err := h.apiVersions(t.Context(), call{}, kmsg.NewPtrApiVersionsRequest())
-		require.NoError(t, err)
-		for _, e := range apiTable() {
-			want := e.since() <= max(v, meta.Oldest)
-			listed := slices.ContainsFunc(resp.(*kmsg.ApiVersionsResponse).ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
-				return k.ApiKey == e.key
-			})
-			if h.Accepts(e.key, e.max) != want || listed != (want && e.isListed(image)) {
-				t.Errorf("%s in version %d: accepted %t, listed %t, want %t", e.name, v, h.Accepts(e.key, e.max), listed, want)
-			}
-		}
-	}
-}
-
-// A cluster without transactions never accepts a transactional batch unverified.
-func TestNoSettingEnablesTransactionsEarly(t *testing.T) {
-	h := New(Services{
-		Static: map[string]string{"transaction.partition.verification.enable": "false"}, Image: func() *meta.Image { return nil },
-	})
-	for v, want := range map[meta.Version]bool{meta.Version2: true, meta.Version3: false} {
-		image, err := new(meta.Image).After([]meta.Record{&meta.VersionRecord{Version: v},
-			&meta.TopicRecord{ID: model.NewUUID(), Name: "t"}}, 1)
-		require.NoError(t, err)
+func TestASettingTurnsVerificationOff(t *testing.T) {
+	image, err := meta.Build(&meta.VersionRecord{Version: meta.Newest}, &meta.TopicRecord{ID: model.NewUUID(), Name: "t"})
+	require.NoError(t, err)
+	for value, want := range map[string]bool{"true": true, "false": false} {
+		h := New(Services{
+			Static: map[string]string{"transaction.partition.verification.enable": value}, Image: func() *meta.Image { return image },
+		})
 		if got := (call{h: h, image: image}).verificationEnabled("t"); got != want {
-			t.Errorf("version %d: verifies %t, want %t", v, got, want)
+			t.Errorf("with %s: verifies %t", value, got)
 		}
 	}
 }

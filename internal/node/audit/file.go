@@ -18,7 +18,7 @@ type FileSink struct {
 	RotateBytes int64
 }
 
-// Check implements Sink. It makes the file.
+// Check makes the file. It returns an error if the operator has to fix something before anything can be written.
 func (s FileSink) Check() error { return s.write(nil) }
 
 // Write implements Sink. It leaves the write behind when ctx ends, so that a file system that hangs cannot keep the node from stopping.

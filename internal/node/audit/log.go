@@ -25,8 +25,6 @@ const (
 
 // Sink stores lines. One goroutine calls it.
 type Sink interface {
-	// Check returns an error if the operator has to fix something before anything can be written.
-	Check() error
 	// Write returns nil once the lines, which have no line ends, are durable. After an error some
 	// of them may be there.
 	Write(ctx context.Context, lines [][]byte) error
@@ -87,9 +85,6 @@ func (l *Log) Stats() Stats {
 // Run writes events until ctx ends, and then those that still wait. It returns nil: a sink that
 // fails does not stop the node.
 func (l *Log) Run(ctx context.Context) error {
-	if err := l.options.Sink.Check(); err != nil {
-		l.logFailure(err)
-	}
 	// A write continues after ctx ends, because one that is cancelled and retried would appear twice.
 	writing, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	defer cancel()

@@ -21,7 +21,7 @@ type harness struct {
 	stop   func()
 }
 
-func (h *harness) Check() error {
+func (h *harness) failure() error {
 	if h.broken.Load() {
 		return errors.New("out of order")
 	}
@@ -31,7 +31,7 @@ func (h *harness) Check() error {
 func (h *harness) Write(ctx context.Context, lines [][]byte) error {
 	h.writes++
 	time.Sleep(time.Millisecond)
-	if err := errors.Join(h.Check(), ctx.Err()); err != nil {
+	if err := errors.Join(h.failure(), ctx.Err()); err != nil {
 		return err
 	}
 	h.lines = append(h.lines, lines...)
@@ -106,8 +106,8 @@ func TestAFloodPushesNothingElseOut(t *testing.T) {
 			h.Stats() != (Stats{Written: refused + 2*seconds, Dropped: dropped}) {
 			t.Errorf("%v, %d dropped, %+v", results, dropped, h.Stats())
 		}
-		// Once at the start, and once for all writes.
-		if logged := h.logged.String(); strings.Count(logged, "out of order") != 2 || !strings.Contains(logged, "is written again") {
+		// Once for all writes.
+		if logged := h.logged.String(); strings.Count(logged, "out of order") != 1 || !strings.Contains(logged, "is written again") {
 			t.Error(logged)
 		}
 	})

@@ -23,19 +23,8 @@ type TopicSink struct {
 	Append func(ctx context.Context, topic *meta.Topic, batch record.Batch) error
 }
 
-// Check implements Sink. A leader of an earlier release would not accept the lines.
-func (s TopicSink) Check() error {
-	if inForce := s.Image().Version; inForce < meta.Version3 {
-		return fmt.Errorf("audit.log.destination=topic: %w", &meta.VersionNeededError{Needed: meta.Version3, InForce: inForce})
-	}
-	return nil
-}
-
 // Write implements Sink.
 func (s TopicSink) Write(ctx context.Context, lines [][]byte) error {
-	if err := s.Check(); err != nil {
-		return err
-	}
 	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
 	defer cancel()
 	if s.Image().Topics.ByName(TopicName) == nil {

@@ -3,7 +3,6 @@ package audit
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -19,13 +18,6 @@ func ledBy(t *testing.T, leader model.NodeID) *meta.Image {
 		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: nodes, ISR: nodes, Leader: leader}})
 	require.NoError(t, err)
 	return image
-}
-
-func TestTheTopicNeedsItsVersion(t *testing.T) {
-	s := TopicSink{Image: func() *meta.Image { return &meta.Image{Version: meta.Version2} }}
-	if err := s.Write(t.Context(), [][]byte{{'a'}}); err == nil || !strings.Contains(err.Error(), "--feature metadata.version=31") {
-		t.Error(err)
-	}
 }
 
 func TestTheTopicIsCreatedForTheFirstLines(t *testing.T) {

@@ -23,10 +23,11 @@ func (b *Broker) newAudit() (*audit.Log, error) {
 	case audit.None:
 		return nil, nil
 	case audit.File:
-		sink = audit.FileSink{Path: c.File, RotateBytes: c.RotateBytes}
-		if err := sink.Check(); err != nil {
+		file := audit.FileSink{Path: c.File, RotateBytes: c.RotateBytes}
+		if err := file.Check(); err != nil {
 			return nil, err
 		}
+		sink = file
 	case audit.Topic:
 		sink = audit.TopicSink{Image: b.quorum.Image, Create: b.createAuditTopic, Append: b.appendAudit}
 	}

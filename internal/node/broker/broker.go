@@ -515,7 +515,7 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 		delta = meta.Diff(nil, image)
 	}
 	b.timeline.Apply(time.Now(), delta, image)
-	b.enableJournals(image)
+	b.enableJournals()
 	if len(delta.Configs) > 0 || b.appliedImage.Load() == nil {
 		b.applyColdReadLimit(image)
 	}

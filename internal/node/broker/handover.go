@@ -110,7 +110,7 @@ func (b *clustered) awaitOthersSettled(timeout time.Duration, handedOver bool) {
 	var requests sync.WaitGroup
 	for _, node := range others {
 		requests.Go(func() {
-			// A node that is gone needs nothing, and an earlier release does not know the request.
+			// A node that is gone needs nothing.
 			_, _ = b.network.Request(ctx, node, membership.KindSettle, binary.BigEndian.AppendUint64(nil, image.Index))
 		})
 	}

@@ -77,11 +77,8 @@ func (b *Broker) recovered() bool {
 	return started(b.ready) && len(maps.Collect(b.partitions.EachOffline)) == 0
 }
 
-// enableJournals lets the disks use their journals once the cluster cannot go back to a release that would ignore them.
-func (b *Broker) enableJournals(image *meta.Image) {
-	if image.Version < meta.Version4 {
-		return
-	}
+// enableJournals lets the disks use their journals. It has no effect after the first call.
+func (b *Broker) enableJournals() {
 	for _, disk := range b.disks {
 		disk.EnableJournal()
 	}

@@ -73,8 +73,8 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.handleLoadReport()
 	case membership.KindAddToTransaction:
 		return h.b.transactions.HandleAdd(ctx, body)
-	case membership.KindMarkers, membership.KindMarkersByID:
-		return h.b.transactions.HandleMarkers(ctx, body, kind == membership.KindMarkersByID)
+	case membership.KindMarkersByID:
+		return h.b.transactions.HandleMarkers(ctx, body)
 	case membership.KindInquiry:
 		return h.b.transactions.HandleInquiry(ctx, body)
 	case membership.KindAppend:

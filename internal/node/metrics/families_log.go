@@ -5,7 +5,7 @@ func journalFamilies() []family {
 	return []family{
 		{
 			name: "chronik_journal_enabled", kind: gauge,
-			help:    "1 if small appends of all partitions share the fsyncs of a journal, as they do from metadata.version 32.",
+			help:    "1 if small appends of all partitions share the fsyncs of a journal.",
 			collect: one(func(s *scrape) float64 { return number(s.commits.Journaling) }),
 		},
 		{

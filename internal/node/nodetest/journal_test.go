@@ -3,7 +3,6 @@ package nodetest_test
 import (
 	"errors"
 	"fmt"
-	"io/fs"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -12,9 +11,7 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/log/journal"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
@@ -42,34 +39,6 @@ func TestACleanStopLeavesCompleteSegmentsAndNoJournal(t *testing.T) {
 	b.Stop()
 	if files, records := journalFiles(t, b.Dir), brokertest.RecordsInSegments(t, b.Dir); len(files) > 0 || records != 20 {
 		t.Errorf("the segments have %d of 20 records, and the journal has the files %v", records, files)
-	}
-}
-
-// Release 0.3 would not replay a journal, so there must be none while a node can go back to it. The directory in testdata is
-// that of a standalone node of that release, which was started and stopped.
-func TestTheJournalWaitsForItsMetadataVersion(t *testing.T) {
-	t.Parallel()
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/metadata-version-31")))
-	b := brokertest.Start(t, dir)
-	b.Client().CreateTopic("t", 1, 1)
-	admin := b.Client().Admin
-	stop := b.Client(kgo.ProducerLinger(0)).WriteUntilStopped("t")
-	require.Until(t, "there are records", func() bool {
-		ends, err := admin.ListEndOffsets(brokertest.Context(t), "t")
-		return err == nil && ends["t"][0].Offset > 10
-	})
-	if _, err := os.Stat(filepath.Join(dir, journal.Dir)); !errors.Is(err, fs.ErrNotExist) {
-		t.Errorf("there is a journal at metadata.version 31: %v", err)
-	}
-	raised := b.Raw(t).Ask(&kmsg.UpdateFeaturesRequest{Version: 2, TimeoutMillis: 10_000,
-		FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: "metadata.version", MaxVersionLevel: 32, UpgradeType: 1}}})
-	require.NoError(t, kerr.ErrorForCode(raised.(*kmsg.UpdateFeaturesResponse).ErrorCode))
-	require.Until(t, "the journal is in use", func() bool { return len(journalFiles(t, dir)) > 0 })
-	acknowledged := stop()
-	slices.Sort(acknowledged)
-	if got := b.Client(kgo.ConsumeTopics("t")).ReadSorted(len(acknowledged)); !slices.Equal(got, acknowledged) {
-		t.Errorf("read %v, want %v", got, acknowledged)
 	}
 }
 

@@ -22,7 +22,6 @@ import (
 	adminaccess "github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/settings"
-	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/sasl/oauth/oauthtest"
@@ -130,30 +129,6 @@ func TestGroupsApplyToOpenConnectionsAndDelegationTokens(t *testing.T) {
 	if changes != 2 || !strings.Contains(string(log), `"groups":"dev,guests"`) {
 		t.Errorf("the audit log lacks a membership:\n%s", log)
 	}
-}
-
-// An earlier release ignores groups, so no node reads their claim while one of those may be in the cluster.
-func TestGroupsWaitForTheirMetadataVersion(t *testing.T) {
-	t.Parallel()
-	g, secured := newTeams(t)
-	dir := t.TempDir()
-	require.NoError(t, os.CopyFS(dir, os.DirFS("testdata/metadata-version-31")))
-	err := brokertest.LaunchWith(t, dir, broker.Options{Logger: slog.New(slog.DiscardHandler)}, secured...).Ended()
-	if err == nil || !strings.Contains(err.Error(), "groups would deny nothing") {
-		t.Errorf("the start ends with %v", err)
-	}
-	b := brokertest.Start(t, dir, slices.DeleteFunc(slices.Clone(secured), func(s string) bool { return strings.Contains(s, "groups.claim.name") })...)
-	g.root = b.Client(kgo.SASL(saslPlain("bob")))
-	g.root.CreateTopic("a", 1, 1)
-	g.create(ofGroup("dev", acl.Allow, acl.Read, "a"))
-	raised, err := (&kmsg.UpdateFeaturesRequest{TimeoutMillis: 10_000, FeatureUpdates: []kmsg.UpdateFeaturesRequestFeatureUpdate{
-		{Feature: "metadata.version", MaxVersionLevel: 33, UpgradeType: 1},
-	}}).RequestWith(brokertest.Context(t), g.root)
-	require.NoError(t, err)
-	require.NoError(t, kerr.ErrorForCode(raised.ErrorCode))
-	b.Stop()
-	b = brokertest.Start(t, dir, secured...)
-	g.sees(g.logIn(b.Raw(t), g.claiming("dev")), "a")
 }
 
 // Each node leads one partition, so records take tickets to other nodes, and the registry forwards from two.

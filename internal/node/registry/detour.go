@@ -19,8 +19,7 @@ const detourMax = time.Minute
 //
 // If only the route between two nodes is cut, both keep their partitions. Without a detour, the one would refuse all records with a new
 // schema for as long as the other leads the registry. A cut shows only when a request gets no answer, so that request fails, and the
-// next one goes to the next broker: with the leader 2, node 4 of five tries 2, 3, 5, 1, and then 2 again. A node of release 0.6 or
-// earlier passes nothing on, and answers that it is not the leader.
+// next one goes to the next broker: with the leader 2, node 4 of five tries 2, 3, 5, 1, and then 2 again.
 type detour struct {
 	leader, via model.NodeID
 	until       time.Time

@@ -89,12 +89,6 @@ func TestWithoutALeaderThereIsNoStaleAnswer(t *testing.T) {
 		t.Error("a registration is not repeated twice")
 	}
 
-	old := *empty
-	old.Version = meta.Version4 - 1
-	f(outsider{image: &old, newest: &old}, "POST", "/subjects/s/versions", rest.NotPermitted,
-		"metadata.version 32. Once all nodes run this release, run chronik cluster upgrade")
-	old.Version = meta.Version4
-	f(outsider{image: &old, newest: &old}, "PUT", "/config", rest.NotPermitted, "validateFields needs metadata.version 33")
 	used.Topics.ByName(store.Topic).Internal = false
 	f(outsider{image: used, newest: used}, "POST", "/subjects/s/versions", rest.NotPermitted, "a user's topic")
 }

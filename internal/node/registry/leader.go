@@ -81,11 +81,7 @@ var (
 
 // createTopic prepares the next attempt of the first write. It always returns an error.
 func (c *call) createTopic() error {
-	switch {
-	case !c.image.Version.HasSchemas():
-		return rest.Errorf(rest.NotPermitted, "The schema registry needs metadata.version %d. Once all nodes run this release, "+
-			"run chronik cluster upgrade.", meta.Version4.Level())
-	case c.image.Topics.ByName(store.Topic) != nil:
+	if c.image.Topics.ByName(store.Topic) != nil {
 		return rest.Errorf(rest.NotPermitted, "The schema registry needs the name %s for its topic, and a user's topic has it. "+
 			"Copy that topic to another name, and delete it.", store.Topic)
 	}

@@ -7,9 +7,7 @@ import (
 	"strings"
 
 	"github.com/chronik/chronik/internal/coordinator"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/change"
-	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/schema/stored"
 	"github.com/chronik/chronik/internal/security/acl"
 )
@@ -67,10 +65,6 @@ func (c *call) setConfig() (any, error) {
 	}
 	if err != nil {
 		return nil, err
-	}
-	if on := update.ValidateFields; on != nil && *on && !c.image.Version.ValidatesFields() {
-		return nil, rest.Errorf(rest.NotPermitted, "validateFields needs metadata.version %d, since earlier releases ignore it. "+
-			"Once all nodes run this release, run chronik cluster upgrade.", meta.Version5.Level())
 	}
 	config := update.Config
 	config.Level = stored.Level(strings.ToUpper(string(cmp.Or(update.Compatibility, update.Level))))

@@ -35,9 +35,6 @@ func policyOperation() *operation {
 // moment it also sets a policy that leaves one topic no room, and checks that each way past it is refused.
 func (w *world) policy(a arguments) bool {
 	w.stabilize()
-	if !w.image().Version.HasGroupsAndPolicies() {
-		return false
-	}
 	w.put(extension.PrincipalGroupResource, "team", "User:"+strconv.Itoa(a["topic"]), extension.MemberValue)
 	w.put(extension.TopicPolicyResource, topicPrefix, "partitions.total.max", "1000")
 	if w.following() {

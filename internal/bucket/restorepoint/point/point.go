@@ -133,8 +133,7 @@ func DefaultsOf(static map[string]string) map[string]string {
 	return defaults
 }
 
-// A stored image holds the Defaults, HeldBack, Base and UsersLeftOut as settings of brokers that cannot exist. So releases that do
-// not know them can read the point, and ignore them like the settings of any single node.
+// A stored image holds the Defaults, HeldBack, Base and UsersLeftOut as settings of brokers that cannot exist.
 const (
 	defaultsBroker = "static"
 	heldBackBroker = "held-back"

@@ -11,7 +11,7 @@ import (
 )
 
 // The encoding of the requests between nodes. Numbers are zig-zag varints, a bool is 0 or 1, and strings and lists
-// begin with their length. Release 0.3 reads these bytes, and refuses any more: a new field needs a new kind of request,
+// begin with their length. A reader refuses bytes after the last field, so a new field needs a new kind of request,
 // or a new version of the protocol.
 
 var errCorrupt = errors.New("a message about a transaction is corrupt")
@@ -75,33 +75,28 @@ func decodeAddResponse(b []byte) (addResponse, error) {
 	return addResponse{Txn: readTxn(r), Code: int16(r.Varint())}, finish(r)
 }
 
-// encodeMarkers appends the ids of the topics if withIDs is set, which is membership.KindMarkersByID.
-func encodeMarkers(m markersRequest, withIDs bool) []byte {
+func encodeMarkers(m markersRequest) []byte {
 	w := make(codec.Writer, 0, 32+48*len(m.Partitions))
 	w = w.Varints(int64(m.Producer.ID), int64(m.Producer.Epoch), numberOf(m.Commit), numberOf(m.Raised),
 		int64(m.Txn.CoordinatorEpoch), m.Txn.Number, int64(len(m.Partitions)))
 	for _, p := range m.Partitions {
 		w = w.VarintText(p.Name.Topic).Varints(int64(p.Name.Partition), int64(p.Epoch))
 	}
-	if withIDs {
-		for _, p := range m.Partitions {
-			w = w.UUID(p.Topic)
-		}
+	for _, p := range m.Partitions {
+		w = w.UUID(p.Topic)
 	}
 	return w
 }
 
-func decodeMarkers(b []byte, withIDs bool) (markersRequest, error) {
+func decodeMarkers(b []byte) (markersRequest, error) {
 	r := codec.NewReader(b)
 	m := markersRequest{Producer: readProducer(r), Commit: readBool(r), Raised: readBool(r), Txn: readTxn(r)}
 	m.Partitions = make([]markerTarget, r.VarintCount())
 	for i := range m.Partitions {
 		m.Partitions[i] = markerTarget{Name: readPartition(r), Epoch: model.LeaderEpoch(r.Varint())}
 	}
-	if withIDs {
-		for i := range m.Partitions {
-			m.Partitions[i].Topic = r.UUID()
-		}
+	for i := range m.Partitions {
+		m.Partitions[i].Topic = r.UUID()
 	}
 	return m, finish(r)
 }
@@ -126,7 +121,7 @@ func decodeMarkersResponse(b []byte) (markersResponse, error) {
 func encodeInquiry(q inquiryRequest) []byte {
 	w := codec.Writer(nil).Varints(int64(q.Shard), int64(q.Producer.ID), int64(q.Producer.Epoch), numberOf(q.Abort))
 	w = w.VarintText(q.Partition.Topic).Varints(int64(q.Partition.Partition)).UUID(q.Topic).UUID(q.StateTopic)
-	if q.Recovered { // since Protocol5
+	if q.Recovered {
 		w = w.Varints(1)
 	}
 	return w

@@ -34,27 +34,22 @@ func encodedAs[T any](want string, m T, encode func(T) []byte, decode func([]byt
 	}
 }
 
-// Release 0.3 sends and expects the first four messages. Their bytes must not change while a cluster may have such a node.
+// The nodes of the previous release send and expect these bytes.
 func TestBytesOfMessages(t *testing.T) {
 	producer := transaction.Producer{ID: math.MaxInt64, Epoch: math.MaxInt16}
 	txn := producers.TxnID{CoordinatorEpoch: math.MaxInt32, Number: math.MinInt64}
 	name := model.TopicPartition{Topic: "a", Partition: 300}
-	markers := func(want string, m markersRequest, withIDs bool) func(*testing.T) {
-		return encodedAs(want, m, func(m markersRequest) []byte { return encodeMarkers(m, withIDs) },
-			func(b []byte) (markersRequest, error) { return decodeMarkers(b, withIDs) })
-	}
 	t.Run("add", encodedAs("0e6dfc6e6368656efeffffffffffffffff01feff030402040261d804026200", transaction.Add{
 		ID: "m\xfcnchen", Producer: producer, Version: transaction.Version2, VerifyOnly: true,
 		Partitions: []model.TopicPartition{name, {Topic: "b"}},
 	}, encodeAdd, decodeAdd))
 	t.Run("add response", encodedAs("feffffff0fffffffffffffffffff0101", addResponse{Txn: txn, Code: -1}, encodeAddResponse,
 		decodeAddResponse))
-	t.Run("markers", markers("feffffffffffffffff01feff030200feffffff0fffffffffffffffffff01020261d8040e",
-		markersRequest{Producer: producer, Commit: true, Txn: txn, Partitions: []markerTarget{{Name: name, Epoch: 7}}}, false))
 	t.Run("markers response", encodedAs("06020002", markersResponse{true, false, true}, encodeMarkersResponse, decodeMarkersResponse))
 
-	t.Run("markers by id", markers("000000020000040261d8040e0261d804100100000000000000000000000000000000000000000000000000000000000002",
-		markersRequest{Raised: true, Partitions: []markerTarget{{name, 7, model.TopicID{1}}, {name, 8, model.TopicID{15: 2}}}}, true))
+	t.Run("markers", encodedAs("000000020000040261d8040e0261d804100100000000000000000000000000000000000000000000000000000000000002",
+		markersRequest{Raised: true, Partitions: []markerTarget{{name, 7, model.TopicID{1}}, {name, 8, model.TopicID{15: 2}}}},
+		encodeMarkers, decodeMarkers))
 	q := transaction.Inquiry{Producer: producer, Partition: name, Topic: model.TopicID{3}, Abort: true}
 	t.Run("inquiry", encodedAs("62feffffffffffffffff01feff03020261d8040300000000000000000000000000000004000000000000000000000000000000",
 		inquiryRequest{Inquiry: q, Shard: 49, StateTopic: model.TopicID{4}}, encodeInquiry, decodeInquiry))
@@ -72,7 +67,7 @@ func TestBytesOfMessages(t *testing.T) {
 // Whatever another node sends is read or refused, and a length that it claims costs no memory.
 func FuzzMessages(f *testing.F) {
 	f.Add(encodeAdd(transaction.Add{ID: "id", Partitions: []model.TopicPartition{{Topic: "a", Partition: 1}}}))
-	f.Add(encodeMarkers(markersRequest{Partitions: []markerTarget{{Epoch: 1}}}, false))
+	f.Add(encodeMarkers(markersRequest{Partitions: []markerTarget{{Epoch: 1}}}))
 	f.Add(encodeMarkersResponse(markersResponse{true}))
 	f.Add([]byte(codec.Writer(nil).Varints(math.MaxInt64)))
 	f.Fuzz(func(t *testing.T, b []byte) {
@@ -81,11 +76,9 @@ func FuzzMessages(f *testing.F) {
 				t.Errorf("%+v is read as %+v: %v", r, again, err)
 			}
 		}
-		for _, withIDs := range []bool{false, true} {
-			if m, err := decodeMarkers(b, withIDs); err == nil {
-				if again, err := decodeMarkers(encodeMarkers(m, withIDs), withIDs); err != nil || !reflect.DeepEqual(again, m) {
-					t.Errorf("%+v is read as %+v: %v", m, again, err)
-				}
+		if m, err := decodeMarkers(b); err == nil {
+			if again, err := decodeMarkers(encodeMarkers(m)); err != nil || !reflect.DeepEqual(again, m) {
+				t.Errorf("%+v is read as %+v: %v", m, again, err)
 			}
 		}
 		_, _ = decodeAddResponse(b)

@@ -161,11 +161,7 @@ func (c *Coordinator) sendTo(
 		done = c.writeMarkers(ctx, request)
 	case leader != model.NoNode:
 		defer relay.CancelWhenReplaced(ctx, cancel, c.relay, partitions).Stop()
-		since, kind, withIDs := model.Protocol3, membership.KindMarkers, transaction.HasTopicIDs(image)
-		if withIDs {
-			since, kind = model.Protocol4, membership.KindMarkersByID
-		}
-		answer, err := c.relay.Send(ctx, since, leader, kind, encodeMarkers(request, withIDs))
+		answer, err := c.relay.Send(ctx, model.Protocol4, leader, membership.KindMarkersByID, encodeMarkers(request))
 		if err == nil {
 			done, err = decodeMarkersResponse(answer)
 		}

@@ -2,13 +2,11 @@ package service
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
-	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -60,18 +58,7 @@ func (c *Coordinator) inquireAt(ctx context.Context, leader model.NodeID, q inqu
 	if leader == c.relay.Node {
 		return c.inquireLocally(ctx, q)
 	}
-	since := model.Protocol4
-	if q.Recovered {
-		since = model.Protocol5
-	}
-	answer, err := c.relay.Send(ctx, since, leader, membership.KindInquiry, encodeInquiry(q))
-	if _, older := errors.AsType[*peer.ProtocolError](err); older {
-		if q.Recovered {
-			q.Recovered = false
-			return c.inquireAt(ctx, leader, q)
-		}
-		return transaction.Empty, nil // in its release, leaders decide alone
-	}
+	answer, err := c.relay.Send(ctx, model.Protocol5, leader, membership.KindInquiry, encodeInquiry(q))
 	if err != nil {
 		return transaction.Empty, err
 	}

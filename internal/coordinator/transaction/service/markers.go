@@ -31,9 +31,9 @@ type markerTarget struct {
 // markersResponse says for each partition of the request, in order, whether it has its marker.
 type markersResponse []bool
 
-// HandleMarkers serves membership.KindMarkers, or KindMarkersByID if withIDs is set.
-func (c *Coordinator) HandleMarkers(ctx context.Context, body []byte, withIDs bool) ([]byte, error) {
-	m, err := decodeMarkers(body, withIDs)
+// HandleMarkers serves membership.KindMarkersByID.
+func (c *Coordinator) HandleMarkers(ctx context.Context, body []byte) ([]byte, error) {
+	m, err := decodeMarkers(body)
 	if err != nil {
 		return nil, err
 	}

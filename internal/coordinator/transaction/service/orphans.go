@@ -72,10 +72,9 @@ func (c *Coordinator) endOrphans(ctx context.Context, image *meta.Image) (done b
 }
 
 // replacedStateTopicIsSoftDeleted reports whether the state topic was undeleted, and the topic that it has
-// replaced is still soft-deleted. Below Version4 it is false: a node of release 0.3 cannot say which transactions
-// it knows.
+// replaced is still soft-deleted.
 func replacedStateTopicIsSoftDeleted(image *meta.Image) bool {
-	if t := image.Topics.ByName(transaction.StateTopic); t == nil || t.UndeletedIn(0) == 0 || image.Version < meta.Version4 {
+	if t := image.Topics.ByName(transaction.StateTopic); t == nil || t.UndeletedIn(0) == 0 {
 		return false
 	}
 	for deleted := range image.SoftDeleted.All() {
@@ -100,7 +99,7 @@ func (c *Coordinator) endOrphan(ctx context.Context, p *partition.Partition, t p
 	if err != nil || state != transaction.Empty && state != transaction.CompleteCommit {
 		return err
 	}
-	// The epoch is bumped, since a coordinator of an earlier release may let the producer continue.
+	// The epoch is bumped, so that the producer cannot continue the transaction here.
 	m := partition.Marker{
 		Producer: t.Producer, ProducerEpoch: t.Epoch, CoordinatorEpoch: max(producer.CoordinatorEpoch, 0),
 		Seen: seen.end, Epoch: seen.epoch, Commit: state == transaction.CompleteCommit,

@@ -55,9 +55,5 @@ func journals() []Mistake {
 			storageDir, "TestReadsFromTheTailHaveTheBytesOfTheLog",
 			Edit{storageDir + "/write_buffer.go", `w.ring.marked = 0`, ``},
 		),
-		tested("journal-before-its-version", "uses the journal while the cluster can go back to a release that ignores it",
-			nodeTestsDir, "TestTheJournalWaitsForItsMetadataVersion",
-			Edit{"internal/node/broker/logdirs.go", `if image.Version < meta.Version4 {`, `if image.Version < meta.Version3 {`},
-		),
 	}
 }

@@ -24,14 +24,14 @@ func nodes() []Mistake {
 		tested("stale-retention", "lets each replica apply retention with its own, possibly stale, settings",
 			modelDir, "TestScenarios/outdated-retention",
 			Edit{partitionDir + "/retention.go", `if due = keepExpired(due, parallelism, startOf); len(due) == 0`, `due = keepExpired(due, parallelism, startOf)
-	for _, d := range due {
-		_ = d.Partition.advanceOwnStart(d.Before, d.epoch)
-	}
+	for _, d := range due {` + moveOwnStart + `}
 	if len(due) == 0`},
-			Edit{partitionDir + "/retention.go", `:= state.Start, state.Leading`, `:= state.Start, true`},
+			Edit{partitionDir + "/retention.go", `if !state.Leading || limits.noRetention {`, `if limits.noRetention {`},
 		),
 		modelled("start-not-committed", "acknowledges DeleteRecords when only the leader has the new log start offset", "start-back",
-			Edit{partitionDir + "/log_start.go", `if !r.startsInMetadata.Load() {`, `if true {`},
+			Edit{partitionDir + "/log_start.go", `all = slices.DeleteFunc(slices.Clone(all), func(d *Deletion) bool { return d.committed() && !d.unrecorded() })`,
+				`for _, d := range all {` + moveOwnStart + `}
+	all = nil`},
 		),
 		modelled("delete-by-stale-mark", "answers DeleteRecords on a new leader from a stale high watermark", "delete-answer",
 			Edit{partitionDir + "/log_start.go",
@@ -48,3 +48,12 @@ func nodes() []Mistake {
 		),
 	}
 }
+
+// moveOwnStart is planted code that carries out the Deletion d on this replica's log alone, without the metadata.
+const moveOwnStart = `
+		d.Err = d.Partition.log().AdvanceStart(d.Before)
+		d.Partition.mu.Lock()
+		d.Partition.wakeFollowersLocked(StreamSends)
+		d.Partition.notifyLocked()
+		d.Partition.mu.Unlock()
+	`
