@@ -58,14 +58,11 @@ func (s suite) Run() int {
 func TestScripts(t *testing.T) {
 	server, err := buildServer()
 	require.NoError(t, err)
-	oldData, err := filepath.Abs("../../internal/node/nodetest/testdata/metadata-version-31")
-	require.NoError(t, err)
 	testscript.Run(t, testscript.Params{
 		Dir: "testdata/script",
 		Setup: func(env *testscript.Env) error {
 			env.Setenv("PATH", env.Getenv("PATH")+string(filepath.ListSeparator)+filepath.Dir(server))
 			env.Setenv("HOME", filepath.Join(env.WorkDir, "home"))
-			env.Setenv("OLD_DATA", oldData)
 			env.Setenv("GORACE", "atexit_sleep_ms=0")
 			// A script without a cluster must not reach the developer's at the default address.
 			env.Setenv("CHRONIK_BROKERS", "127.0.0.1:0")

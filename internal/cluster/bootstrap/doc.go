@@ -18,6 +18,8 @@
 // If all nodes start, their disks may be copies from different moments. They compare their metadata first, and go on with the newest
 // (survey.go decides, whole_start.go acts). A copy at new addresses never dials the original (addresses.go).
 //
+// A node that meets a release that is too old stops, unless its metadata is migrated (older_releases.go).
+//
 // # Founding by agreement
 //
 // The invariant (ADR 22): while one disk remains of a cluster that has served, no other cluster of the same voters

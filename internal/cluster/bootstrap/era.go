@@ -54,7 +54,7 @@ func (n *Node) StopIfLeftOut(node model.NodeID, r *peer.Rejection) bool {
 }
 
 func (n *Node) stopLeftOut(why error) {
-	if n.leftOut.CompareAndSwap(false, true) {
+	if n.halted.CompareAndSwap(false, true) {
 		n.o.Fail(errors.Join(why, vfs.WriteFileAtomically(n.o.FS, filepath.Join(n.o.Dir.Path, leftOutFile), []byte(why.Error()))))
 	}
 }

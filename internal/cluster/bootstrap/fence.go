@@ -85,14 +85,14 @@ func (n *Node) MayHear(from model.NodeID) bool {
 			if !all {
 				n.compareWithStore(n.o.Stopping)
 			}
-			c.barred = !n.leftOut.Load() && !n.mayTakePart(n.o.Stopping, answers)
+			c.barred = !n.halted.Load() && !n.mayTakePart(n.o.Stopping, answers)
 		}
 		if c.barred || n.o.Stopping.Err() != nil { // the check may have been cut short
 			return false
 		}
 	}
 	c.note(from, n.quorum.Leader() != model.NoNode)
-	return !n.leftOut.Load()
+	return !n.halted.Load()
 }
 
 // WatchForRecovery keeps asking the nodes that are missing about a recovery, until ctx ends. After a recovery that shows the old

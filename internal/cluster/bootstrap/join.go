@@ -59,7 +59,7 @@ func (n *Node) join(ctx context.Context, admitted chan struct{}) {
 			}
 			// At another address than the configured one, a node of another cluster may have answered (rejections).
 			if refused.Code != wire.CodeOf(kerr.NotController) && isOnly(n.Addresses(node), n.o.Peers[node]) {
-				n.o.Fail(fmt.Errorf("the cluster refuses to admit this node: %s", n.o.explain(err.Error())))
+				n.o.Fail(fmt.Errorf("the cluster refuses to admit this node: %s", n.o.explain(explainUnmigrated(err).Error())))
 				return
 			}
 			// LogWaiting names the nodes that are unreachable, or have not joined either.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"net"
 	"slices"
+	"sync"
 	"sync/atomic"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
@@ -110,7 +111,8 @@ type Node struct {
 	loggedAtStart uint64 // Hello.Logged before the quorum ran
 	registered    atomic.Bool
 	exists        atomic.Bool // see noteOwnCluster
-	leftOut       atomic.Bool
+	halted        atomic.Bool // the node stops, and takes no part in the quorum: it is left out, or has met an obsolete node
+	obsolete      sync.Map    // the peer.ObsoleteErrors that were logged
 	contacts      contacts
 	start         wholeStart
 	storedEra     atomic.Uint32 // the object store has the notice of this era, or of a later one
@@ -122,7 +124,7 @@ type Node struct {
 // and the quorum must be running.
 func (n *Node) Register(ctx context.Context, member *membership.Member) error {
 	only := slices.Equal(n.voters(), []model.NodeID{n.o.Node}) // its quorum needs no messages
-	if only && !n.MayHear(n.o.Node) && (n.leftOut.Load() || n.o.Stopping.Err() != nil) {
+	if only && !n.MayHear(n.o.Node) && (n.halted.Load() || n.o.Stopping.Err() != nil) {
 		<-ctx.Done() // the node stops
 		return ctx.Err()
 	}
@@ -136,7 +138,7 @@ func (n *Node) Register(ctx context.Context, member *membership.Member) error {
 	go n.join(ctx, admitted)
 	go n.found(ctx)
 	if err := member.Register(ctx, n.o.Registration()); err != nil {
-		return err
+		return explainUnmigrated(err)
 	}
 	if n.joins && !slices.Contains(n.voters(), n.o.Node) { // see awaitsAdmission; no request removes a voter
 		select {

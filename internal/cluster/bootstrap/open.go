@@ -146,6 +146,9 @@ func (n *Node) tryHandshake(ctx context.Context, network *peer.Network, node mod
 		if r, rejected := errors.AsType[*peer.Rejection](err); rejected && r.Final {
 			return n.rejectedBy(node, r)
 		}
+		if obsolete, ok := errors.AsType[*peer.ObsoleteError](err); ok {
+			return obsolete
+		}
 		if errno.Is(err, syscall.ECONNREFUSED) {
 			return nil
 		}

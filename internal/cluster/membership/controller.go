@@ -159,17 +159,6 @@ func (f *ActiveController) Heartbeat(ctx context.Context, beat controller.Heartb
 	return answer, nil
 }
 
-// Supports returns the metadata versions that a broker's incarnation has reported in its heartbeats. It is zero if
-// the broker has reported none, or this node is not the controller.
-func (f *ActiveController) Supports(node model.NodeID, epoch model.BrokerEpoch) meta.Range {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	if f.mu.supervisor == nil {
-		return meta.Range{}
-	}
-	return f.mu.supervisor.Supports(node, epoch)
-}
-
 // urgent reports whether a broker's start or shutdown waits for the response, or the verdict on its disk.
 func (f *ActiveController) urgent(beat controller.Heartbeat) bool {
 	f.mu.Lock()

@@ -9,7 +9,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 )
 
@@ -91,7 +90,7 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 	beat := controller.Heartbeat{
 		Node: m.o.Node, BrokerEpoch: m.mu.epoch,
 		Applied: m.o.Quorum.Image().Index, Leave: m.mu.leaving, First: !m.mu.lease.Held(time.Now()),
-		Supports: meta.Supported, Yielding: m.mu.yielding,
+		Yielding: m.mu.yielding,
 	}
 	m.mu.Unlock()
 	m.addFitness(&beat)

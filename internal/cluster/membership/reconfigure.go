@@ -98,8 +98,6 @@ func (r *reconfigurer) admit(ctx context.Context, j JoinRequest, image *meta.Ima
 		return wire.Errorf(kerr.NotController, "the cluster has just begun")
 	case voter && (!j.Empty || before == nil || !other): // it gets the log like any voter, but see JoinResponse.Outdated
 		return nil
-	case image.Version < meta.Version2: // whose registrations have no addresses
-		return wire.Errorf(kerr.NotController, "%s", &meta.VersionNeededError{Needed: meta.Version2, InForce: image.Version})
 	case before != nil && before.Incarnation != j.Registration.Incarnation && !before.Fenced:
 		return wire.Errorf(kerr.NotController,
 			"another process is registered as node %d, or was a moment ago; stop it, or give this one its own --node-id", node)

@@ -99,6 +99,11 @@ func (n *Network) receiveHello(ctx context.Context, conn net.Conn) (net.Conn, He
 		return nil, Hello{}, err
 	}
 	h, err := readOffer(offer)
+	if obsolete, ok := errors.AsType[*ObsoleteError](err); ok {
+		_, _ = conn.Write(encodeRejection(&Rejection{Final: true, Reason: obsolete.Error()})) // before this node may stop for it
+		n.noteObsolete(err)
+		return nil, h, err
+	}
 	if err == nil && lacks != "" { // final only if this node is not the one that is out of step
 		err = &Rejection{Final: n.o.Hello().State == StateRunning, Reason: fmt.Sprintf(lacksProof, n.o.Node, h.Node, lacks)}
 	}
@@ -113,6 +118,13 @@ func (n *Network) receiveHello(ctx context.Context, conn net.Conn) (net.Conn, He
 		}
 	}
 	return conn, h, err
+}
+
+// noteObsolete passes a handshake's error to Options.Obsolete, if it is an *ObsoleteError.
+func (n *Network) noteObsolete(err error) {
+	if obsolete, ok := errors.AsType[*ObsoleteError](err); ok && n.o.Obsolete != nil {
+		n.o.Obsolete(obsolete)
+	}
 }
 
 func (n *Network) checkPeer(h Hello) *Rejection {

@@ -41,7 +41,7 @@ var (
 )
 
 // sendHello does the dialer's part of the handshake, and clears the deadline on success. A rejection is a
-// *Rejection.
+// *Rejection or an *ObsoleteError.
 func sendHello(conn net.Conn, h *Hello, deadline time.Time) (Hello, error) {
 	if err := h.check(); err != nil {
 		return Hello{}, err
@@ -53,6 +53,9 @@ func sendHello(conn net.Conn, h *Hello, deadline time.Time) (Hello, error) {
 		return Hello{}, err
 	}
 	answer, err := readAnswer(conn)
+	if _, rejected := errors.AsType[*Rejection](err); rejected && answer.Protocol < model.OldestProtocol {
+		return Hello{}, &ObsoleteError{Node: h.To, Self: h.Node, Speaks: answer.Protocol}
+	}
 	if err != nil {
 		return Hello{}, err
 	}
@@ -73,7 +76,7 @@ func encodeOffer(h *Hello) []byte {
 }
 
 // readOffer reads the dialer's half of the handshake. If the two nodes share no version, it returns the Hello and
-// a *Rejection.
+// an *ObsoleteError or a *Rejection.
 func readOffer(r io.Reader) (Hello, error) {
 	var head [offerBytes]byte
 	if err := readMagic(r, head[:]); err != nil {
@@ -86,7 +89,11 @@ func readOffer(r io.Reader) (Hello, error) {
 	}
 	h, err := decodeHello(body)
 	h.Protocol = min(highest, model.NewestProtocol)
-	if err == nil && (h.Protocol < lowest || h.Protocol < model.OldestProtocol) {
+	switch {
+	case err != nil:
+	case highest < model.OldestProtocol:
+		err = &ObsoleteError{Node: h.Node, Self: h.To, Speaks: highest}
+	case lowest > model.NewestProtocol:
 		err = &Rejection{Final: true, Reason: fmt.Sprintf(
 			"node %d speaks versions %d to %d of the protocol between nodes, and this node %d to %d: run releases that have one in common",
 			h.Node, lowest, highest, model.OldestProtocol, model.NewestProtocol)}
@@ -135,7 +142,7 @@ func encodeRejection(r *Rejection) []byte {
 	return encodeAnswer(model.NewestProtocol, v, []byte(r.Reason[:min(len(r.Reason), reasonMax)]))
 }
 
-// readAnswer reads what an acceptor answers. A rejection is a *Rejection.
+// readAnswer reads what an acceptor answers. A rejection is a *Rejection, and the Hello then has only the acceptor's newest protocol.
 func readAnswer(r io.Reader) (Hello, error) {
 	var head [answerBytes]byte
 	if err := readMagic(r, head[:]); err != nil {
@@ -145,14 +152,14 @@ func readAnswer(r io.Reader) (Hello, error) {
 	if err != nil {
 		return Hello{}, err
 	}
-	switch v := handshakeResult(head[len(magic)+2]); v {
+	v := protocolAt(head[len(magic):])
+	switch result := handshakeResult(head[len(magic)+2]); result {
 	case resultRejected, resultFinal:
-		return Hello{}, &Rejection{Final: v == resultFinal, Reason: string(body)}
+		return Hello{Protocol: v}, &Rejection{Final: result == resultFinal, Reason: string(body)}
 	case resultAccepted:
 	default:
-		return Hello{}, fmt.Errorf("%w: result %d", errHandshakeAnswer, v)
+		return Hello{}, fmt.Errorf("%w: result %d", errHandshakeAnswer, result)
 	}
-	v := protocolAt(head[len(magic):])
 	if v < model.OldestProtocol || v > model.NewestProtocol {
 		return Hello{}, fmt.Errorf("%w: version %d", errHandshakeAnswer, v)
 	}

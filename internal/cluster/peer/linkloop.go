@@ -69,7 +69,8 @@ func (g *linkLog) down(l *link, err error) {
 		g.reasons[r.Address] = r.Reason
 		return
 	}
-	switch {
+	switch _, obsolete := errors.AsType[*ObsoleteError](err); {
+	case obsolete: // Options.Obsolete has it
 	case isCertificateError(err) && !g.insecure:
 		l.n.logger.Warn("One of two nodes does not trust the other's certificate, trying again: "+
 			"each has to be signed by the other's cluster.ssl.ca.file or truststore; the other node's log may say more",

@@ -276,6 +276,7 @@ func (n *Network) connectAt(
 	h := n.hello(purpose, to)
 	h.Shard = shard
 	peer, err := sendHello(conn, &h, deadline)
+	n.noteObsolete(err)
 	if !stop() {
 		err = ctx.Err()
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/platform/release"
 )
 
 // Kind is the type of a message or request. The users of this package choose the numbers.
@@ -60,7 +61,10 @@ type Options struct {
 	// CheckPeer decides whether to talk to a node, whichever side has dialed. A nil result accepts it, and so does
 	// a nil CheckPeer. It must not block.
 	CheckPeer func(Hello) *Rejection
-	TLS       *TLS // nil: plain
+	// Obsolete, if not nil, is called at each handshake with a node whose release is too old, whichever side has dialed. The
+	// Network does not log those. It must not block.
+	Obsolete func(*ObsoleteError)
+	TLS      *TLS // nil: plain
 	// ConnectionsMax bounds the connections, each of which takes a file descriptor; 0 means 1024.
 	ConnectionsMax int
 	// Handler receives what arrives. It may be nil if there is no Listener, and rejections are of no interest.
@@ -125,6 +129,20 @@ type ProtocolError struct {
 func (e *ProtocolError) Error() string {
 	return fmt.Sprintf("node %d speaks version %d of the protocol between nodes, and %d is needed: start a later release there", e.Node,
 		e.Speaks, e.Since)
+}
+
+// ObsoleteError means that another node's newest protocol is older than model.OldestProtocol. Both nodes show its text.
+type ObsoleteError struct {
+	Node, Self model.NodeID
+	Speaks     model.Protocol
+}
+
+// Release returns the other node's release. Protocols 1 to 5 are those of releases 0.1 to 0.5.
+func (e *ObsoleteError) Release() string { return fmt.Sprintf("0.%d", e.Speaks) }
+
+func (e *ObsoleteError) Error() string {
+	return fmt.Sprintf("node %d runs chronik %s, which cannot run beside chronik %s on node %d: "+
+		"stop all nodes, upgrade them all, and then start them", e.Node, e.Release(), release.Version, e.Self)
 }
 
 // RemoteError is an error returned by the request's handler on the other node.

@@ -62,6 +62,7 @@ func (n *Network) Check(ctx context.Context, node model.NodeID, address string) 
 	context.AfterFunc(ctx, func() { closeConn(conn) })
 	h := n.hello(PurposeCheck, node)
 	theirs, err := sendHello(conn, &h, time.Time{})
+	n.noteObsolete(err)
 	if r, ok := errors.AsType[*Rejection](err); ok {
 		r.Address = address
 	}

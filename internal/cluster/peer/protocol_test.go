@@ -49,76 +49,25 @@ func TestTheHighestVersionThatBothKnowIsSpoken(t *testing.T) {
 			t.Errorf("%d to %d: the answer is %d, %v", lowest, highest, answer.Protocol, err)
 		}
 	}
-	f(1, 1, 1)
 	f(1, newest, newest)
 	f(1, newest+7, newest)
 	f(newest, newest+7, newest)
 	f(newest+1, newest+7, 0)
-	f(0, 0, 0)
 }
 
-// answersAs accepts links as a node of a version does, and answers requests with
-// their kind.
-func answersAs(t *testing.T, speaks model.Protocol) net.Listener {
-	t.Helper()
-	l := listenLoopback(t)
-	ended := make(chan struct{})
-	go func() {
-		defer close(ended)
-		conn, err := l.Accept()
-		if err != nil {
-			return
-		}
-		defer conn.Close()
-		h, err := readOffer(conn)
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		_, _ = conn.Write(encodeAcceptance(&Hello{Purpose: h.Purpose, Node: h.To, To: h.Node, Protocol: speaks}))
-		r := newFrameReader(conn, BodyBytesMax)
-		for {
-			got, err := r.header()
-			if err != nil {
-				return
-			}
-			if _, err := r.body(got, nil); err != nil {
-				return
-			}
-			if got.typ == frameRequest {
-				_, _ = conn.Write(append((&header{typ: frameAnswer, id: got.id, body: 1}).append(nil), byte(got.kind)))
-			}
-		}
-	}()
-	t.Cleanup(func() { _ = l.Close(); <-ended })
-	return l
-}
-
-func TestWhatANodeDoesNotKnowIsNotSent(t *testing.T) {
+func TestAnObsoleteNodeIsToldTheRemedy(t *testing.T) {
 	where := new(addresses)
-	l := answersAs(t, model.Protocol1)
-	where.set(2, l.Addr().String())
-	a := startHost(t, hostOptions{node: 1, where: where})
-	t.Cleanup(a.stop) // before the listener waits for the connection's end
-	for range 3 {
-		_, err := a.RequestSince(t.Context(), model.Protocol2, 2, 7, []byte("later"))
-		earlier, ok := errors.AsType[*ProtocolError](err)
-		if !ok || !errors.Is(err, ErrNotSent) || *earlier != (ProtocolError{Node: 2, Speaks: 1, Since: 2}) {
-			t.Fatal(err)
-		}
-		if answer, err := a.RequestSince(t.Context(), model.Protocol1, 2, 8, nil); err != nil || !bytes.Equal(answer, []byte{8}) {
-			t.Fatal(answer, err)
-		}
+	startHost(t, hostOptions{node: 1, where: where})
+	conn, err := net.Dial("tcp", where.get(1)[0])
+	require.NoError(t, err)
+	defer conn.Close()
+	_, err = conn.Write(offering(1, 4))
+	require.NoError(t, err)
+	_, err = readAnswer(conn)
+	if r, ok := errors.AsType[*Rejection](err); !ok || !r.Final || !strings.HasPrefix(r.Reason, "node 2 runs chronik 0.4, which") ||
+		!strings.HasSuffix(r.Reason, "on node 1: stop all nodes, upgrade them all, and then start them") {
+		t.Error(err)
 	}
-	link := a.link(2)
-	if len(link.slots) > 0 {
-		t.Errorf("%d slots are taken", len(link.slots))
-	}
-	require.Until(t, "the queued bytes are released", func() bool { // an answer may come before the write has returned
-		link.mu.Lock()
-		defer link.mu.Unlock()
-		return link.mu.bytes == 0
-	})
 }
 
 // The golden file holds the handshake, the frame headers and a Raft message. Other releases read these bytes: lines may

@@ -22,6 +22,6 @@ const (
 // OldestProtocol is the first version that this build still speaks, and NewestProtocol
 // the last.
 const (
-	OldestProtocol = Protocol1
+	OldestProtocol = Protocol6
 	NewestProtocol = Protocol6
 )

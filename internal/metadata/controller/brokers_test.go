@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 func (c *cluster) partition(topic string, n int) meta.Partition {
@@ -58,7 +59,7 @@ func TestRegistrationRefuses(t *testing.T) {
 	f(func(r *RegisterBroker) { r.ClusterID = "other" }, kerr.InconsistentClusterID, "belongs to cluster other")
 	f(func(r *RegisterBroker) { r.Incarnation = model.UUID{} }, kerr.InvalidRegistration, "incarnation")
 	f(func(r *RegisterBroker) { r.Directory = model.UUID{} }, kerr.InvalidRegistration, "directory")
-	f(func(r *RegisterBroker) { r.Supports = meta.Range{} }, kerr.UnsupportedVersion,
+	f(func(r *RegisterBroker) { r.Supports = meta.Range{Oldest: meta.Oldest, Newest: meta.Oldest} }, kerr.UnsupportedVersion,
 		"knows metadata.version 29 (4.2-IV1), and 34 (4.5-IV0) is in force: start a build")
 	f(func(r *RegisterBroker) { r.Supports = meta.Range{Oldest: meta.Newest + 1, Newest: meta.Newest + 2} }, kerr.UnsupportedVersion, "34 (4.5-IV0) is in force")
 	f(func(r *RegisterBroker) { r.Endpoints = nil }, kerr.InvalidRegistration, "without a listener")
@@ -162,21 +163,26 @@ func TestALateRegistrationDoesNotReplaceALaterRun(t *testing.T) {
 	}
 }
 
-// A registration stores the supported versions only from metadata version 2 on, because a node of release 0.1 would
-// lose them.
-func TestRegistrationsSayWhatTheySupportWhereTheVersionHasIt(t *testing.T) {
-	f := func(v meta.Version, supports, want meta.Range) {
-		t.Helper()
-		c := newCluster(t, 0)
-		c.store(&meta.VersionRecord{Version: v})
+// Node 7 is down for good, and has never said which versions it knows.
+func TestTheFirstRegistrationMigratesOldMetadata(t *testing.T) {
+	for v := meta.Oldest; v < meta.Required; v++ {
+		c := &cluster{t: t, image: new(meta.Image)}
+		c.store(&meta.VersionRecord{Version: v}, &meta.ClusterRecord{ID: "c"},
+			&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 7, Epoch: 1, Fenced: true}})
+		old := register(0, 1)
+		old.Supports = meta.Range{Oldest: meta.Oldest, Newest: v}
+		_, err := c.do(old)
+		fails(t, err, kerr.UnsupportedVersion, "start a build there that knows it")
+
 		r := register(0, 1)
-		r.Supports = supports
-		must[RegisteredBroker](c, r)
-		if got := c.image.Brokers.ByID(0).Supports; got != want {
-			t.Errorf("version %d: %+v, want %+v", v, got, want)
+		r.ClusterAddress, r.IgnoresCase = "h:1", true
+		records, _, err := r.Decide(c.image, c.env())
+		require.NoError(t, err)
+		records, err = meta.DecodeRecords(meta.AppendRecords(nil, records, v)) // as the other nodes get them
+		require.NoError(t, err)
+		c.store(records...)
+		if b := c.image.Brokers.ByID(0); c.image.Version != meta.Required || b.ClusterAddress != "h:1" || !b.IgnoresCase {
+			t.Errorf("from %s: version %s, and %+v", v, c.image.Version, b)
 		}
 	}
-	f(meta.Version1, meta.Range{}, meta.Range{})
-	f(meta.Version1, meta.Supported, meta.Range{})
-	f(meta.Version2, meta.Supported, meta.Supported)
 }

@@ -46,9 +46,6 @@ type Env struct {
 	Voters []model.NodeID
 	// MovedFrom is the controller's registered address, if it has left all registered addresses behind; see forgetAddresses.
 	MovedFrom string
-	// Heard returns the metadata versions that a broker's incarnation has reported in heartbeats, or zero if it has
-	// sent none. It may be nil.
-	Heard func(model.NodeID, model.BrokerEpoch) meta.Range
 	// Verdicts says which replicas are not fit to lead (Supervisor.Verdicts).
 	Verdicts Verdicts
 }

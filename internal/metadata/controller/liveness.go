@@ -43,8 +43,7 @@ type brokerSession struct {
 	// heard is when the last heartbeat arrived, and silence the session timeout from then on. Only hear sets them.
 	heard    time.Time
 	silence  timeout.Timeout
-	listened time.Time  // when it has last answered a probe
-	supports meta.Range // from the last heartbeat; zero before the first
+	listened time.Time // when it has last answered a probe
 	// When each kind of command or probe was issued, if it has not taken effect yet; otherwise zero.
 	fencing, unfencing, leave, probing time.Time
 }
@@ -59,9 +58,6 @@ type Heartbeat struct {
 	Leave bool
 	// First is set if the broker holds no lease, and serves nothing until it gets an answer.
 	First bool
-	// Supports is the range of metadata versions that the broker knows; zero from release 0.1. Before meta.Version2
-	// the registration does not include it.
-	Supports meta.Range `json:",omitzero"`
 	// Disk is the health of the broker's worst disk; nil from release 0.4.
 	Disk *health.Report `json:",omitempty"`
 	// Yielding repeats the Yield of the last answer, which may have come from another controller.
@@ -145,10 +141,6 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	if arrived.After(w.heard) {
 		s.hear(w, arrived)
 	}
-	w.supports = h.Supports
-	if w.supports.IsZero() {
-		w.supports = meta.FirstRange
-	}
 	if h.Leave {
 		answer.MayStop = s.leave(now, b, w)
 		return answer
@@ -163,14 +155,6 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 		s.commands = append(s.commands, UnfenceBroker{Node: b.ID, Epoch: b.Epoch})
 	}
 	return answer
-}
-
-// Supports returns the metadata versions that a broker's incarnation has reported, or zero if it has sent no heartbeat.
-func (s *Supervisor) Supports(node model.NodeID, epoch model.BrokerEpoch) meta.Range {
-	if w := s.brokers[node]; w != nil && w.epoch == epoch {
-		return w.supports
-	}
-	return meta.Range{}
 }
 
 // leave moves a broker's leaderships to other brokers, and reports whether all that can move have moved.

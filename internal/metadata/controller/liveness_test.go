@@ -6,7 +6,6 @@ import (
 	"testing"
 
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 func TestASilentBrokerIsFencedAfterItsSession(t *testing.T) {
@@ -166,28 +165,6 @@ func TestASessionCountsFromWhenTheHeartbeatArrived(t *testing.T) {
 	st.s.Heartbeat(arrived.Add(session/5), st.now, Heartbeat{Node: 0, BrokerEpoch: st.epoch(0)}) // overtaken
 	st.expectWithin(session*3/4-1, "", 1)
 	st.expectWithin(1, "fence 0", 1)
-}
-
-func TestHeartbeatsSayWhatARunSupports(t *testing.T) {
-	w := newScenario(t, 1, "a 0")
-	b := w.image.Brokers.ByID(0)
-	if r := w.s.Supports(0, b.Epoch); !r.IsZero() {
-		t.Error("before any heartbeat", r)
-	}
-	w.s.Heartbeat(w.now, w.now, Heartbeat{Node: 0, BrokerEpoch: b.Epoch})
-	if r := w.s.Supports(0, b.Epoch); r != meta.FirstRange {
-		t.Error("a heartbeat without versions:", r)
-	}
-	w.s.Heartbeat(w.now, w.now, Heartbeat{Node: 0, BrokerEpoch: b.Epoch, Supports: meta.Supported})
-	if r := w.s.Supports(0, b.Epoch); r != meta.Supported {
-		t.Error(r)
-	}
-	if r := w.s.Supports(0, b.Epoch+1); !r.IsZero() {
-		t.Error("another incarnation:", r)
-	}
-	if r := w.s.Supports(9, 1); !r.IsZero() {
-		t.Error("an unknown broker:", r)
-	}
 }
 
 func TestAHeartbeatKeepsTheSessionWhileItsConfirmationIsSlow(t *testing.T) {

@@ -18,6 +18,10 @@ import (
 // A different or unknown directory id means an emptied disk. The broker is then marked lost in every ISR that contains
 // it, but is not removed. Suppose the ISR is {1,2,3} and a record was committed by 1 and 3: if the emptied 3 left the
 // ISR, 2 could be elected on its own answer, which is all that {1,2} needs, and the record would be lost.
+//
+// A registration also migrates metadata that is older than meta.Required, in the same entry of the log. So every image with
+// an incarnation's registration has a version under which that incarnation can serve, whatever crashes. Brokers that are down
+// do not hold the migration up: they need a release that knows the version when they return.
 type RegisterBroker struct {
 	Node        model.NodeID
 	ClusterID   string // "" if the broker does not know it yet
@@ -36,8 +40,7 @@ type RegisterBroker struct {
 	// shutdown of the broker. Writes that were not fsynced are lost.
 	Unclean bool
 	Relaxed bool // as in meta.Broker
-	// Supports is the range of metadata versions that the incarnation knows. It is zero from release 0.1, which knows
-	// only the first version, and when sent to a controller of that release, which rejects unknown fields.
+	// Supports is the range of metadata versions under which the incarnation can serve.
 	Supports        meta.Range `json:",omitzero"`
 	IgnoresCase     bool       `json:",omitzero"` // as in meta.Broker
 	UserReplicasMax int32      `json:",omitzero"` // likewise
@@ -61,13 +64,8 @@ func (c RegisterBroker) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 	next := meta.Broker{
 		ID: c.Node, Incarnation: c.Incarnation, Epoch: epoch, Directory: c.Directory,
 		Endpoints: slices.Clone(c.Endpoints), Rack: c.Rack, Fenced: c.Fenced,
-		Relaxed: c.Relaxed, UnsyncedSince: epoch,
-	}
-	if image.Version >= meta.Version2 {
-		next.Supports, next.ClusterAddress = c.Supports, c.ClusterAddress
-	}
-	if image.Version >= meta.Version5 {
-		next.IgnoresCase, next.UserReplicasMax = c.IgnoresCase, max(c.UserReplicasMax, 0)
+		Relaxed: c.Relaxed, UnsyncedSince: epoch, Supports: c.Supports, ClusterAddress: c.ClusterAddress,
+		IgnoresCase: c.IgnoresCase, UserReplicasMax: max(c.UserReplicasMax, 0),
 	}
 	old := image.Brokers.ByID(c.Node)
 	if old != nil {
@@ -84,11 +82,15 @@ func (c RegisterBroker) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 		// logs, which its unfencing shows.
 		next.UnsyncedSince, next.RelaxedBefore = old.UnsyncedSince, old.Relaxed || old.RelaxedBefore
 	}
-	records := c.forgetAddresses(image, env)
+	var records []meta.Record
+	if image.Version.NeedsMigration() {
+		records = append(records, &meta.VersionRecord{Version: meta.Required})
+	}
+	records = append(records, c.forgetAddresses(image, env)...)
 	if len(records) > 0 {
 		var err error
 		if image, err = image.After(records, env.Index); err != nil {
-			return nil, nil, wire.Errorf(kerr.UnknownServerError, "forget the addresses from before the move: %s", err)
+			return nil, nil, wire.Errorf(kerr.UnknownServerError, "prepare the registration of node %d: %s", c.Node, err)
 		}
 	}
 	records = append(records, &meta.RegisterBrokerRecord{Broker: next})
@@ -97,7 +99,7 @@ func (c RegisterBroker) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 }
 
 func (c RegisterBroker) check(image *meta.Image) error {
-	switch {
+	switch version := max(image.Version, meta.Required); {
 	case c.Node < 0:
 		return wire.Errorf(kerr.InvalidRegistration, "node id %d is negative", c.Node)
 	case c.ClusterID != "" && c.ClusterID != image.ClusterID:
@@ -105,10 +107,10 @@ func (c RegisterBroker) check(image *meta.Image) error {
 			c.Node, c.ClusterID, image.ClusterID)
 	case c.Incarnation.IsZero() || c.Directory.IsZero():
 		return wire.Errorf(kerr.InvalidRegistration, "node %d registers without an incarnation or a directory id", c.Node)
-	case !c.supports().Contains(max(image.Version, meta.Oldest)):
+	case !c.Supports.Contains(version):
 		return wire.Errorf(kerr.UnsupportedVersion,
 			"node %d knows %s, and %s is in force: start a build there that knows it, such as release %s",
-			c.Node, c.supports(), image.Version, image.Version.Since())
+			c.Node, c.Supports, version, version.Since())
 	case len(c.Endpoints) == 0:
 		return c.checkController(image)
 	}
@@ -124,7 +126,7 @@ func (c RegisterBroker) check(image *meta.Image) error {
 
 // checkController admits a node without listeners. Its replicas would be out of the clients' reach, so it must have none.
 func (c RegisterBroker) checkController(image *meta.Image) error {
-	if c.ClusterAddress == "" || image.Version < meta.Version2 {
+	if c.ClusterAddress == "" {
 		return wire.Errorf(kerr.InvalidRegistration, "node %d registers without a listener", c.Node)
 	}
 	if count, example := replicasOn(image, c.Node); count > 0 {
@@ -157,11 +159,4 @@ func (c RegisterBroker) before(p model.Protocol) Command {
 		c.Supports, c.ClusterAddress = meta.Range{}, ""
 	}
 	return c
-}
-
-func (c RegisterBroker) supports() meta.Range {
-	if c.Supports.IsZero() {
-		return meta.FirstRange
-	}
-	return c.Supports
 }

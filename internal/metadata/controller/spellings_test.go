@@ -4,8 +4,6 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
-
-	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // ignoreCase restarts node 2 on a disk that ignores case, or on one that does not.
@@ -51,13 +49,4 @@ func TestOneDiskThatIgnoresCaseLimitsTheNamesOfTheCluster(t *testing.T) {
 	c.ignoreCase(false)
 	created("Orders")
 	must[CreateTopicsResult](c, gone)
-}
-
-func TestADiskThatIgnoresCaseRegistersBeforeTheVersionIsRaised(t *testing.T) {
-	c := newCluster(t, 3)
-	c.image.Version = meta.Version4
-	c.ignoreCase(true)
-	if c.image.Brokers.ByID(2).IgnoresCase {
-		t.Error("the registration has a field that the version does not know")
-	}
 }

@@ -107,7 +107,7 @@ func (u FeatureUpdate) decide(image *meta.Image, env Env, after meta.Version) (r
 	}
 	next, ok := meta.VersionOf(u.Level)
 	switch {
-	case !ok || !meta.Supported.Contains(next):
+	case !ok:
 		return nil, fmt.Sprintf("The controller knows %s.", meta.Supported)
 	case next < image.Version && u.Type == Upgrade:
 		return nil, "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
@@ -141,16 +141,10 @@ func (u FeatureUpdate) checkDerived(f meta.DerivedFeature, v meta.Version) strin
 // checkNodesSupport returns which node keeps the cluster from moving to a version, as a message, or "".
 func checkNodesSupport(image *meta.Image, env Env, v meta.Version) string {
 	for _, b := range image.Brokers.Sorted() {
-		supports := b.Supports
-		if env.Heard != nil {
-			if heard := env.Heard(b.ID, b.Epoch); !heard.IsZero() {
-				supports = heard
-			}
-		}
-		switch {
+		switch supports := b.Supports; {
 		case supports.IsZero():
 			return fmt.Sprintf("Node %d has not said which versions it knows: start it, with a build of release %s or later, "+
-				"or try again in a moment.", b.ID, v.Since())
+				"or unregister it if it is gone for good.", b.ID, v.Since())
 		case !supports.Contains(v):
 			return fmt.Sprintf("Node %d knows %s: start a build of release %s or later there.", b.ID, supports, v.Since())
 		}

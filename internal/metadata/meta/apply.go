@@ -181,7 +181,7 @@ func (e *editor) registered(id model.NodeID, epoch model.BrokerEpoch) (*Broker, 
 }
 
 func (r *VersionRecord) apply(e *editor) error {
-	if !Supported.Contains(r.Version) {
+	if r.Version < Oldest || r.Version > Newest {
 		return &UnsupportedVersionError{Version: r.Version}
 	}
 	if !r.Version.HasSecurity() && e.next.hasSecurityRecords() {

@@ -95,7 +95,7 @@ func (i *Image) Check() error {
 	if i.FlushChanged > i.Index {
 		return fmt.Errorf("settings changed at %d, image of %d", i.FlushChanged, i.Index)
 	}
-	if i.NextProducerID < 0 || i.Version != 0 && !Supported.Contains(i.Version) {
+	if i.NextProducerID < 0 || i.Version < 0 || i.Version > Newest {
 		return fmt.Errorf("next producer id %d, metadata version %d", i.NextProducerID, i.Version)
 	}
 	for r := range i.Records() {

@@ -30,14 +30,21 @@ const (
 	Version6 Version = 6
 )
 
-// Oldest and Newest are the first and last versions that this build reads and writes. New clusters start at Newest.
 const (
+	// Oldest is the first version. Its logs and snapshots, like those of every later one, can be read.
 	Oldest = Version1
+	// Required is the oldest version under which a node serves. The first registration migrates older metadata to it
+	// (controller.RegisterBroker).
+	Required = Version6
+	// Newest is the last version that this build knows. New clusters start at it.
 	Newest = Version6
 )
 
-// Supported is the range of versions that this build knows.
-var Supported = Range{Oldest: Oldest, Newest: Newest}
+// Supported is the range of versions under which this build serves.
+var Supported = Range{Oldest: Required, Newest: Newest}
+
+// NeedsMigration reports whether v is the version of an initialised cluster, and older than Required.
+func (v Version) NeedsMigration() bool { return v != 0 && v < Required }
 
 // release describes a metadata version.
 type release struct {
@@ -142,9 +149,6 @@ func (r Range) String() string {
 	}
 	return fmt.Sprintf("%s %s to %s", Feature, r.Oldest, r.Newest)
 }
-
-// FirstRange is what release 0.1 supports. That release does not report its versions.
-var FirstRange = Range{Oldest: Version1, Newest: Version1}
 
 // UnsupportedVersionError reports that this build does not know the version in force.
 type UnsupportedVersionError struct{ Version Version }

@@ -52,6 +52,15 @@ func Examine(o Options) (*Remains, error) {
 	return r, nil
 }
 
+// ReadImage returns the metadata in a data directory as Remains.Image has it, and changes nothing.
+func ReadImage(fs vfs.FS, dataDir string, node model.NodeID) (*meta.Image, error) {
+	r, err := readRemains(fs, dataDir, node)
+	if err != nil {
+		return nil, err
+	}
+	return r.Image, nil
+}
+
 // readRemains reads the files themselves, and so needs nothing that package storage would refuse.
 func readRemains(fs vfs.FS, dataDir string, node model.NodeID) (*Remains, error) {
 	dir := logDir(dataDir)

@@ -503,6 +503,10 @@ func started(ready <-chan struct{}) bool {
 // earlier incarnation, and their leader epochs may be older than those in the logs. So nothing is applied before
 // the registration, and then everything at once (a broker takes no role before it has applied its
 // registration).
+//
+// Invariant: the metadata version is at least meta.Required in every image that is applied, and whenever clients are served. A
+// controller migrates older metadata together with the registration, or else refuses that. Until then no log is open, and start
+// waits in cluster.join. So no component has to ask whether the version allows a feature.
 func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 	b.applying.Lock()
 	defer b.applying.Unlock()
@@ -510,6 +514,9 @@ func (b *Broker) apply(delta meta.Delta, image *meta.Image) {
 		self := image.Brokers.ByID(b.config.NodeID)
 		if self == nil || self.Incarnation != b.incarnation {
 			return
+		}
+		if image.Version < meta.Required {
+			panic(fmt.Sprintf("broker: BUG: the node is registered under %s %s", meta.Feature, image.Version))
 		}
 		b.registered.Store(true)
 		delta = meta.Diff(nil, image)

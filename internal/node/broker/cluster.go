@@ -121,5 +121,8 @@ func (b *Broker) chooseConfig() error {
 			return b.config.IfAlone
 		}
 	}
-	return b.config.Refused()
+	if err := b.config.Refused(); err != nil {
+		return err
+	}
+	return b.checkNobodyIsLockedOut()
 }

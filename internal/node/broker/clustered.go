@@ -68,7 +68,7 @@ func newClustered(ctx context.Context, b *Broker) (*clustered, error) {
 	c.network = peer.New(peer.Options{
 		Node: b.config.NodeID, Listener: c.listener, Dial: b.dial,
 		Addresses: c.bootstrap.Addresses, Hello: c.bootstrap.Hello, CheckPeer: c.bootstrap.CheckPeer,
-		TLS: security, ConnectionsMax: b.files.nodes(), Handler: peerHandler{c}, Logger: b.logger,
+		Obsolete: c.bootstrap.MetObsolete, TLS: security, ConnectionsMax: b.files.nodes(), Handler: peerHandler{c}, Logger: b.logger,
 	})
 	c.raft = peer.NewRaft(c.network, membership.KindRaft, membership.KindRaftPiece)
 	c.streams = replication.New(replication.Options{
@@ -126,7 +126,7 @@ func (b *clustered) quorumOptions(o *quorum.Options) {
 	}
 	o.Env = func() controller.Env {
 		env := b.controllerEnv()
-		env.Heard, env.Verdicts = b.controller.Supports, b.controller.Verdicts()
+		env.Verdicts = b.controller.Verdicts()
 		env.MovedFrom = b.bootstrap.MovedFrom()
 		return env
 	}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
-	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // firstUsersBackoff is the pause after the controller was lost while it had the command.
@@ -28,13 +27,9 @@ func (b *Broker) addFirstUsers(ctx context.Context) error {
 		})
 	}
 	for len(names) > 0 {
-		switch image := b.quorum.Image(); {
-		case controller.HasHadUsers(image):
+		if controller.HasHadUsers(b.quorum.Image()) {
 			b.logger.Info("The cluster has had users before, so initial.scram.credentials does nothing and can be removed")
 			return nil
-		case image.Version < meta.Version4:
-			return fmt.Errorf("initial.scram.credentials cannot be applied: remove it for now, since %w",
-				&meta.VersionNeededError{Needed: meta.Version4, InForce: image.Version})
 		}
 		result, err := b.router.Submit(ctx, command)
 		if result == (controller.FirstUsersAdded{Added: true}) {

@@ -62,17 +62,8 @@ func (b *Broker) controllerEnv() controller.Env {
 	return controller.Env{
 		Node: b.config.NodeID, Now: time.Now(), NewID: model.NewUUID,
 		Partitions: int32(t.DefaultPartitions), ReplicationFactor: t.DefaultReplicationFactor,
-		Heard: b.supportedVersions, Grace: b.deleteGrace, UserReplicasMax: b.replicasMax(), Static: b.config.Static,
+		Grace: b.deleteGrace, UserReplicasMax: b.replicasMax(), Static: b.config.Static,
 	}
-}
-
-// supportedVersions returns the metadata versions that a broker supports, on a standalone node, which gets no
-// heartbeats.
-func (b *Broker) supportedVersions(node model.NodeID, _ model.BrokerEpoch) meta.Range {
-	if node == b.config.NodeID {
-		return meta.Supported
-	}
-	return meta.Range{}
 }
 
 func (b *Broker) groupOptions() groupservice.Options {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"
+	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/credential"
@@ -58,21 +59,28 @@ func (b *Broker) startSecurity(running *stages) {
 	}
 }
 
-// checkAccessInForce stops a node that would not apply the cluster's ACLs, or whose rules of access the cluster's
-// metadata.version does not provide for.
+// checkAccessInForce stops a node that would not apply the cluster's ACLs.
 func (b *Broker) checkAccessInForce() error {
-	switch a, inForce := b.config.Authorizer, b.quorum.Image().Version; {
-	case a == nil && b.quorum.Image().ACLs.Len() > 0 && len(b.config.Listeners) > 0:
+	if b.config.Authorizer == nil && b.quorum.Image().ACLs.Len() > 0 && len(b.config.Listeners) > 0 {
 		return errors.New("the cluster has ACLs, and without an authorizer this node would allow everything: set authorizer.class.name=" +
 			settings.StandardAuthorizer + " and super.users. " +
 			"To do without ACLs, then delete them with chronik acl delete --principal NAME, and remove both settings")
-	case a == nil:
-	case !a.AllowIfNoACL && !inForce.HasSecurity():
-		return fmt.Errorf("authorizer.class.name is set, and no ACL could allow anything: %w; until then, "+
-			"start with allow.everyone.if.no.acl.found=true", &meta.VersionNeededError{Needed: meta.Version3, InForce: inForce})
-	case a.ReadsClaims && !inForce.HasGroupsAndPolicies():
-		return fmt.Errorf("sasl.oauthbearer.groups.claim.name is set, and the ACLs of groups would deny nothing: %w; until then, "+
-			"leave the setting out", &meta.VersionNeededError{Needed: meta.Version5, InForce: inForce})
+	}
+	return nil
+}
+
+// checkNobodyIsLockedOut refuses to migrate metadata from before ACLs on a node that denies whatever no ACL allows. The releases
+// that wrote such metadata ignore the authorizer, so clients that work today would be refused. It changes no file.
+func (b *Broker) checkNobodyIsLockedOut() error {
+	if a := b.config.Authorizer; a == nil || a.AllowIfNoACL {
+		return nil
+	}
+	// Metadata that cannot be read is reported, or replaced, when the quorum is opened.
+	image, err := quorum.ReadImage(b.fs, b.config.DataDir, b.config.NodeID)
+	if err == nil && image.Version.NeedsMigration() && image.Version < meta.Version3 && image.Brokers.ByID(b.config.NodeID) != nil {
+		return fmt.Errorf("authorizer.class.name is set, and the data in %s has %s %s, which has no ACLs: after its migration, all "+
+			"clients but super.users would be refused. Nothing has been changed. Start the nodes with allow.everyone.if.no.acl.found=true, "+
+			"create ACLs with chronik acl create, and then remove that setting", b.config.DataDir, meta.Feature, image.Version)
 	}
 	return nil
 }

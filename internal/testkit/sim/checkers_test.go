@@ -370,24 +370,7 @@ func clusterExamples() []example {
 			},
 			func(k *checkers, _ *partitionChecks) { k.c.checkProgress() }, // no topic is there
 		},
-		{
-			"Progress",
-			func(k *checkers, _ *partitionChecks) { toBeRaised(k, meta.Newest) },
-			func(k *checkers, _ *partitionChecks) { toBeRaised(k, meta.Oldest) },
-		},
 	}
-}
-
-// toBeRaised checks the progress of a metadata upgrade in a cluster without topics, whose nodes are all up.
-func toBeRaised(k *checkers, is meta.Version) {
-	k.c.plan.upgradesMetadata, k.c.newest = true, &meta.Image{Version: is}
-	k.c.topics = slices.Clip(k.c.topics[:0])
-	for _, n := range k.c.nodes {
-		if n.process == nil {
-			n.process = new(process)
-		}
-	}
-	k.c.checkProgress()
 }
 
 // Every checker rejects its bad example and accepts its good one.

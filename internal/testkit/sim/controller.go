@@ -52,7 +52,7 @@ func (p *process) heartbeat() {
 	}
 	sent := p.clock()
 	from := p.node.index
-	beat := controller.Heartbeat{Node: p.node.id(), BrokerEpoch: p.brokerEpoch, Leave: p.leaving, Supports: meta.Supported}
+	beat := controller.Heartbeat{Node: p.node.id(), BrokerEpoch: p.brokerEpoch, Leave: p.leaving}
 	beat.Fitness = p.fitness()
 	if p.recovered {
 		beat.Applied = p.image.Index

@@ -42,8 +42,6 @@ type plan struct {
 	detectsDeadLeader bool
 	// autoLeaderRebalance means that preferred leaders are elected automatically.
 	autoLeaderRebalance bool
-	// upgradesMetadata means that the cluster starts at the oldest metadata version and is upgraded to the newest.
-	upgradesMetadata bool
 
 	// transactional is nil if the run has no transactions.
 	transactional *transactionPlan
@@ -84,7 +82,7 @@ func newPlan(rng *rand.Rand, calm bool) *plan {
 	p.warmUp = 4 * time.Second
 	p.faultsEnd = p.warmUp + time.Duration(pick(rng, 6, 10, 15))*time.Second
 	p.every = millis(rng, 300, 700, 1500)
-	p.detectsDeadLeader, p.autoLeaderRebalance, p.upgradesMetadata = rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(2) == 0
+	p.detectsDeadLeader, p.autoLeaderRebalance = rng.IntN(2) == 0, rng.IntN(2) == 0
 	if calm {
 		return p
 	}
@@ -135,10 +133,10 @@ func (p *plan) String() string {
 		names[i] = f.name
 	}
 	return p.transactional.String() + p.group.String() + p.tiered.String() + fmt.Sprintf(
-		"%d nodes, %d voters, racks %q, %d partitions of %d replicas, min.insync %d, relaxed %t, sees death %t, prefers %t, raises %t, "+
+		"%d nodes, %d voters, racks %q, %d partitions of %d replicas, min.insync %d, relaxed %t, sees death %t, prefers %t, "+
 			"faults [%s] every %s, ambushes %s, loss %g, double %g, breaks %g, stale %g, delays to %s, syncs to %s",
 		p.nodes, p.voters, p.racks, p.partitions, p.factor, p.minInsync, p.relaxed,
-		p.detectsDeadLeader, p.autoLeaderRebalance, p.upgradesMetadata,
+		p.detectsDeadLeader, p.autoLeaderRebalance,
 		strings.Join(names, " "), p.every, p.ambushNames(), p.loss, p.double, p.breaks, p.stale, p.delayMax, p.syncMax)
 }
 

@@ -310,7 +310,7 @@ func (p *process) raftIdle() {
 		return
 	}
 	if p.image.ClusterID == "" {
-		p.proposals = append([]quorum.Proposal{{Command: p.c.initCommand()}}, p.proposals...)
+		p.proposals = append([]quorum.Proposal{{Command: controller.InitCluster{ID: "simulated"}}}, p.proposals...)
 	}
 	if len(p.proposals) == 0 {
 		return
@@ -319,7 +319,7 @@ func (p *process) raftIdle() {
 	var ready []quorum.Reply
 	ready, p.proposals = p.machine.Decide(p.proposals, controller.Env{
 		Now: p.clock(), NewID: p.c.newID, Partitions: 1, ReplicationFactor: 1,
-		Heard: p.supportedVersions, Verdicts: p.verdicts(),
+		Verdicts: p.verdicts(),
 	})
 	p.deliverReplies(ready)
 	p.processReady()

@@ -20,10 +20,6 @@ func (c *cluster) checkProgress() {
 		k.fail("Progress", "the topics were not created")
 		return
 	}
-	if c.plan.upgradesMetadata && c.newest.Version != meta.Newest && c.allRun() {
-		k.fail("Progress", "the metadata version is %s still", c.newest.Version)
-		return
-	}
 	operatorNeeded := false
 	for i := range c.topics {
 		part := c.partition(i)

@@ -86,9 +86,6 @@ func (c *cluster) run() {
 	w.after(time.Second, c.addLearners)
 	w.after(100*time.Millisecond, c.createTopics)
 	w.runUntil(c.plan.warmUp)
-	if c.plan.upgradesMetadata {
-		w.after(w.between(0, c.plan.faultsEnd-c.plan.warmUp), c.raiseVersion)
-	}
 	c.beginClients()
 	if !c.plan.calm {
 		c.beginFaults()

@@ -39,7 +39,7 @@ func (p *plan) addTiering(rng *rand.Rand) {
 		segmentOffsets: pick(rng, 8, 50, 1000), compacts: rng.IntN(8) == 0,
 		storeDelayMax: millis(rng, 5, 50, 500),
 	}
-	p.tiered, p.upgradesMetadata = t, false
+	p.tiered = t
 	if p.calm {
 		return
 	}

@@ -79,7 +79,7 @@ func (p *plan) addTransactions(rng *rand.Rand) {
 // excludeUncleanElections adapts a plan to coordinators. An unclean election would lose committed state, such as half a
 // transaction, an assignment or an acknowledgement. Coordinators also need the newest metadata version.
 func (p *plan) excludeUncleanElections() {
-	p.relaxed, p.upgradesMetadata = false, false
+	p.relaxed = false
 	p.faults = slices.DeleteFunc(p.faults, func(f fault) bool {
 		return slices.Contains([]string{"lose-in-sync", "sever-leader", "power-loss-relaxed", "allow-unclean"}, f.name)
 	})
