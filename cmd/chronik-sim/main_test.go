@@ -260,7 +260,7 @@ func TestPlantedMistakesAreFound(t *testing.T) {
 	}
 	for _, name := range names {
 		m, _ := mistakes.ByName(name)
-		if f, err := find(t.Context(), build, m, 0, options{from: 1, seeds: 1000, workers: 2}, io.Discard); err != nil || f.By == "" {
+		if f, err := find(t.Context(), build, m, mistakes.Hint{}, options{from: 1, seeds: 1000, workers: 2}, io.Discard); err != nil || f.By == "" {
 			t.Errorf("%s: %v\n%s", name, err, f.Details)
 		}
 	}

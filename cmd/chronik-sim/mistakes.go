@@ -130,10 +130,10 @@ func describeFinding(name string, f mistakes.Finding, width int, detailed bool) 
 	return row
 }
 
-// find searches for one mistake, with its test or with the simulator. A search through seeds begins with remembered, unless that is 0.
-func find(ctx context.Context, build *mistakes.Build, m mistakes.Mistake, remembered uint64, o options, log io.Writer) (mistakes.Finding, error) {
+// find searches for one mistake, with its test or with the simulator. A search through seeds begins with the hint.
+func find(ctx context.Context, build *mistakes.Build, m mistakes.Mistake, hint mistakes.Hint, o options, log io.Writer) (mistakes.Finding, error) {
 	if m.Test != "" {
-		return build.Find(ctx, m, remembered, o.workers)
+		return build.Find(ctx, m, hint, o.workers)
 	}
 	program, err := build.Command(ctx, commandDir)
 	if err != nil {
@@ -146,8 +146,8 @@ func find(ctx context.Context, build *mistakes.Build, m mistakes.Mistake, rememb
 		return o.groups || sim.Transactional(seed) == m.Transactional && (sim.Tiered(seed) || !m.Tiered && !o.tiered)
 	}
 	p := &pool{workers: o.workers, log: log, planted: planted{program, m.Name}}
-	if remembered != 0 {
-		one := options{from: remembered, seeds: 1, calm: o.calm, groups: o.groups}
+	if hint.Seed != 0 {
+		one := options{from: hint.Seed, seeds: 1, calm: o.calm, groups: o.groups}
 		err = p.run(newSequence(ctx, one).take, h.add)
 	}
 	if err == nil {

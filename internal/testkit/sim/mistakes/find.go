@@ -33,17 +33,25 @@ const (
 )
 
 // Find runs the test that has to find a mistake, and that has to pass without it. If that is the model test's search through seeds,
-// it runs the remembered seed first, unless that is 0, and then others in so many workers.
-func (b *Build) Find(ctx context.Context, m Mistake, remembered uint64, workers int) (f Finding, err error) {
+// it follows the hint first, and then runs seeds in so many workers.
+func (b *Build) Find(ctx context.Context, m Mistake, hint Hint, workers int) (f Finding, err error) {
 	program, err := b.Tests(ctx, m.Package)
 	if err != nil {
 		return f, err
 	}
 	began := time.Now()
-	if m.Kind != "" {
-		f, err = b.findSeed(ctx, program, m, remembered, workers)
-	} else {
+	switch {
+	case m.Kind == "":
 		f, err = b.findByTest(ctx, program, m)
+	case hint.Scenario != "":
+		saved := m
+		saved.Test = "TestScenarios/" + hint.Scenario
+		if f, err = b.findByTest(ctx, program, saved); f.By != "" || err != nil {
+			break
+		}
+		fallthrough
+	default:
+		f, err = b.findSeed(ctx, program, m, hint.Seed, workers)
 	}
 	f.Took = time.Since(began)
 	return f, err
@@ -114,13 +122,14 @@ func (b *Build) findByTest(ctx context.Context, program string, m Mistake) (Find
 	}
 	for range tries {
 		switch r := b.runTest(ctx, program, m, m.Name, limit); {
+		case r.ending == failed && m.Kind != "" && !strings.Contains(r.output, ": "+m.Kind+": "): // it has to be that check
 		case r.ending == failed, r.ending == timedOut && m.Hangs:
 			return Finding{By: m.Test, Details: r.output}, nil
 		case r.ending != passed:
 			return Finding{}, fmt.Errorf("%s of %s has neither passed nor failed; if the mistake makes it hang, set Hangs:\n%s", m.Test, m.Package, r.output)
 		}
 	}
-	return Finding{Details: fmt.Sprintf("%s of %s passes with the mistake", m.Test, m.Package)}, nil
+	return Finding{Details: fmt.Sprintf("%s of %s does not notice the mistake", m.Test, m.Package)}, nil
 }
 
 // findSeed runs seeds of the model test until one fails with the mistake's Kind. That seed must not fail in this way without the

@@ -170,15 +170,25 @@ func TestATimeoutIsNoFailure(t *testing.T) {
 
 func TestSeedsAreRememberedForTheMistakesThatExist(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "seeds.txt")
-	require.NoError(t, os.WriteFile(path, []byte("none-such 3\nvote-not-synced 17\ngap-appended 1\n"), 0o600))
+	require.NoError(t, os.WriteFile(path, []byte("none-such 3\nvote-not-synced 17\ngap-appended 1\nids-restored saved\n"), 0o600))
 	s, err := readSeeds(path)
 	require.NoError(t, err)
 	require.NoError(t, s.Store("gap-appended", 5))
 	s, err = readSeeds(path)
 	require.NoError(t, err)
-	if s.Of("none-such") != 0 || s.Of("vote-not-synced") != 17 || s.Of("gap-appended") != 5 {
+	if s.Of("none-such") != (Hint{}) || s.Of("vote-not-synced").Seed != 17 || s.Of("gap-appended").Seed != 5 || s.Of("ids-restored").Scenario != "saved" {
 		t.Errorf("the file has %v", s.byName)
 	}
-	_, err = readSeeds(filepath.Join(moduleRoot, SeedsFile))
+}
+
+// Whoever renames a scenario that finds a mistake has to update SeedsFile too.
+func TestEveryRememberedScenarioExists(t *testing.T) {
+	s, err := readSeeds(filepath.Join(moduleRoot, SeedsFile))
 	require.NoError(t, err)
+	for _, m := range Table() {
+		if name := s.Of(m.Name).Scenario; name != "" {
+			_, err := os.Stat(filepath.Join(moduleRoot, modelDir, "testdata", name+".scenario"))
+			require.NoError(t, err)
+		}
+	}
 }

@@ -15,6 +15,12 @@ func tested(name, what, dir, test string, edits ...Edit) Mistake {
 	return Mistake{Name: name, What: what, Package: dir, Test: test, Edits: edits}
 }
 
+// hanging returns m as a mistake that keeps its test from ending.
+func hanging(m Mistake) Mistake {
+	m.Hangs = true
+	return m
+}
+
 // logs returns the mistakes in the durability and recovery of a partition's log.
 func logs() []Mistake {
 	return []Mistake{
@@ -53,10 +59,10 @@ func waits() []Mistake {
 			partitionDir, "TestWaitersAreWokenAtTheirOffset",
 			Edit{partitionDir + "/waiters.go", `w.heap[0].end <= mark`, `w.heap[0].end < mark`},
 		),
-		tested("fetch-not-woken", "wakes no fetch when the high watermark moves",
+		hanging(tested("fetch-not-woken", "wakes no fetch when the high watermark moves",
 			partitionDir, "TestWatchIsSignalledWhenTheHighWatermarkMoves",
 			Edit{partitionDir + "/effects.go", `p.notifyLocked() // first,`, `// first,`},
-		),
+		)),
 		tested("full-window-stays-full", "does not resume partitions that were blocked by a full replication window",
 			replicationDir, "TestWindowOfOnePartitionAndOfAll",
 			Edit{replicationDir + "/window.go", `
