@@ -2,7 +2,6 @@ package client
 
 import (
 	"context"
-	"errors"
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -59,10 +58,13 @@ func (b BucketJobs) Accept(ctx context.Context, q bucketjob.Accept) (*bucketjob.
 	return a.Accepted, err
 }
 
-var errNoBucketJobs = errors.New("this command needs chronik's tiered storage, but the node runs Kafka, or an older release")
+const errNoBucketJobs NeedsChronik = "this command needs chronik's tiered storage, but the node runs Apache Kafka"
 
 // run starts a job and polls until the job ends. The node delays each response (long polling), so the loop needs no sleep.
 func (b BucketJobs) run(ctx context.Context, q bucketjob.Request) (bucketjob.Response, error) {
+	if err := CheckRelease(ctx, b.Node); err != nil {
+		return bucketjob.Response{}, err
+	}
 	for {
 		resp, err := q.Encode().RequestWith(ctx, b.Node)
 		if err != nil {

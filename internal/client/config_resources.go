@@ -14,7 +14,7 @@ import (
 )
 
 // ErrResourceType means that a cluster has no config resources of a type.
-var ErrResourceType = errors.New("the cluster lacks this feature: it is Apache Kafka, or needs newer nodes and chronik cluster upgrade")
+const ErrResourceType NeedsChronik = "the cluster lacks this feature: it is Apache Kafka, or needs chronik cluster upgrade"
 
 // ConfigResources are the resources of one type that exist only as their settings: principal groups, topic policies,
 // subscriptions to client metrics, and the settings of groups.
@@ -158,7 +158,7 @@ func (r ConfigResources) Replace(ctx context.Context, name string, values map[st
 	return r.explain(ctx, err)
 }
 
-// explain returns ErrResourceType if that is the cause of err. Kafka and earlier releases have no code of its own for it.
+// explain returns ErrResourceType if that is the cause of err. Kafka has no code of its own for it.
 func (r ConfigResources) explain(ctx context.Context, err error) error {
 	if errors.Is(err, kerr.InvalidRequest) || errors.Is(err, kerr.UnsupportedVersion) || errors.Is(err, kerr.UnknownServerError) {
 		if _, listing := r.Names(ctx); errors.Is(listing, ErrResourceType) {

@@ -154,8 +154,8 @@ func (c *Cluster) Reassigning(ctx context.Context) (map[model.TopicPartition]Rea
 	return moving, nil
 }
 
-// ErrNoSoftDeletion means that a cluster is Kafka, or an early release.
-var ErrNoSoftDeletion = errors.New("this cluster does not keep deleted topics: that needs chronik 0.3 or later")
+// ErrNoSoftDeletion means that a cluster is Kafka.
+const ErrNoSoftDeletion NeedsChronik = "this cluster does not keep deleted topics, since it is Apache Kafka"
 
 // SoftDeletedTopics asks one node for the cluster's soft-deleted topics, the oldest first.
 func SoftDeletedTopics(ctx context.Context, node kmsg.Requestor) (kept []model.SoftDeletedTopic, err error) {
@@ -170,7 +170,7 @@ func SoftDeletedTopics(ctx context.Context, node kmsg.Requestor) (kept []model.S
 // record it.
 type Erased map[string]map[model.Partition]model.Offset
 
-// Erasures asks one node what users have erased. The result is nil if that is unknown, as at Kafka or an earlier release.
+// Erasures asks one node what users have erased. The result is nil if that is unknown, as at Kafka.
 func Erasures(ctx context.Context, node kmsg.Requestor) (erased Erased, err error) {
 	_, err = taggedMetadata(ctx, node, extension.ErasuresTag, &erased)
 	return erased, err

@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/mirror/schemas"
 	"github.com/chronik/chronik/internal/mirror/site"
 	"github.com/chronik/chronik/internal/platform/jobs"
+	"github.com/chronik/chronik/internal/platform/release"
 )
 
 const (
@@ -49,6 +50,10 @@ func (s *Service) currentTerm() *term {
 
 // Start starts the job for a request, and returns the job's id.
 func (s *Service) Start(request mirrorjob.Request) (id string, err error) {
+	if request.Outdated() {
+		return "", wire.Errorf(kerr.UnsupportedVersion, "this chronik command is older than 0.7, and the cluster runs %s: "+
+			"upgrade the command line, and run the command again, which continues the reversal", release.Version)
+	}
 	t := s.currentTerm()
 	if t == nil {
 		return "", errNotController()

@@ -90,12 +90,10 @@ func planResume(m *site.Mirror, r mirrorjob.Resume) (all []retried, _ error) {
 			continue
 		}
 		p := retried{Log: l, next: rules.Resumed(l.Halt, r.Truncate, r.Recopy)}
-		switch leader := image.Brokers.ByID(l.Topic.Partitions[l.Partition].Leader); {
+		switch {
 		case !r.Truncate && !r.Recopy:
 		case p.next == "" || model.CauseOf(p.next).Absent():
 			unsuited = fmt.Errorf("neither --truncate nor --recopy helps %s: %s", l.Name, l.Halt)
-		case leader != nil && leader.Supports.Newest < meta.Version5:
-			return nil, fmt.Errorf("node %d leads %s, and its release knows neither --truncate nor --recopy: upgrade it", leader.ID, l.Name)
 		default:
 			p.repair = true
 		}

@@ -27,9 +27,6 @@ func (s *Service) status(ctx context.Context, j *job) (*mirrorjob.StatusResult, 
 	mirrors := s.Image().Mirrors.All()
 	if j.Mirror != "" {
 		m, err := s.find(j.Mirror)
-		if err == nil && j.Status.Committed {
-			result.Committed, err = s.CommittedHere(ctx, m)
-		}
 		if err != nil {
 			return nil, err
 		}

@@ -254,7 +254,7 @@ test("the chart opens with the traffic from before, and topics and partitions ar
   }).toPass();
 });
 
-test("histories line up, although clocks differ and a node is younger or of an older release", () => {
+test("histories line up, although clocks differ and a node is younger or has no history", () => {
   const at = (time: number, bytes_in: number) => ({ time, total: { records_in: 0, bytes_in, bytes_out: 0 } });
   const nodes = [
     { node: 1, started: 0, topics: [], ...at(25_000, 300), history: [at(0, 0), at(10_000, 100), at(20_000, 300)] },

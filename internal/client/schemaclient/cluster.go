@@ -4,7 +4,6 @@ package schemaclient
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 
@@ -14,9 +13,8 @@ import (
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
-// ErrUnsupported means that the node which has answered is Kafka, or an older release.
-var ErrUnsupported = errors.New("the cluster has no schema registry of its own, since it is Kafka or an older release of chronik: " +
-	"upgrade all nodes, or name the URL of a registry")
+// ErrUnsupported means that the node which has answered is Kafka.
+const ErrUnsupported client.NeedsChronik = "the cluster has no schema registry of its own, since it is Apache Kafka: name the URL of a registry"
 
 // Over returns a transport to a cluster's own registry, with the client's login. It does not need http.addr. The
 // cluster is a *client.Cluster, or one of its nodes.

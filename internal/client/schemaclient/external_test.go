@@ -64,7 +64,7 @@ func (olderNode) Request(_ context.Context, r kmsg.Request) (kmsg.Response, erro
 	return r.ResponseKind(), nil
 }
 
-func TestAnOlderNodeIsRecognized(t *testing.T) {
+func TestKafkaIsRecognized(t *testing.T) {
 	if _, err := rest.Get[[]string](t.Context(), Over(olderNode{}), "/subjects"); !errors.Is(err, ErrUnsupported) {
 		t.Error(err)
 	}

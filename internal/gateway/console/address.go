@@ -85,7 +85,7 @@ func (c unawareConn) check() error {
 		return nil
 	}
 	return endpoint.Unavailable("Your rights depend on your address, and the node at %s cannot learn it: "+
-		"it runs an older release, or does not reach this node's cluster port.", c.node)
+		"it does not reach this node's cluster port.", c.node)
 }
 
 // Write implements net.Conn.

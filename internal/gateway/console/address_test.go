@@ -56,7 +56,7 @@ func TestOnlyTrustedProxiesNameTheBrowser(t *testing.T) {
 	f("192.0.2.7 false", remote, header("X-Real-Ip", "203.0.113.9"))
 }
 
-// This console is not the broker's own, so the broker ignores its tickets as an older node does.
+// This console is not the broker's own, so the broker ignores its tickets as a node does that cannot reach the issuer.
 func TestAnUnknownAddressStopsOnlyUsersWithHostACLs(t *testing.T) {
 	address, setPassword := securedBroker(t)
 	setPassword("office", "secret", kadm.ScramSha512)
@@ -66,11 +66,11 @@ func TestAnUnknownAddressStopsOnlyUsersWithHostACLs(t *testing.T) {
 	b.expect(b.ask("GET topics", ""), 200, "")
 	b.expect(b.ask("GET topics", "", proxied), 200, "")
 	b.expect(b.logIn("office", "secret"), 200, "")
-	b.expect(b.ask("GET topics", ""), 503, "older release")
+	b.expect(b.ask("GET topics", ""), 503, "cluster port")
 	b.expect(b.ask("GET topics", "", proxied), 403, "console.trusted.proxies")
 }
 
-func TestANewHostACLStopsOpenConnectionsToAnOlderNode(t *testing.T) {
+func TestANewHostACLStopsOpenConnectionsToAnUnawareNode(t *testing.T) {
 	address, _ := securedBroker(t)
 	b := open(t, withPasswords(), address)
 	var created atomic.Bool
@@ -88,7 +88,7 @@ func TestANewHostACLStopsOpenConnectionsToAnOlderNode(t *testing.T) {
 		return client.Ask[*kmsg.ApiVersionsResponse](conn, kmsg.NewPtrApiVersionsRequest())
 	}))
 	b.expect(b.logIn("root", "secret"), 200, "")
-	b.expect(b.ask("GET twice", ""), 503, "older release")
+	b.expect(b.ask("GET twice", ""), 503, "cluster port")
 }
 
 func TestHostACLsSeeTheBrowserOnEveryNode(t *testing.T) {

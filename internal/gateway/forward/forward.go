@@ -8,7 +8,7 @@
 //	Tickets ◀──────────── Redeem ─────────── that node
 //	gateway ◀──── accepted, or no tag ────── that node; SASL follows unless the User is logged in
 //
-// A ticket works once, and only while the gateway waits for that response. Older nodes ignore it. The package keeps no
+// A ticket works once, and only while the gateway waits for that response. The package keeps no
 // goroutine.
 package forward
 

@@ -203,8 +203,7 @@ func (cs *clients) optionsFor(o owner) client.Options {
 		}
 		accepted, err := cs.Tickets.Present(ctx, conn, cs.Node, o.user)
 		if err == nil && !accepted {
-			err = fmt.Errorf("the node at %s cannot learn who you are: it runs an older release, or does not reach this node's "+
-				"cluster port", address)
+			err = fmt.Errorf("the node at %s cannot learn who you are: it does not reach this node's cluster port", address)
 		}
 		if err != nil {
 			conn.Close()

@@ -230,14 +230,8 @@ func (c *checker) compareAPIs(served *kmsg.ApiVersionsResponse) {
 	guess := c.apis.VersionGuess()
 	c.result.Release = "the APIs of Kafka " + strings.ReplaceAll(strings.TrimPrefix(guess, "unknown custom version "), " v", " ")
 	c.result.Release = strings.Replace(c.result.Release, "Kafka v", "Kafka ", 1)
-	image := c.Image()
-	if c.result.SourceID == image.ClusterID {
+	if c.result.SourceID == c.Image().ClusterID {
 		c.add(mirrorjob.Problem, kindCluster, "The source has this cluster's own id", "give the address of the other cluster")
-	}
-	if !image.Version.HasMirrors() {
-		c.add(mirrorjob.Problem, kindCluster,
-			fmt.Sprintf("Mirrors need metadata.version %d in this cluster", meta.Version4.Level()),
-			"upgrade all nodes, and run chronik cluster upgrade")
 	}
 	if newest, _ := c.apis.LookupMaxKeyVersion(kmsg.Fetch.Int16()); newest < fetchOfKafka21 {
 		c.add(mirrorjob.Warning, kindCluster, "The source is older than Kafka 2.1, the oldest supported version",
@@ -248,9 +242,9 @@ func (c *checker) compareAPIs(served *kmsg.ApiVersionsResponse) {
 			"The source has no API for leader epochs, so a truncation is noticed only by comparing records", "")
 	}
 	for _, f := range served.FinalizedFeatures {
-		if ours, ok := meta.LookupDerivedFeature(f.Name); ok && ours.LevelAt(image.Version) < f.MaxVersionLevel {
+		if ours, ok := meta.LookupDerivedFeature(f.Name); ok && ours.Level < f.MaxVersionLevel {
 			c.add(mirrorjob.Warning, kindCluster, "Features have a higher level at the source", "see whether clients need it",
-				fmt.Sprintf("%s (%d there, %d here)", f.Name, f.MaxVersionLevel, ours.LevelAt(image.Version)))
+				fmt.Sprintf("%s (%d there, %d here)", f.Name, f.MaxVersionLevel, ours.Level))
 		}
 	}
 }

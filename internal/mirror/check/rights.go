@@ -188,7 +188,7 @@ func (c *checker) checkACLs(ctx context.Context) {
 	}
 	switch {
 	case c.spec.NoACLs, c.reportFailure(err, requirement{"ACLs", "DESCRIBE on the cluster", mirrorjob.Warning, "they are not copied"}):
-	case c.acls.Len() > 0 && c.Static["authorizer.class.name"] == "":
+	case c.WouldIgnore(c.acls):
 		c.add(mirrorjob.Problem, kindSettings, "The source has ACLs, and this cluster enforces none",
 			"set authorizer.class.name on all nodes, or add --no-acls")
 	}

@@ -98,9 +98,6 @@ func selectTopics(m *site.Mirror, names []string) ([]*meta.Topic, error) {
 	running := Topics(image, mirror)
 	same := slices.Equal(names, site.Names(running)) || len(names) == 0 && len(m.InState(meta.StateFollowing)) == 0
 	switch {
-	case !image.Version.HasDrills():
-		return nil, wire.Errorf(kerr.UnsupportedVersion,
-			"a drill needs metadata.version %d: upgrade all nodes, and then raise it", meta.Version5.Level())
 	case len(running) > 0 && (len(m.InState(meta.StateDrillClosed, meta.StateDrillUndoing)) > 0 || !same):
 		return nil, wire.Errorf(kerr.InvalidRequest, "mirror %q is in another drill; end it first with %s",
 			m.Name, printable.Command("chronik mirror drill end %s", m.Name))

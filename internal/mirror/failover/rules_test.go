@@ -14,10 +14,8 @@ import (
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/cut/search"
-	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch"
@@ -157,7 +155,7 @@ func TestACutBelowTheCopyIsNoCheckpoint(t *testing.T) {
 
 func TestAJournalOfAllTopicsGoesOnByTopic(t *testing.T) {
 	image, _, err := new(meta.Image).Apply([]meta.Record{
-		&meta.VersionRecord{Version: meta.Version4},
+		&meta.VersionRecord{Version: meta.Newest},
 		&meta.TopicRecord{Name: "t", ID: model.TopicID{1}},
 		&meta.TopicMirrorRecord{Topic: model.TopicID{1}, Mirror: "m", Phase: model.MirrorHeld, Since: 5},
 	}, 1)
@@ -170,15 +168,6 @@ func TestAJournalOfAllTopicsGoesOnByTopic(t *testing.T) {
 	want := &entry{Held: 5, Checkpoint: 1000, Truncated: true, Partitions: []mirrorjob.FailoverPartition{{Topic: "t", End: 2, Truncated: 3}}}
 	if !reflect.DeepEqual(j.Topics["t"], want) {
 		t.Errorf("%+v", j.Topics["t"])
-	}
-}
-
-func TestAnOlderControllerFindsNoJobInAFailoverOfSomeTopics(t *testing.T) {
-	q := mirrorjob.Request{Mirror: "m", Failover: &mirrorjob.Failover{Topics: []string{"t"}}}
-	older, _, _ := wire.TaggedJSON[mirrorjob.Request](&q.Encode().UnknownTags, extension.MirrorJobTag, mirrorjob.RequestBytesMax)
-	parsed, _ := mirrorjob.ParseRequest(q.Encode())
-	if verb, _ := older.Verb(); verb != "" || !reflect.DeepEqual(parsed, q) {
-		t.Errorf("an older controller runs %q, and this one %+v", verb, parsed)
 	}
 }
 

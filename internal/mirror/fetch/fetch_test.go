@@ -327,11 +327,7 @@ func TestMessagesSurviveTheWire(t *testing.T) {
 		t.Errorf("%+v, %v", got, err)
 	}
 	_, short := decodeRequest(asked[:len(asked)-1])
-	ofOlderRelease := answered[:len(answered)-1]
-	if got, err := decodeResponse(ofOlderRelease, 1); err != nil || got[0].SourceStart != model.NoOffset || got[0].detail != "f" {
-		t.Errorf("%+v, %v", got, err)
-	}
-	_, torn := decodeResponse(ofOlderRelease[:len(ofOlderRelease)-1], 1)
+	_, torn := decodeResponse(answered[:len(answered)-1], 1)
 	if _, other := decodeResponse(answered, 2); short == nil || torn == nil || other == nil {
 		t.Error(short, torn, other)
 	}

@@ -133,7 +133,7 @@ func (s *Service) CheckTruncations(ctx context.Context, offsets map[ID]model.Off
 
 // CheckReversal asks each leader once whether its logs can be truncated to the given offsets, and then mirror the
 // promoted cluster from there. It returns a reason for each partition that cannot, or whose leader has not responded.
-// For the others, LastStable is that after the truncation, and Start where the leader's disk begins, or 0 in release 0.6.
+// For the others, LastStable is that after the truncation, and Start where the leader's disk begins.
 func (s *Service) CheckReversal(ctx context.Context, offsets map[ID]model.Offset) (states map[ID]State, reasons map[ID]string) {
 	states, reasons = map[ID]State{}, map[ID]string{}
 	for id, o := range s.askLeaders(ctx, s.Relay.Image(), opCheckReversal, itemsWith(offsets, setEnd)) {
@@ -275,7 +275,6 @@ const (
 	opTruncate
 	opCheckReversal
 	opEnds
-	// A leader of an older release fails the questions about the content of logs, which is the cautious answer.
 	opCheckNewer          operation = 20 // the item's End is a timestamp
 	opCheckNoTransactions operation = 21
 	opCheckNoSchemaIDs    operation = 22
@@ -321,7 +320,7 @@ type outcome struct {
 //	response  int16 0 | count
 //	          for each outcome: status | led | phase | start | last stable | high watermark | end | source's end |
 //	          source's last stable | verified | source's epoch | lag in ms | unused | truncation floor | error | detail
-//	          since 0.6, for each outcome: source's start
+//	          then for each outcome: source's start
 
 func (r *request) encode() []byte {
 	w := codec.Value().Varints(int64(r.op), int64(r.index), int64(len(r.items)))
@@ -389,11 +388,11 @@ func decodeResponse(body []byte, items int) ([]outcome, error) {
 			Led: f.Varint() != 0, Phase: model.MirrorPhase(f.Varint()),
 			Start: offset(), LastStable: offset(), HighWatermark: offset(), End: offset(),
 			SourceEnd: offset(), SourceStable: offset(), Verified: f.Varint() != 0, SourceEpoch: model.LeaderEpoch(f.Varint()),
-			Lag: time.Duration(f.Varint()) * time.Millisecond, SourceStart: model.NoOffset,
+			Lag: time.Duration(f.Varint()) * time.Millisecond,
 		}
 		_, all[i].TruncationFloor, all[i].Error, all[i].detail = f.Varint(), offset(), f.VarintText(), f.VarintText()
 	}
-	for i := 0; i < items && f.More(); i++ {
+	for i := range all {
 		all[i].SourceStart = offset()
 	}
 	if err := f.Err(); err != nil {

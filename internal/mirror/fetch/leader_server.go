@@ -259,7 +259,7 @@ type State struct {
 	TruncationFloor model.Offset
 	// SourceEnd and SourceStable are the source's high watermark and last stable offset, as of its last response.
 	SourceEnd, SourceStable model.Offset
-	// SourceStart is the source's log start then. A leader of an older release does not tell it.
+	// SourceStart is the source's log start then.
 	SourceStart model.Offset
 	// Verified is true while the local log is known to be a prefix of the source's log in the source's leader epoch
 	// SourceEpoch: the divergence check has passed, and fetching has not failed or stopped since. It is false while the

@@ -33,7 +33,7 @@ func aclNoteKey(b acl.Binding) string {
 
 // CheckEnforced fails if a mirror is to copy ACLs into a cluster that would not apply them.
 func CheckEnforced(m *site.Mirror, atSource acl.Set) error {
-	if m.Meta().Spec.NoACLs || atSource.Len() == 0 || m.Static["authorizer.class.name"] != "" {
+	if m.Meta().Spec.NoACLs || !m.WouldIgnore(atSource) {
 		return nil
 	}
 	return errors.New("the source has ACLs, and this cluster would let every client read the copy: " +

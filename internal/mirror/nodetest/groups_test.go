@@ -294,10 +294,10 @@ func TestAPromotionNeedsConsentForWhatItLeavesOut(t *testing.T) {
 
 // committedHere returns where the target's own clients have committed in the mirror's topics.
 func (f *followed) committedHere() []mirrorjob.LocalCommits {
-	request := mirrorjob.Request{Mirror: "m", Status: &mirrorjob.Status{Brief: true, Committed: true}}
-	r, err := f.mirrors.Run(f.ctx, request)
+	step := mirrorjob.CopyBack{Step: mirrorjob.CopyBackGroups, DryRun: true, Topics: []mirrorjob.WayBack{{Topic: "orders"}, {Topic: "clicks"}}}
+	r, err := f.mirrors.Run(f.ctx, mirrorjob.Request{Mirror: "m", CopyBack: &step})
 	require.NoError(f.t, err)
-	return r.Status.Committed
+	return r.CopyBack.Commits
 }
 
 func TestAMirrorNoticesACommitOfVersion1WithAnOldTime(t *testing.T) {

@@ -15,7 +15,7 @@ func TestTheAdviceForAnInterruptedPromotionKeepsToItsTopics(t *testing.T) {
 		t.Helper()
 		mine, theirs := model.TopicID{1}, model.TopicID{2}
 		image, _, err := new(meta.Image).Apply([]meta.Record{
-			&meta.VersionRecord{Version: meta.Version4},
+			&meta.VersionRecord{Version: meta.Newest},
 			&meta.MirrorRecord{Name: "m"}, &meta.MirrorNoteRecord{Mirror: "m", Key: "promoting", Value: mine.String()},
 			&meta.TopicRecord{ID: mine, Name: "mine"}, &meta.TopicMirrorRecord{Topic: mine, Mirror: "m", Phase: model.MirrorHeld},
 			&meta.TopicRecord{ID: theirs, Name: "theirs"}, &meta.TopicMirrorRecord{Topic: theirs, Mirror: "m", Phase: other},

@@ -3,15 +3,12 @@ package reverse
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
-
-	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/holdings"
@@ -201,10 +198,6 @@ func (r *Reversal) planDeletedTopics() {
 // planRights adds the rights that a reversal of the topics ends or brings back to the plan, and returns those that both sides have had.
 func (r *Reversal) planRights(ctx context.Context, topics []string) (mirrorjob.SharedRights, error) {
 	result, err := r.promoted.ask(ctx, mirrorjob.Reverse{Step: mirrorjob.StepRights, Topics: topics, Mirrors: r.Plan.Follow != nil})
-	if errors.Is(err, kerr.InvalidRequest) {
-		result.Account.Expect(loss.KindACL, "all", "it is unknown whether revoked ones come back, since this cluster runs an earlier release")
-		err = nil
-	}
 	r.Plan.Account = append(r.Plan.Account, result.Account...)
 	return result.Shared, err
 }

@@ -3,6 +3,7 @@ package reverse
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -11,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -52,17 +54,21 @@ func (p *FollowPlan) topics() []string { return slices.Concat(p.Kept, p.New) }
 func (r *Reversal) planFollow(ctx context.Context, topics []kadm.TopicDetail) (err error) {
 	plan := &FollowPlan{Kept: []string{}, New: []string{}}
 	r.Plan.Follow = plan
+	if err := r.old.checkReleases(ctx); errors.As(err, new(client.OldNodesError)) {
+		return fmt.Errorf("the old side: %w; with --copy, it gets the records without becoming a mirror", err)
+	} else if err != nil {
+		return fmt.Errorf("the old side: %w", err)
+	}
+	if err := r.promoted.checkReleases(ctx); err != nil {
+		return fmt.Errorf("this cluster: %w", err)
+	}
 	if r.old.status != nil {
 		if r.old.status.SourceID != r.promoted.metadata.Cluster {
 			return fmt.Errorf("the old side has a mirror %q of another cluster; delete it there", r.options.Mirror)
 		}
-		r.old.facts, err = r.old.ask(ctx, mirrorjob.Reverse{Step: mirrorjob.StepDescribe})
-	}
-	if err := cmp.Or(err, r.old.checkRelease(ctx)); err != nil {
-		return fmt.Errorf("the old side: %w", err)
-	}
-	if err := r.promoted.checkRelease(ctx); err != nil {
-		return fmt.Errorf("this cluster: %w", err)
+		if r.old.facts, err = r.old.ask(ctx, mirrorjob.Reverse{Step: mirrorjob.StepDescribe}); err != nil {
+			return fmt.Errorf("the old side: %w", err)
+		}
 	}
 	if err := r.planTopics(topics); err != nil {
 		return err

@@ -4,43 +4,33 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"io"
 	"net"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
-	"github.com/chronik/chronik/internal/kafka/extension"
-	"github.com/chronik/chronik/internal/kafka/loss"
+	"github.com/chronik/chronik/internal/client/admin/doctor/gather"
+	"github.com/chronik/chronik/internal/client/admin/mirrors"
+	"github.com/chronik/chronik/internal/client/admin/survey"
+	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
+	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/mirror/reverse"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// ignorant is a connection to a node that seems not to know a word of the protocol, as one of an earlier release does. It
-// garbles the word in both directions.
-type ignorant struct {
+// disguised is a connection to a node that seems to run release 0.6: it supports the levels 29 to 34, and reports no rights.
+type disguised struct {
 	net.Conn
-	word     []byte
 	response bytes.Buffer
 }
 
-func (c *ignorant) garble(b []byte) []byte {
-	other := bytes.Clone(c.word)
-	other[1]++
-	return bytes.ReplaceAll(b, c.word, other)
-}
-
-func (c *ignorant) Write(b []byte) (int, error) {
-	const metadata, mirrorJob = 3, 57
-	if b[5] == mirrorJob && c.word[0] == '"' || b[5] == metadata && bytes.HasSuffix(b, c.word) {
-		b = c.garble(b)
-	}
-	return c.Conn.Write(b)
-}
-
-func (c *ignorant) Read(b []byte) (int, error) {
+func (c *disguised) Read(b []byte) (int, error) {
 	if c.response.Len() == 0 {
 		size := make([]byte, 4)
 		if _, err := io.ReadFull(c.Conn, size); err != nil {
@@ -50,55 +40,67 @@ func (c *ignorant) Read(b []byte) (int, error) {
 		if _, err := io.ReadFull(c.Conn, body); err != nil {
 			return 0, err
 		}
-		if c.word[0] == '"' {
-			body = c.garble(body)
+		if at := regexp.MustCompile(`metadata\.version\x00`).FindIndex(body); at != nil { // the first is the supported range
+			copy(body[at[1]:], []byte{29, 0, 34})
 		}
-		c.response.Write(append(size, body...))
+		c.response.Write(append(size, bytes.ReplaceAll(body, []byte(`"rights":{`), []byte(`"sights":{`))...))
 	}
 	return c.response.Read(b)
 }
 
-// without returns the options for a node that does not know a word. It knows all if that is "".
-func without(b *brokertest.Broker, word string) client.Options {
-	o := client.Options{Servers: []string{b.Addr}, Timeout: time.Minute}
-	if word != "" {
-		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, network, address)
-			return &ignorant{Conn: conn, word: []byte(word)}, err
-		}
-	}
-	return o
+func asRelease06(b *brokertest.Broker) client.Options {
+	return client.Options{Servers: []string{b.Addr}, Timeout: time.Minute, Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+		conn, err := new(net.Dialer).DialContext(ctx, network, address)
+		return &disguised{Conn: conn}, err
+	}}
 }
 
-func TestAnEarlierReleaseOnEitherSideStopsThePlan(t *testing.T) {
+func expectOldNode(t *testing.T, what string, err error) {
+	t.Helper()
+	if !errors.As(err, new(client.OldNodesError)) || !strings.Contains(err.Error(), "node 1 runs chronik 0.6") {
+		t.Errorf("%s: %v", what, err)
+	}
+}
+
+func TestAnOldNodeIsRefusedWhereExtensionsAreNeeded(t *testing.T) {
 	s := promoted(t, true)
-	f := func(here, there, want string) {
-		t.Helper()
-		_, err := reverse.Prepare(s.ctx, reverse.Options{Mirror: "m", Promoted: without(s.west, here), Old: without(s.east, there)})
-		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("without %q here and %q there: %v, want %q", here, there, err, want)
-		}
+	c, err := client.Open(s.ctx, asRelease06(s.west))
+	require.NoError(t, err)
+	defer c.Close()
+	expectOldNode(t, "a mirror's job", mirrors.Client{Cluster: c}.Pause(s.ctx, "m"))
+	if s.west.Image().Mirrors.ByName("m").Spec.Paused {
+		t.Error("the job has run")
 	}
-	const earlier = ": a node runs an earlier release, with which the old side could lose its history or keep erased records; upgrade it first"
-	erasures := string(append(binary.AppendUvarint(nil, extension.ErasuresTag), 0))
-	f(erasures, "", "this cluster"+earlier)
-	f("", erasures, "the old side"+earlier)
-	f(`"keeps_history"`, "", "this cluster"+earlier)
-	f("", `"keeps_history"`, "the old side"+earlier)
-	f(`"describe"`, "", "upgrade all nodes first") // release 0.4 has no named steps
-	f("", `"check"`, "upgrade all nodes first")
+	_, err = client.BucketJobs{Node: c.Seed()}.RestorePoints(s.ctx, bucketjob.List{})
+	expectOldNode(t, "a bucket's job", err)
+	_, err = gather.Examine(s.ctx, gather.Options{Client: asRelease06(s.west)})
+	expectOldNode(t, "the doctor", err)
+	_, err = reverse.Prepare(s.ctx, reverse.Options{Mirror: "m", Promoted: asRelease06(s.west)})
+	expectOldNode(t, "a reversal", err)
+
+	// What prepares the upgrade still works: the list of nodes, and the list of mirrors that a backup asks for.
+	state, err := survey.Take(s.ctx, c, time.Minute)
+	require.NoError(t, err)
+	expectOldNode(t, "the survey", state.OldNodes())
+	_, err = mirrors.Client{Cluster: c}.List(s.ctx, mirrorjob.Status{Brief: true})
+	require.NoError(t, err)
 }
 
-func TestTheWayBackFromAnEarlierReleaseCallsTheRightsUnknown(t *testing.T) {
+func TestAnOldSideOfAnOldReleaseGetsOnlyACopy(t *testing.T) {
 	s := promoted(t, true)
 	s.west.Client().Write("orders", "d")
-	r, err := reverse.Prepare(s.ctx, reverse.Options{Mirror: "m", Copy: true, Promoted: without(s.west, `"rights",`)})
-	require.NoError(t, err)
-	defer r.Close()
-	if a := r.Plan.Account; len(a) != 1 || a[0].Kind != loss.KindACL || !strings.Contains(a[0].Reason, "unknown") {
-		t.Errorf("account: %+v", a)
-	}
-	_, err = r.Run(s.ctx)
-	require.NoError(t, err)
+	_, _, err := s.reverse(s.west, reverse.Options{Old: asRelease06(s.east)})
+	expectOldNode(t, "a mirror at the old side", err)
+	s.mustCopyBack(reverse.Options{Old: asRelease06(s.east)})
 	s.expect(s.east, "orders", "0a 1b 2c 3d")
+}
+
+func TestAnOldCommandLineIsToldToUpgrade(t *testing.T) {
+	s := promoted(t, true)
+	for _, step := range []mirrorjob.Reverse{{}, {Step: mirrorjob.StepFollow, Points: map[string][]model.Offset{"orders": {1}}}} {
+		_, err := brokertest.Mirrors(t, s.west.Addr).Run(s.ctx, mirrorjob.Request{Mirror: "m", Reverse: &step})
+		if err == nil || !strings.Contains(err.Error(), "upgrade the command line") {
+			t.Errorf("%+v: %v", step, err)
+		}
+	}
 }

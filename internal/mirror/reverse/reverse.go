@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -246,34 +247,25 @@ func (s *side) ask(ctx context.Context, step mirrorjob.Reverse) (mirrorjob.Rever
 	step.DryRun = true
 	request := mirrorjob.Request{Mirror: s.name, Reverse: &step}
 	result, err := mirrors.Result[mirrorjob.ReverseResult](ctx, s.jobs, request)
-	if err == nil {
-		return *result, nil
+	if err != nil {
+		return mirrorjob.ReverseResult{}, err
 	}
-	// An older controller finds no step in the request, or no mirror, which StepCheck does not need.
-	refused := errors.Is(err, kerr.InvalidRequest) && step.Step != mirrorjob.StepOffsets
-	if refused || errors.Is(err, mirrors.ErrNoMirror) && step.Step == mirrorjob.StepCheck {
-		err = fmt.Errorf("the controller does not know this version's reversal, so upgrade all nodes first (%w)", err)
-	}
-	return mirrorjob.ReverseResult{}, err
+	return *result, nil
 }
 
-// checkRelease fails if the active controller or a running node has release 0.5 or earlier. At the old side such a node would
-// follow the source's retention, and keep revoked rights. At the promoted cluster it does not tell erasures from retention.
-func (s *side) checkRelease(ctx context.Context) error {
-	checked, err := s.ask(ctx, mirrorjob.Reverse{Step: mirrorjob.StepCheck})
-	if err != nil {
-		return err
-	}
+// checkReleases fails if a running node is too old for a mirror in the other direction. Each job checks the controller, but the
+// leaders decide what is kept, saved and erased.
+func (s *side) checkReleases(ctx context.Context) error {
+	all := client.OldNodesError{}
 	for _, b := range s.metadata.Brokers {
-		erased, err := client.Erasures(ctx, s.Broker(b.NodeID))
-		if err != nil {
+		err := client.CheckRelease(ctx, s.Broker(b.NodeID))
+		if old, ok := errors.AsType[client.OldNodesError](err); ok {
+			maps.Copy(all, old)
+		} else if err != nil {
 			return fmt.Errorf("ask node %d for its release: %w", b.NodeID, err)
 		}
-		if erased == nil || !checked.KeepsHistory {
-			return errors.New("a node runs an earlier release, with which the old side could lose its history or keep erased records; upgrade it first")
-		}
 	}
-	return nil
+	return all.OrNil()
 }
 
 // listMirrors sets s.mirrors and s.status, and reports whether the cluster supports mirroring at all.

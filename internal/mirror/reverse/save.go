@@ -10,7 +10,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/client/scan"
@@ -125,8 +124,7 @@ func (t *taken) noteOutcome(commits map[model.ProducerID]bool, b record.Batch) {
 }
 
 // save has the old side's leaders save what the reversal takes, and writes a copy to Options.Save. The copy must succeed if the
-// operator has asked for it, or if it is the only one. It stands in for the leaders' files only in the first case, or if their
-// release writes none.
+// operator has asked for it, or if it is the only one. It stands in for the leaders' files only in the first case.
 func (r *Reversal) save(ctx context.Context, c *comparison) (saves []mirrorjob.Save, _ error) {
 	var failed error
 	if r.options.Save == "" {
@@ -167,8 +165,7 @@ func (r *Reversal) save(ctx context.Context, c *comparison) (saves []mirrorjob.S
 	if err == nil {
 		return result.Saves, nil
 	}
-	earlierRelease := slices.ContainsFunc([]string{"names no step", "is not known"}, func(s string) bool { return strings.Contains(err.Error(), s) })
-	if failed == nil && (asked || earlierRelease) {
+	if asked {
 		return saves, nil
 	}
 	return nil, fmt.Errorf("the old side cannot save the records: %w; run the command again, or name a directory with --save", err)

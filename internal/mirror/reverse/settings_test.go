@@ -129,8 +129,7 @@ func TestWhatUsersHaveWeakenedAtTheStandbyIsNamed(t *testing.T) {
 	}
 }
 
-// A controller of release 0.6 leaves the settings in note.OwnHistory alone, and knows no other rule.
-func TestAReversalNotesWhatTheEarlierReleaseHasToKeep(t *testing.T) {
+func TestAReversalNotesTheSettingsThatTheOldSideKeeps(t *testing.T) {
 	s := unequal(t, map[string]string{"retention.ms": "3600000", "unclean.leader.election.enable": "true"})
 	s.turn(s.west, func() {})
 	mirror := s.east.Image().Mirrors.ByName("m")

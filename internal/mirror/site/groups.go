@@ -82,9 +82,6 @@ type verdict struct {
 	Retry  bool
 	Reason string
 	Kept   group.KeptTopics
-	// Moved is only set by a node of an older release, which writes nothing for a group that has committed here in
-	// any topic.
-	Moved bool
 }
 
 // send sends the request's groups to their coordinators, and retries temporary failures for up to commitTimeout. It

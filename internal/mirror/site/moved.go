@@ -231,7 +231,7 @@ func (m *Mirror) write(ctx context.Context, c Commits, overwrite bool) (skipped 
 	skipped = make(map[string]string)
 	mirror := m.Meta()
 	for i, all := range []GroupOffsets{c.Offsets, c.ShareStarts} {
-		// The coordinators check this too, but those of an older release know only moves of whole groups.
+		// The coordinators check this too. Here it spares them the groups that have moved in all topics.
 		groups := all.Select(func(key GroupTopic) bool { return overwrite || !HasMoved(mirror, key.Group, key.Topic) })
 		if len(groups) == 0 {
 			continue
@@ -242,9 +242,6 @@ func (m *Mirror) write(ctx context.Context, c Commits, overwrite bool) (skipped 
 				notes = append(notes, note.Moves.Set(GroupTopic{id, topic}, note.Moved))
 			}
 			switch {
-			case v.Moved:
-				skipped[id] = "it has committed in this cluster, and its coordinator runs an older release, which then copies " +
-					"none of its offsets: upgrade all nodes"
 			case v.Reason != "":
 				skipped[id] = v.Reason
 			case len(v.Kept.InUse) > 0:
@@ -304,7 +301,7 @@ func (m *Mirror) GiveBack(ctx context.Context, r Return) (skipped map[string]str
 		return r.Replace(at.Group, at.TopicPartition, c), true
 	}
 	err = m.Groups.locked(ctx, func() error {
-		stored, err := m.Groups.readExact(ctx, m.Name, r.Phase)
+		stored, err := m.Groups.readAll(ctx, m.Name, r.Phase)
 		if err != nil {
 			return err
 		}

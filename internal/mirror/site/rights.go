@@ -75,3 +75,8 @@ func RevokedRights(mirror *meta.Mirror) loss.Account {
 	}
 	return loss.Of(time.Time{}, loss.Side{Name: loss.Applications, After: here})
 }
+
+// WouldIgnore reports whether there are ACLs, and this cluster would not enforce copies of them.
+func (c *Cluster) WouldIgnore(acls acl.Set) bool {
+	return acls.Len() > 0 && c.Static["authorizer.class.name"] == ""
+}

@@ -2,7 +2,6 @@ package site
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -26,7 +25,7 @@ type storedOffsets struct {
 	InUse map[GroupTopic]bool
 	// Topics has, for each group, all topics in which it has offsets. It is only filled in if the request names no mirror.
 	Topics map[string][]string
-	// Exact is not set by a node of an older release, which reports only the offsets, without Committed.Here.
+	// Exact is always set, since a controller of release 0.7 refuses a response without it.
 	Exact bool
 }
 
@@ -84,7 +83,7 @@ func (l *Local) HasMoved(key GroupTopic) bool {
 // and topic. It asks the coordinators, so it includes every commit that was acknowledged before the call. The result is
 // not nil.
 func (c *Cluster) CommittedHere(ctx context.Context, mirror *meta.Mirror) ([]mirrorjob.LocalCommits, error) {
-	stored, err := c.Groups.readExact(ctx, mirror.Name, 0)
+	stored, err := c.Groups.readAll(ctx, mirror.Name, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -103,18 +102,8 @@ func (c *Cluster) CommittedHere(ctx context.Context, mirror *meta.Mirror) ([]mir
 
 // TopicsByGroup returns every group of this cluster, with the sorted topics in which it has offsets.
 func (g *Groups) TopicsByGroup(ctx context.Context) (map[string][]string, error) {
-	all, err := g.readExact(ctx, "", 0)
+	all, err := g.readAll(ctx, "", 0)
 	return all.Topics, err
-}
-
-// readExact is readAll for callers that need more than the offsets.
-func (g *Groups) readExact(ctx context.Context, mirror string, phase model.MirrorPhase) (storedOffsets, error) {
-	all, err := g.readAll(ctx, mirror, phase)
-	if err == nil && !all.Exact {
-		err = errors.New("a node that coordinates groups runs an older release, which cannot tell copied offsets " +
-			"from committed ones: upgrade all nodes first")
-	}
-	return all, err
 }
 
 // readAll asks each coordinator node for its offsets. If a coordinator changes meanwhile, it starts again, so that no
@@ -141,7 +130,6 @@ func (g *Groups) readAll(ctx context.Context, mirror string, phase model.MirrorP
 			maps.Copy(all.Pending, some.Pending)
 			maps.Copy(all.InUse, some.InUse)
 			maps.Copy(all.Topics, some.Topics)
-			all.Exact = all.Exact && some.Exact
 		}
 		if !slices.Equal(targets, coordinators(g.relay.Image())) {
 			err = kerr.NotCoordinator

@@ -199,7 +199,7 @@ func (m *Mirror) sumsNotes(ctx context.Context, topics []*meta.Topic) (changes [
 	}
 	ctx, cancel := context.WithTimeout(ctx, sumsWaitMax)
 	defer cancel()
-	stored, err := m.Groups.readExact(ctx, m.Name, model.MirrorHeld)
+	stored, err := m.Groups.readAll(ctx, m.Name, model.MirrorHeld)
 	if err != nil {
 		return changes
 	}

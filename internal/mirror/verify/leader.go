@@ -62,7 +62,7 @@ type task struct {
 	Shard shard
 	// Suspects are the records to recheck. The leader removes those that are gone.
 	Suspects []suspect
-	// Understood is sent as true. A leader whose release knows only the fields above Stage drops it from its answer.
+	// Understood is only passed back. A controller of release 0.7 sets it, and distrusts an answer without it.
 	Understood bool
 
 	// The leader sets the other fields.
@@ -81,7 +81,7 @@ type request struct {
 	// Bytes is the approximate limit on what the leader reads from the source in this round; 0 is unlimited.
 	Bytes int64
 	Tasks []task
-	// HasBounds is false if the controller runs a release whose tasks have no Logs.
+	// HasBounds is always set, since a leader of release 0.7 otherwise ignores the tasks' Logs.
 	HasBounds bool
 }
 
@@ -171,14 +171,6 @@ func (s *Service) advance(ctx context.Context, r *round, t *task) error {
 	o, err := p.Visible(state.LeaderEpoch)
 	if err != nil {
 		return err
-	}
-	if !r.HasBounds {
-		if o.Start > t.To {
-			t.From, t.To = o.Start, o.Start
-		}
-		t.End = min(t.End, o.HighWatermark)
-		t.Logs = [2]bounds{{End: t.End}, {End: t.End}}
-		t.Compacted = t.Compacted || p.Values().Compact
 	}
 	c := comparison{task: t}
 	c.logs[here].Read = func(from model.Offset, committed bool) (rules.Fetched, error) {

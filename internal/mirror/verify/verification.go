@@ -19,7 +19,7 @@ import (
 type stage int8
 
 const (
-	comparing stage = iota // the zero value, because an older controller sends no stage
+	comparing stage = iota
 	tailing
 	rechecking
 	unbegun
@@ -73,8 +73,6 @@ type verification struct {
 	hasTail      bool
 	keys         keyTable
 	suspects     []suspect
-	// missedKeys is set once a leader of an older release, which reports no keys, has answered.
-	missedKeys bool
 	// failure is why the last round has ended early, or what the verification waits for.
 	failure string
 	// failingSince is the time of the first failure since the last progress, or zero.
@@ -148,7 +146,7 @@ func (v *verification) settleFor(ours bounds) {
 
 // next returns the task for the partition's leader.
 func (v *verification) next() task {
-	t := task{ID: v.id, Compacted: v.compacted, Stage: v.stage, Shard: v.keys.shard, Logs: v.target, Understood: true}
+	t := task{ID: v.id, Compacted: v.compacted, Stage: v.stage, Shard: v.keys.shard, Logs: v.target}
 	t.Topic, t.Partition, t.From, t.To = v.result.Topic, v.result.Partition, v.at, v.at
 	if v.stage != comparing {
 		t.Logs = v.tail
@@ -165,12 +163,6 @@ func (v *verification) next() task {
 func (v *verification) merge(t *task) (progress bool) {
 	v.result.Bytes += t.Bytes
 	v.failure = t.Failure
-	v.missedKeys = v.missedKeys || !t.Understood
-	needsKeys := v.result.OnlyHere+v.result.OnlyAtSource+t.OnlyHere+t.OnlyAtSource > 0
-	if v.missedKeys && (needsKeys || t.From != v.at) {
-		v.fail("the partition's leader runs a release that cannot compare these logs; verify again after the upgrade")
-		return true
-	}
 	if v.inFirstPass() {
 		v.result.To = t.To
 		v.result.OnlyHere += t.OnlyHere
@@ -187,9 +179,6 @@ func (v *verification) merge(t *task) (progress bool) {
 	}
 	acquitted := min(len(v.suspects), suspectsPerTask) - len(t.Suspects)
 	progress = t.To > v.at || acquitted > 0 || t.FailedOver
-	if !t.Understood && t.End < v.target[here].End && t.To == t.End && t.Failure == "" {
-		v.failure = "the copy has not caught up" // such a leader lowers the end instead of failing
-	}
 	v.at = t.To
 	v.suspects = v.suspects[acquitted:]
 	if v.stage == comparing {

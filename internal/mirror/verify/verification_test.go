@@ -264,17 +264,3 @@ func TestOnlyTheLargestTableGrowsBeyondTheLimit(t *testing.T) {
 		t.Errorf("beyond the limit, %d partitions go on", len(got))
 	}
 }
-
-func TestAnOlderLeaderProvesOnlyIdenticalLogs(t *testing.T) {
-	f := func(onlyHere int64, wantEqual bool) {
-		t.Helper()
-		v := verification{compacted: true, stage: unbegun, keysMax: 1, keys: keyTable{shard: allKeys(1)}}
-		v.learn(facts{logs: [2]bounds{{Stable: 2, End: 2}, {Stable: 2, End: 2}}, promotedAt: model.NoOffset})
-		v.merge(&task{VerifiedPartition: mirrorjob.VerifiedPartition{To: 2, OnlyHere: onlyHere}, End: 2})
-		if v.stage != finished || v.result.Equal() != wantEqual {
-			t.Errorf("got %+v in stage %d", v.result, v.stage)
-		}
-	}
-	f(0, true)
-	f(1, false)
-}

@@ -134,7 +134,9 @@ func TestGroupsAreDiagnosed(t *testing.T) {
 			}
 		}
 		var warnings []string
-		for _, check := range gather.Examine(ctx, gather.Options{Client: c.Nodes[0].Options()}).Checks {
+		report, err := gather.Examine(ctx, gather.Options{Client: c.Nodes[0].Options()})
+		require.NoError(t, err)
+		for _, check := range report.Checks {
 			for _, f := range check.Findings {
 				if check.Name == doctor.GroupsName && f.Status == doctor.Warning {
 					warnings = append(warnings, f.What)

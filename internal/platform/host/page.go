@@ -19,7 +19,7 @@ type Page struct {
 
 	Directories []Directory `json:"directories"`
 	Syncs       Syncs       `json:"syncs"`
-	Commits     *Commits    `json:"commits,omitempty"` // nil from older nodes
+	Commits     *Commits    `json:"commits,omitempty"` // nil for a machine without a node
 	Files       Files       `json:"files"`
 	Memory      Memory      `json:"memory"`
 
@@ -88,7 +88,7 @@ type Journal struct {
 type Files struct {
 	Open    int64 `json:"open"`
 	OpenMax int64 `json:"open_max"`
-	// Logs is the number of replicas, and LogsMax is max.replicas.per.user. Before release 0.5 it was how many files they could have.
+	// Logs is the number of replicas, and LogsMax is max.replicas.per.user.
 	Logs    int64 `json:"logs"`
 	LogsMax int64 `json:"logs_max"`
 	// LogFilesMax is how many files the logs may keep open, and Reopened how often one had to open its file again.

@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/health"
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
 // alarming matches the gauges on which monitoring/ has an alert, if they are not 0.
@@ -63,7 +64,8 @@ func (m *month) checkAlarms(withDoctor bool) {
 
 func (m *month) askDoctor() {
 	// The checks of hosts would look at the machine that runs the test.
-	report := gather.Examine(m.t.Context(), gather.Options{Client: m.options(), Skip: []string{"host"}})
+	report, err := gather.Examine(m.t.Context(), gather.Options{Client: m.options(), Skip: []string{"host"}})
+	require.NoError(m.t, err)
 	for _, entry := range report.Ordered() {
 		if entry.Status >= doctor.Unchecked {
 			m.report(fmt.Sprint("the doctor finds ", entry.Checks), entry.What)

@@ -9,12 +9,9 @@ import (
 // Account adds a command's account of loss to the page.
 func (p *Page) Account(a loss.Account) {
 	lines := accountLines(a)
-	switch {
-	case a == nil:
-		p.Line("%s unknown, since the cluster runs an earlier release.", Warn("Lost:"))
-	case len(a) == 0:
+	if len(a) == 0 {
 		p.Line("Lost: nothing.")
-	default:
+	} else {
 		p.Line("%s", Warn("Lost:"))
 	}
 	for _, line := range lines {

@@ -121,7 +121,7 @@ func advertisedAdmin(ctx context.Context, c *client.Cluster, node int32) (string
 func resolveAdmin(advertised, host string, here func(host string) bool) (none adminAddress, _ error) {
 	u, ok := parseAdminURL(advertised)
 	if !ok {
-		return none, fmt.Errorf("%w: the node has no URL in %s, as with Apache Kafka, an older chronik or admin.addr=none; "+
+		return none, fmt.Errorf("%w: the node has no URL in %s, as with Apache Kafka or admin.addr=none; "+
 			"--admin names an address", ErrNoAdmin, adminSetting)
 	}
 	switch ip := net.ParseIP(u.Hostname()); {

@@ -29,6 +29,19 @@ func (e *Env) withLostQuorum(ctx context.Context, err error) error {
 	return err
 }
 
+// withOldNode replaces the error for a missing extension, if the cause is a node of an old release and not Apache Kafka.
+func (e *Env) withOldNode(ctx context.Context, err error) error {
+	if _, lacks := errors.AsType[client.NeedsChronik](err); !lacks || e.cluster.open == nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, e.Timeout())
+	defer cancel()
+	if old, ok := errors.AsType[client.OldNodesError](client.CheckRelease(ctx, e.cluster.open.Seed())); ok {
+		return old
+	}
+	return err
+}
+
 // noteChoice follows a failure to connect. It says what has chosen the cluster if the command line does not show that, and how
 // to choose another.
 func (e *Env) noteChoice() {

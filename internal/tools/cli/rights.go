@@ -46,7 +46,7 @@ func (e *Env) noteMissingRights(ctx context.Context, c *cobra.Command, err error
 	ctx, cancel := context.WithTimeout(ctx, min(rightsWait, e.Timeout()))
 	defer cancel()
 	report := nodeinfo.Request{Rights: &nodeinfo.RightsQuery{Needed: rightsOf(c, e.needs[c])}}.Report(ctx, e.cluster.open.Seed())
-	if report == nil || report.Rights == nil { // Kafka, or a release before 0.7
+	if report == nil || report.Rights == nil { // the node cannot tell, as with Kafka
 		return
 	}
 	refusals := refusalsOf(report.Rights, e.needs[c])

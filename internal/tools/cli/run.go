@@ -70,7 +70,7 @@ func (e *Env) Run(ctx context.Context, root *cobra.Command, args []string) int {
 		e.Notef("%s: interrupted: %s", root.Name(), strings.TrimPrefix(err.Error(), "interrupted: "))
 		return exitInterrupted
 	}
-	e.Notef("%s: %v", root.Name(), e.withLostQuorum(ctx, err))
+	e.Notef("%s: %v", root.Name(), e.withLostQuorum(ctx, e.withOldNode(ctx, err)))
 	e.noteMissingRights(ctx, cmd, err)
 	e.noteChoice()
 	if !started || errors.As(err, new(usageError)) {

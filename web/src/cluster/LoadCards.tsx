@@ -25,8 +25,8 @@ export function LoadCards({ node }: { node: Node }) {
   if (node.state === "down") return <NotReported why="the node is down" />;
   return (
     <Loaded of={resource}>
-      {({ load, time, older }) => {
-        if (!load) return <NotReported why={older.length > 0 ? "the node runs an older release" : "the node does not answer"} />;
+      {({ load, time }) => {
+        if (!load) return <NotReported why="the node does not answer" />;
         const first = readings.find((r) => r.started === load.started && r.time < time && r.time >= time - windowMs);
         const span = { last: { ...load, time }, first };
         return (

@@ -115,9 +115,6 @@ function NodeStatus({ node, overview }: { node: Node; overview: Overview }) {
       {machine && <TrafficCards traffic={traffic} node={id} />}
       {machine && <Disks disks={machine.disks} />}
       {overview.limited && <NeedsDescribe what="the version, latency, CPU, memory, traffic and disks" />}
-      {!machine && !overview.limited && node.state === "up" && (
-        <Notice>This node runs an older release, which does not report traffic and disks.</Notice>
-      )}
     </>
   );
 }

@@ -6,7 +6,7 @@ export type Status = "healthy" | "unknown" | "degraded" | "unavailable";
 export type State = "offline" | "under-min-isr" | "stalled" | "out-of-sync" | "moving" | "not-preferred" | "elected";
 
 /** The nodes that are missing from a response. */
-export type Gaps = { silent: number[]; older: number[] };
+export type Gaps = { silent: number[] };
 
 export type Disk = { path: string; total_bytes: number; free_bytes: number; log_bytes: number; full: boolean };
 

@@ -24,7 +24,7 @@ export function SinceWhen({ since, age }: { since: Since | null; age?: boolean }
 
 /** Names the nodes that are missing from a response. */
 export function Missing({ gaps, what }: { gaps: Gaps; what: string }) {
-  const reasons = [...gaps.silent.map((id) => `node ${id} does not answer`), ...gaps.older.map((id) => `node ${id} runs an older release`)];
+  const reasons = gaps.silent.map((id) => `node ${id} does not answer`);
   return reasons.length > 0 ? <Notice tone="warn">{`Some ${what} are missing: ${reasons.join(", ")}.`}</Notice> : null;
 }
 

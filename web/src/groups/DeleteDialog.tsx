@@ -1,14 +1,13 @@
 import { useState } from "preact/hooks";
-import { post, useResource } from "../app/api";
+import { post } from "../app/api";
 import { href, navigate } from "../app/router";
 import { Field, FormDialog } from "../ui";
-import type { Changed, Group, Past } from "./api";
+import type { Changed, Group } from "./api";
 import { hasMembers, report, StopMembers, topicsOf, Undoable } from "./changing";
 
 export function DeleteDialog({ group, onClose }: { group: Group; onClose: () => void }) {
   const name = group.group;
   const [topic, setTopic] = useState("");
-  const past = useResource<Past>("group/past", { group: name });
   const share = group.type === "share";
   // Members that consume only other topics do not block deleting a topic's offsets, except in a share group.
   const blocked = topic && !share ? group.members.some((member) => Object.hasOwn(member.assigned, topic)) : hasMembers(group);
@@ -40,7 +39,7 @@ export function DeleteDialog({ group, onClose }: { group: Group; onClose: () => 
       </Field>
       {blocked && <StopMembers group={group} />}
       <p>A consumer without offsets starts where {share && "share."}auto.offset.reset says. No record is deleted.</p>
-      {past.data && group.partitions.length > 0 && <Undoable keeps={past.data.keeps_offsets} />}
+      {group.partitions.length > 0 && <Undoable />}
     </FormDialog>
   );
 }

@@ -20,7 +20,7 @@ function summaryOf(moves: Move[]): string {
 }
 
 /** A preview, partition by partition. */
-export function Moves({ preview: { moves, left_out, share, keeps_offsets } }: { preview: Preview }) {
+export function Moves({ preview: { moves, left_out, share } }: { preview: Preview }) {
   const lost = moves.filter(hasNoTarget).length;
   return (
     <>
@@ -55,7 +55,7 @@ export function Moves({ preview: { moves, left_out, share, keeps_offsets } }: { 
           { title: "Skipped", numeric: true, cell: (m) => count(m.skipped), sort: (m) => m.skipped },
         ]}
       />
-      <Undoable keeps={keeps_offsets} />
+      <Undoable />
     </>
   );
 }

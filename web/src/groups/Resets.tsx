@@ -4,7 +4,6 @@ import { useQuery } from "../app/router";
 import { Button, Loaded, Table, Text, Time } from "../ui";
 import { type Group, type Past, refreshMs } from "./api";
 import { Topics } from "./cells";
-import { Undoable } from "./changing";
 import { MoveDialog } from "./MoveDialog";
 
 const reasons = new Map([
@@ -22,7 +21,6 @@ export function Resets({ name, group }: { name: string; group?: Group }) {
   return (
     <>
       <p class="hint">The offsets from before each reset or deletion are kept for seven days, whichever tool made the change.</p>
-      {past.data?.keeps_offsets === false && <Undoable keeps={false} />}
       <Loaded of={past}>
         {({ kept }) => (
           <Table

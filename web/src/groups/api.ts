@@ -76,7 +76,7 @@ export type Rebalance = {
 
 export type Kept = { number: number; time: number; reason: string; client_id: string; partitions: number; topics: string[] };
 
-export type Past = { keeps_offsets: boolean; kept: Kept[]; rebalances: Rebalance[] };
+export type Past = { kept: Kept[]; rebalances: Rebalance[] };
 
 /** A reset, or with `undo` the number of the change to revert. */
 export type ResetRequest = { to?: string; by?: string; topics?: string; undo?: string };
@@ -91,7 +91,7 @@ export type Move = {
   out_of_range: boolean;
 };
 
-export type Preview = { moves: Move[]; digest: string; left_out: string[]; share: boolean; keeps_offsets: boolean };
+export type Preview = { moves: Move[]; digest: string; left_out: string[]; share: boolean };
 
 /** `undo` is 0 if the change cannot be undone. */
 export type Changed = { undo: number };

@@ -12,9 +12,8 @@ export function report(text: string, name: string, { undo }: Changed) {
   toast(text, undo ? { label: "Undo", run: () => navigate(href(["groups", name, "resets"], { undo })) } : undefined);
 }
 
-export function Undoable({ keeps }: { keeps: boolean }) {
-  if (keeps) return <p class="hint">The old offsets are kept for seven days. You can restore them under Resets.</p>;
-  return <Notice tone="warn">There is no undo. The cluster keeps old offsets only from metadata.version 31 on.</Notice>;
+export function Undoable() {
+  return <p class="hint">The old offsets are kept for seven days. You can restore them under Resets.</p>;
 }
 
 const namedMax = 3;

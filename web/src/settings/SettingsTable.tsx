@@ -62,7 +62,7 @@ export function SettingsTable({ kind, name = "" }: { kind: Kind; name?: string |
               rowKey={(s) => s.name}
               columns={columns}
               filter={searchText}
-              empty={kind === "group" ? "Groups have settings from metadata.version 31 on." : "No settings are known."}
+              empty="No settings are known."
             />
           </>
         )}

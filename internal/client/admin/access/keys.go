@@ -16,7 +16,7 @@ import (
 // Users is what a cluster tells of its SCRAM users.
 type Users struct {
 	Names []string
-	// Keys is nil if the node does not give them out: Apache Kafka, or an older chronik.
+	// Keys is nil if the node does not give them out, as Apache Kafka does not.
 	Keys []model.SCRAMKeys
 }
 

@@ -17,7 +17,7 @@ func checkClients(f *Facts, out *findings) {
 	eachHost(f, out, func(n *Node, out *findings) {
 		const remedy = "Upgrade the client's library, and remove any fixed protocol version from its settings. " +
 			"Nothing on the cluster fixes this."
-		refused := make(map[string][]string) // by advice, which older nodes do not give
+		refused := make(map[string][]string) // by advice, which may be ""
 		for _, u := range n.Host.Unserved {
 			if n.Host.Time.Sub(u.Time) <= recent {
 				request := strings.TrimSuffix(fmt.Sprintf("%s v%d, %s", u.API, u.Version, u.Software), ", ")

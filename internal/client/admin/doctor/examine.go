@@ -270,7 +270,7 @@ func eachHost(f *Facts, out *findings, look func(*Node, *findings)) {
 		case left && (n.limited() || survey.Denied(n.SettingsErr)):
 			out.add(withheld(n.HostErr.Error(), describeCluster, clusterConfigs), n.ID)
 		case left:
-			out.unread(n, n.HostErr.Error(), "Releases before 0.6 do not report it. Run chronik doctor, which reads "+host.Path+".")
+			out.unread(n, n.HostErr.Error(), "Run chronik doctor, which reads "+host.Path+".")
 		case survey.Denied(n.HostErr): // the admin listener's address is a setting
 			out.failed(host.Path+" was not read", n.HostErr, clusterConfigs, n.ID)
 		case n.HostErr != nil:

@@ -161,7 +161,6 @@ func TestStorage(t *testing.T) {
 	f(Critical, "[1] has a damaged replica in partition t-0", func(c testFacts) {
 		c.n.Report.Machine.Alarms = []nodeinfo.Alarm{{Kind: nodeinfo.DamagedReplica, Topic: "t", Reason: "Why.", Remedy: "How."}}
 	})
-	f(Note, "release 0.4", func(c testFacts) { c.n.Report.Machine.Alarms = nil })
 	f(Unchecked, "DESCRIBE", func(c testFacts) { c.n.Report = &nodeinfo.Report{Limited: true} })
 	expect(t, nodesName)(Warning, "[1] does not answer", func(c testFacts) { c.n.Report, c.n.State = nil, survey.Unreachable })
 	expect(t, spaceName)(Critical, "has a full disk", func(c testFacts) {
@@ -233,7 +232,6 @@ func TestHosts(t *testing.T) {
 	f = expect(t, "host.files")
 	f(Warning, "only 1024", func(c testFacts) { c.h.Files.OpenMax = 1024 })
 	f(Warning, "8000 are", func(c testFacts) { c.h.Files.Open = 8000 })
-	f(Critical, "with 9000 replicas", func(c testFacts) { c.h.Files.Logs = 9000 })
 	f(Warning, "max.replicas.per.user is 9000", func(c testFacts) { c.h.Files.Logs, c.h.Files.LogFilesMax = 9000, 4000 })
 	f(OK, "", func(c testFacts) { c.h.Files.Logs, c.h.Files.LogFilesMax, c.h.Files.Reopened = 5000, 4000, 5000 })
 	f(Warning, "with 5000 replicas", func(c testFacts) { c.h.Files.Logs, c.h.Files.LogFilesMax, c.h.Files.Reopened = 5000, 4000, 1e6 })

@@ -40,11 +40,8 @@ func checkFiles(p *host.Page, out *findings) {
 		out.unchecked("the number of open files is not known", onlyLinux)
 	}
 	status := pressure(f.Open, f.OpenMax)
-	meaning := "At the limit clients are refused. Writing to more partitions than can be open is slow."
-	if f.LogFilesMax == 0 && f.LogsMax > 0 { // a release that keeps a file open for each log
-		status = max(status, pressure(f.Logs, f.LogsMax))
-		meaning = "Each partition and each connection takes one. At the limit clients are refused and partitions stay offline."
-	} else if pressure(f.Logs, f.LogsMax) != OK {
+	const meaning = "At the limit clients are refused. Writing to more partitions than can be open is slow."
+	if pressure(f.Logs, f.LogsMax) != OK {
 		out.add(Finding{
 			Status: Warning, What: fmt.Sprintf("the node has %d replicas, and max.replicas.per.user is %d", f.Logs, f.LogsMax),
 			Meaning:  "One user's topics may have that many here, and all together twice as many. Further partitions are refused.",

@@ -158,7 +158,7 @@ func checkDifferences(f *Facts, out *findings) {
 		var values, told []string
 		holders := make(map[string][]int32)
 		for _, n := range nodes {
-			if value, ok := n.Settings[name]; ok { // an older release does not know it
+			if value, ok := n.Settings[name]; ok { // Kafka, or the previous release, may not know it
 				values, holders[value] = union(values, []string{value}), append(holders[value], n.ID)
 			}
 		}

@@ -3,7 +3,6 @@ package doctor
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/platform/host"
@@ -19,10 +18,6 @@ const (
 	// Appends may be delayed for delayedPercentMax of the time, which bursts do not reach. A shortage of CPU delays them too,
 	// so unexplainedPercentMax applies where no disk is seen at its limit.
 	delayedPercentMax, unexplainedPercentMax = 33, 75
-	// journalVersion is the metadata.version from which log directories have a journal.
-	journalVersion = 32
-	// replicasMany is the number of replicas from which their fsyncs can use up what an ordinary cloud volume allows.
-	replicasMany = 100
 
 	// overflowRecent is how long an overflow is reported: several of the journal's rotations, whose lag causes one.
 	overflowRecent = 5 * time.Minute
@@ -36,35 +31,13 @@ func (n *Node) NeedsWatching() bool {
 	return n.HostErr == nil && c != nil && (c.Spacing > 0 || n.Host.Time.Sub(c.LastDelayed) < WatchTime)
 }
 
-// canStartJournal reports whether raising metadata.version would give the node a journal.
-func (n *Node) canStartJournal() bool {
-	return n.Version < journalVersion && n.VersionMax >= journalVersion && n.Host.Commits != nil
-}
-
 // checkWrites reports disks whose write rate makes producers wait, and what wastes that rate.
 func checkWrites(f *Facts, out *findings) {
-	replicas := replicasByNode(f)
 	eachHost(f, out, func(n *Node, out *findings) {
-		if n.Host.Commits == nil {
-			// Not unchecked: that would change the exit code for a healthy cluster of the previous release.
-			out.add(Finding{
-				Status: Note, What: "its release does not report how long appends wait for the disk",
-				Meaning: "A disk at its limit is not found.", Remedy: "Compare the disk's load with its limits:", Commands: run(showDiskLoad),
-			})
-			return
-		}
 		if n.NeedsWatching() {
 			checkDelays(n, out)
 		}
 		checkOverflows(&n.Host, out)
-		if n.canStartJournal() && replicas[n.ID] >= replicasMany {
-			out.add(Finding{
-				Status: Note, What: fmt.Sprintf("%d or more replicas, and no journal before metadata.version %d", replicasMany, journalVersion),
-				Meaning:  "Each partition needs fsyncs of its own, which takes many times the disk writes.",
-				Remedy:   "Raise metadata.version once you trust the release. No node can go back afterwards.",
-				Commands: run("chronik cluster upgrade"),
-			})
-		}
 	})
 }
 
@@ -81,22 +54,6 @@ func checkOverflows(p *host.Page, out *findings) {
 		Meaning: "The disk is too slow for the load. Without room each partition needs fsyncs of its own, and producers wait longer.",
 		Remedy:  "Give the volume more IOPS or throughput, or add disks or nodes. This shows its load:", Commands: run(showDiskLoad),
 	})
-}
-
-// replicasByNode counts the replicas of each node, without those of internal topics, which every cluster has.
-func replicasByNode(f *Facts) map[int32]int {
-	replicas := make(map[int32]int)
-	for _, t := range f.Topics {
-		if strings.HasPrefix(t.Name, "__") {
-			continue
-		}
-		for _, p := range t.Partitions {
-			for _, id := range p.Replicas {
-				replicas[id]++
-			}
-		}
-	}
-	return replicas
 }
 
 // checkSpacing reports a disk that is at its limit of operations in both readings, although the node keeps appends from waiting long.
@@ -149,9 +106,5 @@ func checkDelays(n *Node, out *findings) {
 	}
 	finding.What += fmt.Sprintf(": for %d%% of the last %s, appends waited %s for their fsync; %s",
 		percent, span.Round(time.Second), wait.Round(time.Millisecond), describeLoads(loads, &n.Host, &n.Later))
-	if n.canStartJournal() {
-		finding.Remedy += fmt.Sprintf(" With metadata.version %d, a journal lets all partitions share their fsyncs.", journalVersion)
-		finding.Commands = append(finding.Commands, run("chronik cluster upgrade")...)
-	}
 	out.add(finding)
 }

@@ -2,7 +2,6 @@ package doctor
 
 import (
 	"errors"
-	"slices"
 	"testing"
 	"time"
 
@@ -36,7 +35,6 @@ func TestADiskAtItsLimitIsFound(t *testing.T) {
 	f(Warning, "allows 99.0 MB/s) Producers wait as long, and more load makes it worse. Give the volume",
 		limited(func(c testFacts) { c.n.Later.Directories[0].Device.BytesMax = 99e6 }))
 	f(Warning, "the node made 100 fsyncs/s for 1.0 MB/s", limited(func(c testFacts) { c.n.Later.Directories = nil }))
-	f(Warning, "chronik cluster upgrade", limited(func(c testFacts) { c.n.VersionMax = 32 }))
 	f(Unchecked, "second time: no", limited(func(c testFacts) { c.n.LaterErr = errors.New("no") }))
 	f(Unchecked, "restarted", limited(func(c testFacts) { c.n.Later.Commits = &host.Commits{} }))
 	f(OK, "", limited(func(c testFacts) { c.h.Commits.LastDelayed = c.Now.Add(-time.Minute) }))
@@ -57,7 +55,6 @@ func TestADiskAtItsLimitIsFound(t *testing.T) {
 	}
 	f(OK, "", idleDisk(3*time.Second))
 	f(Warning, "shortage of CPU", idleDisk(4*time.Second))
-	f(Note, "its release does not report", func(c testFacts) { c.h.Commits = nil })
 }
 
 func TestOnlyRecentOverflowsAreReported(t *testing.T) {
@@ -68,18 +65,4 @@ func TestOnlyRecentOverflowsAreReported(t *testing.T) {
 	f(Warning, "no room 1m0s ago (for 7 appends", overflowed(time.Minute))
 	f(OK, "journal in use, no journal", overflowed(time.Hour))
 	f(OK, "", func(c testFacts) { c.h.Commits.Journal = &host.Journal{} })
-}
-
-func TestManyPartitionsNeedTheJournal(t *testing.T) {
-	f := expect(t, WritesName)
-	many := func(topic string, partitions int, inForce int16) func(testFacts) {
-		return func(c testFacts) {
-			c.t.Name, c.t.Partitions = topic, slices.Repeat(c.t.Partitions, partitions)
-			c.n.Version, c.n.VersionMax = inForce, 32
-		}
-	}
-	f(Note, "no journal before metadata.version 32", many("t", 100, 31))
-	f(OK, "", many("t", 99, 31))
-	f(OK, "", many("t", 100, 32))
-	f(OK, "", many("__consumer_offsets", 100, 31))
 }

@@ -45,8 +45,10 @@ const (
 	ErrNothingToShift Refusal = "has no offsets in these partitions"
 	ErrNoSuchChange   Refusal = "is not kept"
 	ErrTopicsGone     Refusal = "the topics of this change are deleted; `chronik topic undelete` brings one back with its offsets"
-	ErrNoPast         Refusal = "this needs chronik later than 0.2: the group's coordinator keeps no history and no old offsets"
 )
+
+// ErrNoPast means that a group's coordinator is Kafka's.
+const ErrNoPast client.NeedsChronik = "the group's coordinator is Apache Kafka, which keeps no history and no old offsets"
 
 func (c Client) anyNode() kmsg.Requestor {
 	if c.Home != nil {

@@ -26,7 +26,7 @@ type Explanation struct {
 }
 
 // Explain explains the lag of a measured group. It first adds the partitions that are assigned to members and missing
-// from g.Lag, as Apache Kafka and older nodes report only those with an offset.
+// from g.Lag, as Apache Kafka reports only those with an offset.
 func (c Client) Explain(ctx context.Context, g *Summary, members []Member) Explanation {
 	ctx, cancel := context.WithTimeout(ctx, c.Timeout)
 	defer cancel()

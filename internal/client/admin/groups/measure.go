@@ -65,8 +65,7 @@ func (c Client) measureBatch(ctx context.Context, groups []*Summary) (answered b
 		var err error
 		switch {
 		case c.Home != nil:
-			err = cmp.Or(kerr.ErrorForCode(answer.ErrorCode),
-				errors.New("its coordinator does not tell the lag, and may run an older version"))
+			err = cmp.Or(kerr.ErrorForCode(answer.ErrorCode), errors.New("its coordinator does not tell the lag"))
 		case g.Type == Share:
 			g.Lag, err = c.shareStarts(ctx, g.Group)
 		default:

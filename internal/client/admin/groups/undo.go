@@ -73,10 +73,7 @@ func choose(past insight.Past, number int64) (*insight.OffsetChange, error) {
 			return &past.OffsetChanges[i], nil
 		}
 	}
-	switch {
-	case !past.KeepsOffsets:
-		return nil, Refusal("the cluster keeps old offsets only from metadata.version 31 on")
-	case number != 0:
+	if number != 0 {
 		return nil, fmt.Errorf("change %d %w", number, ErrNoSuchChange)
 	}
 	return nil, Refusal("no reset or deletion is kept, so there is nothing to undo")

@@ -78,10 +78,6 @@ func (e *examination) findGaps() {
 	add(len(limited) > 0, Gap{Area: Replication, What: "other topics, if there are any", Why: "the user may not describe them", Denied: true})
 	mute := e.IDs(func(n survey.Node) bool { return n.Serves() && n.Report == nil })
 	add(len(mute) > 0, Gap{
-		Area: Storage, What: "disks and lost replicas on " + survey.Named("node", mute), Why: "Kafka and releases before 0.4 do not report them",
-	})
-	older := e.IDs(func(n survey.Node) bool { m := machineOf(n); return m != nil && m.Alarms == nil })
-	add(len(older) > 0, Gap{
-		Area: Storage, What: "damaged replicas and slow disks on " + survey.Named("node", older), Why: "release 0.4 does not look for them",
+		Area: Storage, What: "disks and lost replicas on " + survey.Named("node", mute), Why: "Kafka does not report them",
 	})
 }

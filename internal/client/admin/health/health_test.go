@@ -175,7 +175,6 @@ func TestWhatWasNotCheckedIsSaid(t *testing.T) {
 	expect(t, Healthy, func(c cluster) { c.MirrorsErr = kerr.ClusterAuthorizationFailed }, "mirrors: CLUSTER_AUTHORIZATION_FAILED")
 	expect(t, Healthy, func(c cluster) { c.Hidden = 2 }, "2 of the topics")
 	expect(t, Healthy, func(c cluster) { c.r.Limited, c.r.Machine = true, nil }, "lacks DESCRIBE on the cluster")
-	expect(t, Healthy, func(c cluster) { c.r.Machine.Alarms = nil }, "on node 1: release 0.4")
 	expect(t, Healthy, func(c cluster) { c.Nodes[1].Report = nil }, "on node 2: Kafka")
 	if v := Unreached(errors.New("refused")); v.Status != Unknown || !strings.Contains(v.Reasons()[0], "refused") {
 		t.Errorf("got %+v", v)

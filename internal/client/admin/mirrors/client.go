@@ -27,9 +27,9 @@ const (
 	restartsMax = 10
 )
 
-// ErrUnsupported means that the cluster is Kafka, or an older release.
-var ErrUnsupported = errors.New("this needs a chronik cluster that has mirroring, and the cluster is Kafka or an older release; " +
-	"put the chronik cluster in --brokers, and the source in --source")
+// ErrUnsupported means that the cluster is Kafka.
+const ErrUnsupported client.NeedsChronik = "this needs a chronik cluster, and the cluster is Apache Kafka; " +
+	"put the chronik cluster in --brokers, and the source in --source"
 
 // ErrNoMirror matches the error for a mirror that does not exist.
 var ErrNoMirror error = kerr.ResourceNotFound
@@ -49,7 +49,7 @@ func (c Client) Run(ctx context.Context, request mirrorjob.Request) (mirrorjob.R
 	lastResponse := time.Now()
 	restarts := 0
 	for failures := 0; ; {
-		resp, err := next.Encode().RequestWith(ctx, controller)
+		resp, err := send(ctx, controller, next)
 		if err == nil && resp.ErrorCode == 0 {
 			r, ok := mirrorjob.ParseResponse(resp)
 			switch {
@@ -64,7 +64,9 @@ func (c Client) Run(ctx context.Context, request mirrorjob.Request) (mirrorjob.R
 			lastResponse = time.Now()
 			continue
 		}
-		switch {
+		switch _, old := errors.AsType[client.OldNodesError](err); {
+		case old:
+			return mirrorjob.Response{}, err
 		case err != nil && failures == 0 && client.LacksAPI(ctx, c.Cluster, kmsg.UpdateFeatures.Int16()):
 			return mirrorjob.Response{}, ErrUnsupported
 		case err != nil:
@@ -88,6 +90,17 @@ func (c Client) Run(ctx context.Context, request mirrorjob.Request) (mirrorjob.R
 		controller = c.controller(ctx)
 		failures++
 	}
+}
+
+// send starts or polls a job. An old controller may only be asked for a brief status, with which a backup or a mirror of its
+// cluster finds out which topics are copies.
+func send(ctx context.Context, controller kmsg.Requestor, q mirrorjob.Request) (*kmsg.UpdateFeaturesResponse, error) {
+	if q.Job == "" && (q.Status == nil || !q.Status.Brief) {
+		if err := client.CheckRelease(ctx, controller); err != nil {
+			return nil, err
+		}
+	}
+	return q.Encode().RequestWith(ctx, controller)
 }
 
 // controller returns the active controller, or any node if that is unknown. It asks for the quorum's leader, because
@@ -122,7 +135,7 @@ func Result[R any](ctx context.Context, c Client, request mirrorjob.Request) (*R
 			return result, nil
 		}
 	}
-	return nil, cmp.Or(err, ErrUnsupported)
+	return nil, cmp.Or[error](err, ErrUnsupported)
 }
 
 // Create creates a mirror.

@@ -64,7 +64,7 @@ func (st *Step) alterCordon(ctx context.Context, c *client.Cluster, validateOnly
 	return err
 }
 
-// errNoCordon means that the cluster's release or metadata.version has no cordons.
+// errNoCordon means that the cluster has no cordons.
 var errNoCordon = errors.New("cordoning needs metadata.version 32 (chronik cluster upgrade), or Apache Kafka 4.3")
 
 // checkCordon returns errNoCordon if a cordon step would be refused or ignored.

@@ -37,6 +37,10 @@ func TakeDirect(ctx context.Context, o client.Options) (*Direct, error) {
 		if err != nil {
 			return nil, err
 		}
+		if _, n.oldRelease, err = client.OldRelease(ctx, to, to.Versions); err != nil {
+			to.Close()
+			return nil, err
+		}
 		adding.Lock()
 		defer adding.Unlock()
 		d.To[n.ID] = to

@@ -198,7 +198,7 @@ type Shortfalls struct {
 	layout *nodeinfo.Layout
 }
 
-// AskShortfalls asks a node. The result is nil from Kafka and from releases before 0.4.
+// AskShortfalls asks a node. The result is nil from Kafka.
 func AskShortfalls(ctx context.Context, node kmsg.Requestor) (*Shortfalls, error) {
 	answer, err := nodeinfo.Request{Layout: true, Short: true}.Send(ctx, node)
 	if err != nil {

@@ -24,9 +24,6 @@ const (
 	Unreachable = "unreachable"
 )
 
-// MetadataVersion is the name of the feature that versions the cluster's metadata.
-const MetadataVersion = "metadata.version"
-
 // State is a cluster at one moment.
 type State struct {
 	ID         string
@@ -41,7 +38,7 @@ type State struct {
 	PartitionsErr error
 	// Features has the finalized feature levels.
 	Features map[string]int16
-	// Chronik is set unless the cluster is Kafka, or a release before 0.4.
+	// Chronik is set unless the cluster is Kafka.
 	Chronik bool
 	// Hidden counts the topics that the client may not describe, if it may describe the cluster.
 	Hidden     int
@@ -68,6 +65,8 @@ type Node struct {
 	VersionMax int16 `json:"metadata_version_max"`
 	// Version is the finalized metadata.version, as this node knows it.
 	Version int16 `json:"-"`
+	// oldRelease is its release, if that is too old for chronik's extensions.
+	oldRelease string
 	// Err is why a node that counted as up has not answered, if that is known.
 	Err error `json:"-"`
 	// Listens is set if the node is Down, and yet its address accepts connections.
@@ -112,6 +111,18 @@ func (s *State) Node(id int32) Node {
 		return s.Nodes[i]
 	}
 	return Node{ID: id}
+}
+
+// OldNodes returns a client.OldNodesError if nodes are too old for chronik's extensions. The State is then enough
+// to list the nodes, but not to judge the cluster.
+func (s *State) OldNodes() error {
+	old := client.OldNodesError{}
+	for _, n := range s.Nodes {
+		if n.oldRelease != "" {
+			old[n.ID] = n.oldRelease
+		}
+	}
+	return old.OrNil()
 }
 
 // IDs lists the nodes that meet a condition.

@@ -51,6 +51,7 @@ func take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State
 			ask := kmsg.NewPtrApiVersionsRequest()
 			ask.ClientSoftwareName, ask.ClientSoftwareVersion = "chronik", release.Version
 			if answer, err = ask.RequestWith(ctx, c.Broker(n.ID)); err == nil {
+				_, n.oldRelease, err = client.OldRelease(ctx, c.Broker(n.ID), answer)
 				break
 			}
 		}
@@ -187,13 +188,13 @@ func probe(metadata *kmsg.MetadataResponse, ask func(*Node) (*kmsg.ApiVersionsRe
 		}
 		n.State = Up
 		for _, f := range answer.SupportedFeatures {
-			if f.Name == MetadataVersion {
+			if f.Name == client.MetadataVersion {
 				n.VersionMax = f.MaxVersion
 			}
 		}
 		for _, f := range answer.FinalizedFeatures { // a node may not have heard of an upgrade yet
 			s.Features[f.Name] = max(s.Features[f.Name], f.MaxVersionLevel)
-			if f.Name == MetadataVersion {
+			if f.Name == client.MetadataVersion {
 				n.Version = f.MaxVersionLevel
 			}
 		}
@@ -203,7 +204,7 @@ func probe(metadata *kmsg.MetadataResponse, ask func(*Node) (*kmsg.ApiVersionsRe
 
 // askShortfalls returns nil for Kafka, which lacks the request before 2.8, and has no metadata.version then either.
 func (s *State) askShortfalls(ctx context.Context, node kmsg.Requestor, timeout time.Duration) (*Shortfalls, error) {
-	if s.Features[MetadataVersion] == 0 {
+	if s.Features[client.MetadataVersion] == 0 {
 		return nil, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

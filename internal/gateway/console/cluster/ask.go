@@ -26,8 +26,6 @@ type responses struct {
 // gaps lists the nodes from which there is no report.
 type gaps struct {
 	Silent []int32 `json:"silent"`
-	// Older nodes answer, but run a release without reports.
-	Older []int32 `json:"older"`
 }
 
 // askOwn asks the console's own node over the seed connection, which works even while that node is fenced or partitioned.
@@ -47,18 +45,15 @@ func askOwn(ctx context.Context, c endpoint.Call, q nodeinfo.Request) (own *node
 	return own, others, nil
 }
 
-// askOther asks another node. answers is false if it is unreachable; r is also nil if it runs a release without reports.
-func askOther(ctx context.Context, c endpoint.Call, node int32, q nodeinfo.Request) (r *nodeinfo.Report, answers bool) {
+// askOther asks another node. It returns nil if the node is unreachable.
+func askOther(ctx context.Context, c endpoint.Call, node int32, q nodeinfo.Request) *nodeinfo.Report {
 	ctx, cancel := context.WithTimeout(ctx, nodeTimeout)
 	defer cancel()
-	resp, err := q.Send(ctx, c.Cluster.Broker(node))
-	if err != nil {
-		return nil, false
+	r := q.Report(ctx, c.Cluster.Broker(node))
+	if r != nil && r.Node != node { // from here, its advertised address leads to another node
+		return nil
 	}
-	if r = nodeinfo.ParseReport(resp); r != nil && r.Node != node { // from here, its advertised address leads to another node
-		return nil, false
-	}
-	return r, true
+	return r
 }
 
 // askAll asks the console's own node, and then all others concurrently.
@@ -67,20 +62,17 @@ func askAll(ctx context.Context, c endpoint.Call, q nodeinfo.Request) (*response
 	if err != nil {
 		return nil, err
 	}
-	reports, answers := make([]*nodeinfo.Report, len(others)), make([]bool, len(others))
+	reports := make([]*nodeinfo.Report, len(others))
 	var asking sync.WaitGroup
 	for i, node := range others {
-		asking.Go(func() { reports[i], answers[i] = askOther(ctx, c, node, q) })
+		asking.Go(func() { reports[i] = askOther(ctx, c, node, q) })
 	}
 	asking.Wait()
-	r := &responses{reports: []*nodeinfo.Report{own}, gaps: gaps{Silent: []int32{}, Older: []int32{}}}
+	r := &responses{reports: []*nodeinfo.Report{own}, gaps: gaps{Silent: []int32{}}}
 	for i, node := range others {
-		switch {
-		case reports[i] != nil:
+		if reports[i] != nil {
 			r.reports = append(r.reports, reports[i])
-		case answers[i]:
-			r.Older = append(r.Older, node)
-		default:
+		} else {
 			r.Silent = append(r.Silent, node)
 		}
 	}
@@ -123,7 +115,7 @@ func fetchView(ctx context.Context, c endpoint.Call, q nodeinfo.Request) (*view,
 	var described *nodeinfo.Report
 	q = nodeinfo.Request{Layout: true, Topic: q.Topic}
 	if w := r.layoutSource(); w != r.own() {
-		described, _ = askOther(ctx, c, w.Node, q)
+		described = askOther(ctx, c, w.Node, q)
 	}
 	if described == nil {
 		if described, _, err = askOwn(ctx, c, q); err != nil {

@@ -35,13 +35,10 @@ func getClients(ctx context.Context, c endpoint.Call, asked clientsQuery) (*clie
 	}
 	var answers []*nodeinfo.Connections
 	for _, report := range r.reports {
-		switch {
-		case report.Connections != nil:
+		if report.Connections != nil {
 			answers = append(answers, report.Connections)
-		case report.Limited: // it has yet to apply the ACL
+		} else { // it has yet to apply the ACL
 			r.Silent = append(r.Silent, report.Node)
-		default:
-			r.Older = append(r.Older, report.Node)
 		}
 	}
 	return &clients{q.Merge(answers), r.gaps}, nil

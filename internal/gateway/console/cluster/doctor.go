@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"time"
 
@@ -41,9 +42,9 @@ func runDoctor(ctx context.Context, c endpoint.Call, send func(any) error) error
 		_ = send(doctorLine{Step: &s}) // if the browser has gone, ctx ends
 	}}
 	o.Client.Timeout = doctorTimeout
-	report := gather.Examine(ctx, o)
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
+	report, err := gather.Examine(ctx, o)
+	if err := cmp.Or(context.Cause(ctx), err); err != nil {
+		return err
 	}
 	result := &doctorResult{
 		Time: time.Now().UnixMilli(), Findings: nonNil(report.Ordered()), Withheld: report.Withheld(), LacksOnlyRights: report.LacksOnlyRights(),

@@ -30,21 +30,19 @@ func getLoad(ctx context.Context, c endpoint.Call) (*load, error) {
 	if err != nil {
 		return nil, err
 	}
-	q, answers := nodeinfo.Request{Load: true}, true
+	q := nodeinfo.Request{Load: true}
 	var r *nodeinfo.Report
 	if id != c.Node {
-		r, answers = askOther(ctx, c, id, q)
+		r = askOther(ctx, c, id, q)
 	} else if r, _, err = askOwn(ctx, c, q); err != nil {
 		return nil, err
 	}
-	l := &load{gaps: gaps{Silent: []int32{}, Older: []int32{}}}
+	l := &load{gaps: gaps{Silent: []int32{}}}
 	switch {
-	case !answers:
+	case r == nil:
 		l.Silent = []int32{id}
-	case r != nil && r.Limited:
+	case r.Limited:
 		return nil, endpoint.Forbidden("You need an ACL that allows DESCRIBE on the cluster to see a node's latency, CPU and memory.")
-	case r == nil || r.Load == nil:
-		l.Older = []int32{id}
 	default:
 		l.Time, l.Load = r.Time, r.Load
 	}

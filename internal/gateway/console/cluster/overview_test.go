@@ -44,7 +44,6 @@ func TestHealthStatus(t *testing.T) {
 		}
 		r, l, p = healthy()
 	}
-	r.Older = []int32{2, 3}
 	f("healthy")
 	p.ISR, p.Adding = []int32{2}, []int32{1, 3}
 	f("healthy")

@@ -43,9 +43,5 @@ func describe(ctx context.Context, c endpoint.Call) (description, error) {
 }
 
 func trend(ctx context.Context, c endpoint.Call) (insight.Trend, error) {
-	samples, err := readClient(c).Trend(ctx, c.Query.Get("group"))
-	if err == nil && samples == nil {
-		err = endpoint.Conflict("The group's coordinator runs an older version, which does not keep the lag over time.")
-	}
-	return samples, err
+	return readClient(c).Trend(ctx, c.Query.Get("group"))
 }

@@ -9,7 +9,6 @@ import (
 )
 
 type history struct {
-	Keeps         bool           `json:"keeps_offsets"`
 	OffsetChanges []offsetChange `json:"kept"`
 	Rebalances    []rebalance    `json:"rebalances"`
 }
@@ -31,7 +30,7 @@ type rebalance struct {
 
 func past(ctx context.Context, c endpoint.Call) (history, error) {
 	p, err := readClient(c).Past(ctx, c.Query.Get("group"))
-	h := history{p.KeepsOffsets, []offsetChange{}, []rebalance{}}
+	h := history{[]offsetChange{}, []rebalance{}}
 	for _, k := range p.OffsetChanges {
 		topics := make(groups.Selection)
 		for _, o := range k.Before {

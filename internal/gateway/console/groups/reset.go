@@ -3,7 +3,6 @@ package groups
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -31,7 +30,6 @@ type preview struct {
 	Digest  string        `json:"digest"`
 	LeftOut []string      `json:"left_out"`
 	Share   bool          `json:"share"`
-	Keeps   bool          `json:"keeps_offsets"`
 }
 
 // confirmedReset is a resetRequest with the targets and the digest of its preview.
@@ -48,11 +46,7 @@ func previewReset(ctx context.Context, c endpoint.Call) (preview, error) {
 	if err != nil {
 		return preview{}, withStatus(err)
 	}
-	p, err := admin.Past(ctx, w.Group)
-	if err != nil && !errors.Is(err, groups.ErrNoPast) {
-		return preview{}, err
-	}
-	return preview{plan.Moves, plan.Digest(), append([]string{}, leftOut...), plan.Group.Type == groups.Share, p.KeepsOffsets}, nil
+	return preview{plan.Moves, plan.Digest(), append([]string{}, leftOut...), plan.Group.Type == groups.Share}, nil
 }
 
 // reset commits exactly the offsets that the preview showed, even if the end of a log has moved since.

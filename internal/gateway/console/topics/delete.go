@@ -14,15 +14,10 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/gateway/console/endpoint"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/platform/release"
 )
 
-const (
-	// softDeleteSince is the metadata.version from which topics are soft-deleted.
-	softDeleteSince = 31
-	// controllerTimeout is how long a preview waits for the active controller's node, which may hang.
-	controllerTimeout = 2 * time.Second
-)
+// controllerTimeout is how long a preview waits for the active controller's node, which may hang.
+const controllerTimeout = 2 * time.Second
 
 // deletionPreview is what deleting a topic would do.
 type deletionPreview struct {
@@ -56,20 +51,12 @@ func previewDeletion(ctx context.Context, c endpoint.Call) (p deletionPreview, _
 	if err != nil {
 		return p, err
 	}
-	keeps, err := supportsSoftDelete(ctx, c.Cluster.Seed())
-	if err != nil {
-		return p, err
-	}
 	enabled := nodeSetting(ctx, c.Cluster.Seed(), c.Node, "delete.topic.enable")
 	p.Disabled, p.Tiered = strings.EqualFold(enabled, "false"), report.Layout.Topics[0].Tiered
 	asking, stop := context.WithTimeout(ctx, controllerTimeout)
 	defer stop()
 	p.Erasure = strings.Join(survey.AskErasure(asking, c.Cluster, c.Query.Get("topic")).Sentences("after delete.topic.grace.ms"), " ")
-	switch {
-	case !keeps:
-		p.GraceMillis, p.Reason = new(int64), fmt.Sprintf("Deleted topics are kept only from metadata.version %d on.", softDeleteSince)
-		return p, nil
-	case enabled == "" || report.Limited:
+	if enabled == "" || report.Limited {
 		p.Reason = "That depends on delete.topic.grace.ms. " +
 			"To see it, you need the permissions DESCRIBE and DESCRIBE_CONFIGS on the cluster."
 		return p, nil
@@ -89,18 +76,6 @@ func previewDeletion(ctx context.Context, c endpoint.Call) (p deletionPreview, _
 		p.Reason = "The setting delete.topic.grace.ms is 0."
 	}
 	return p, nil
-}
-
-func supportsSoftDelete(ctx context.Context, node kmsg.Requestor) (bool, error) {
-	req := kmsg.NewPtrApiVersionsRequest()
-	req.ClientSoftwareName, req.ClientSoftwareVersion = "chronik", release.Version
-	resp, err := req.RequestWith(ctx, node)
-	if err != nil {
-		return false, fmt.Errorf("ask for %s: %w", survey.MetadataVersion, err)
-	}
-	return slices.ContainsFunc(resp.FinalizedFeatures, func(f kmsg.ApiVersionsResponseFinalizedFeature) bool {
-		return f.Name == survey.MetadataVersion && f.MaxVersionLevel >= softDeleteSince
-	}), nil
 }
 
 // nodeSetting returns a broker setting of one node, or "" if the node does not report it.

@@ -1,7 +1,7 @@
 // Package bucketjob defines the work that a client can ask a node to do with the object store: list restore points,
 // restore the cluster, and verify the bucket. Each is a job that runs on the node that was asked, and that the client
 // polls. Requests and responses are JSON, in a tagged field of an UpdateFeatures request without updates, which changes
-// nothing in Kafka and in older nodes.
+// nothing in Kafka.
 package bucketjob
 
 import (

@@ -18,7 +18,7 @@ type CreateResult struct {
 	SourceID   string `json:"source_cluster_id"`
 	Topics     int    `json:"topics"`
 	Partitions int    `json:"partitions"`
-	// Rights is the mirror's. It is empty if the controller's release does not limit them.
+	// Rights is the mirror's.
 	Rights model.MirrorRights `json:"rights,omitempty"`
 	// LeftOut has the matching topics that are not mirrored.
 	LeftOut []loss.Entry `json:"left_out,omitempty"`

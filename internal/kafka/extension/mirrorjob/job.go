@@ -1,6 +1,6 @@
 // Package mirrorjob defines chronik's protocol extension for managing mirrors. Each request starts a job on the active
 // controller, which the client polls. Requests and responses are JSON, in a tagged field of an UpdateFeatures request
-// without updates, which changes nothing in Kafka and in older nodes.
+// without updates, which changes nothing in Kafka.
 //
 // A node that is not the active controller responds with NOT_CONTROLLER, and a controller that does not know the polled
 // job with RESOURCE_NOT_FOUND. The client then sends its request again, so every job must be safe to repeat.
@@ -47,7 +47,6 @@ type Request struct {
 	Drill    *Drill    `json:"drill,omitempty"`
 	Unfence  *Unfence  `json:"unfence,omitempty"`
 
-	// ResumeGroups is a job of its own, so that an older controller refuses it instead of resuming.
 	ResumeGroups *ResumeGroups `json:"resume_groups,omitempty"`
 
 	Check  *Check  `json:"check,omitempty"`
@@ -139,6 +138,15 @@ func (l Login) TokenURLToShow() string {
 	return (&url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}).String()
 }
 
+// Outdated reports whether the request is part of a reversal by a command line before release 0.7, which would have another meaning
+// here. Release 0.4 names no step, 0.5 sets Status.Committed, and 0.5 and 0.6 leave Replaced out of StepFollow.
+func (q Request) Outdated() bool {
+	if r := q.Reverse; r != nil {
+		return r.Step == "" && len(r.Close)+len(r.Reopen) == 0 || r.Step == StepFollow && r.Replaced == nil
+	}
+	return q.Status != nil && q.Status.Committed
+}
+
 // Verb returns the JSON name of the requested job, such as "promote", and its arguments by JSON name. The arguments
 // hold no secret. The verb is "" unless the request names exactly one job.
 func (q Request) Verb() (verb string, arguments map[string]json.RawMessage) {
@@ -154,16 +162,16 @@ func (q Request) Verb() (verb string, arguments map[string]json.RawMessage) {
 	return verb, arguments
 }
 
-// wireRequest is the encoding of a Request. A failover of some topics has a name of its own there, because a controller
-// that does not know Failover.Topics would fail over all. It refuses a request that names no job that it knows.
+// wireRequest is the encoding of a Request. Some requests have names of their own there, as in release 0.7.
 type wireRequest struct {
 	Request
+	// FailoverTopics has a failover of some topics.
 	FailoverTopics *Failover `json:"failover_topics,omitempty"`
-	// WithRights has a request that chooses model.MirrorRights, which such a controller would ignore as well.
+	// WithRights has a request that chooses model.MirrorRights.
 	WithRights *Request `json:"with_rights,omitempty"`
-	// ResumeWith has a Resume with more than SkipGaps, which such a controller would take for a plain one.
+	// ResumeWith has a Resume with more than SkipGaps.
 	ResumeWith *Resume `json:"resume_with,omitempty"`
-	// PlanPromotion has the dry run of a promotion, which such a controller would carry out.
+	// PlanPromotion has the dry run of a promotion.
 	PlanPromotion *Promote `json:"plan_promotion,omitempty"`
 }
 

@@ -1,28 +1,50 @@
 package mirrorjob
 
 import (
+	"encoding/json"
 	"reflect"
 	"testing"
 
+	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/wire"
 )
 
-func TestAnEarlierControllerGetsOnlyAResumeThatItUnderstands(t *testing.T) {
-	for i, r := range []Resume{{}, {SkipGaps: true}, {SkipGaps: true, Topics: []string{"a"}}, {Truncate: true}, {Recopy: true}} {
-		q := Request{Mirror: "m", Resume: &r}
-		parsed, _ := ParseRequest(q.Encode())
-		if plain := q.toWire().Resume != nil; plain != (i < 2) || !reflect.DeepEqual(parsed, q) {
-			t.Errorf("%+v: plain is %v, and it arrives as %+v", r, plain, parsed.Resume)
+// The names on the wire are those of release 0.7.
+func TestRequestsSurviveTheWire(t *testing.T) {
+	for name, q := range map[string]Request{
+		"resume":          {Resume: &Resume{SkipGaps: true}},
+		"resume_with":     {Resume: &Resume{Truncate: true}},
+		"promote":         {Promote: &Promote{Fence: true}},
+		"plan_promotion":  {Promote: &Promote{Fence: true, DryRun: true}},
+		"failover":        {Failover: &Failover{}},
+		"failover_topics": {Failover: &Failover{Topics: []string{"t"}}},
+		"with_rights":     {Update: &Update{Rights: new(model.RightsAll)}},
+	} {
+		sent, _, _ := wire.TaggedJSON[map[string]any](&q.Encode().UnknownTags, extension.MirrorJobTag, RequestBytesMax)
+		if parsed, _ := ParseRequest(q.Encode()); len(sent) != 1 || sent[name] == nil || !reflect.DeepEqual(parsed, q) {
+			t.Errorf("%s is sent as %v, and arrives as %+v", name, sent, parsed)
 		}
 	}
 }
 
-func TestAnEarlierControllerDoesNotPromoteInADryRun(t *testing.T) {
-	for _, dryRun := range []bool{false, true} {
-		q := Request{Mirror: "m", Promote: &Promote{DryRun: dryRun, Fence: true}}
-		parsed, _ := ParseRequest(q.Encode())
-		if plain := q.toWire().Promote != nil; plain == dryRun || !reflect.DeepEqual(parsed, q) {
-			t.Errorf("%+v: plain is %v, and it arrives as %+v", q.Promote, plain, parsed.Promote)
+func TestOnlyReversalsOfOldCommandLinesAreOutdated(t *testing.T) {
+	for text, want := range map[string]bool{
+		`{"reverse":{"unfence":true}}`:                         true,
+		`{"reverse":{"adopt":[{"topic":"t"}]}}`:                true,
+		`{"reverse":{"follow":{"t":[1]}}}`:                     true,
+		`{"reverse":{"step":"follow","points":{"t":[1]}}}`:     true,
+		`{"status":{"brief":true,"committed":true}}`:           true,
+		`{"reverse":{"step":"follow","replaced":{"spec":{}}}}`: false,
+		`{"reverse":{"close":["t"]}}`:                          false,
+		`{"reverse":{"reopen":["t"]}}`:                         false,
+		`{"reverse":{"step":"of a later release"}}`:            false,
+		`{"status":{"brief":true}}`:                            false,
+		`{"promote":{}}`:                                       false,
+	} {
+		var q Request
+		if err := json.Unmarshal([]byte(text), &q); err != nil || q.Outdated() != want {
+			t.Errorf("%s: outdated is %v, %v", text, q.Outdated(), err)
 		}
 	}
 }

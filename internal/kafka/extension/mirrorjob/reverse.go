@@ -12,8 +12,7 @@ import (
 
 // Reverse is one step of a reversal. The client coordinates the steps, since they involve two clusters.
 //
-// A request sets either Step, or one of Unfence, Close, Reopen, Adopt and Follow. A controller that does not know Step
-// finds no step in the request, and refuses it. So it never applies to all topics what was meant for some.
+// A request sets one of Step, Close and Reopen.
 //
 // Most steps need only Topics. These read more:
 //
@@ -47,7 +46,7 @@ type Reverse struct {
 	Recopied map[string]model.Offset `json:"recopied,omitempty"`
 	// Replaced is the promoted cluster's mirror, which the old side keeps until it is reversed in turn.
 	Replaced *Replaced `json:"replaced,omitempty"`
-	// Settings repeats the overrides of that mirror.
+	// Settings repeats the overrides of that mirror, for a controller of release 0.7.
 	Settings map[string]string `json:"settings,omitempty"`
 	// Standby says that the old side gets a standby's mirror back.
 	Standby bool `json:"standby,omitempty"`
@@ -60,12 +59,6 @@ type Reverse struct {
 	Close []string `json:"close,omitempty"`
 	// Reopen makes closed topics writable again.
 	Reopen []string `json:"reopen,omitempty"`
-
-	// Unfence, Adopt and Follow are StepUnfence, StepHold and StepFollow for the whole mirror. Older command lines send
-	// them.
-	Unfence bool                      `json:"unfence,omitempty"`
-	Adopt   []Adoption                `json:"adopt,omitempty"`
-	Follow  map[string][]model.Offset `json:"follow,omitempty"`
 }
 
 // Replaced is a mirror that a reversal has replaced by one in the opposite direction.
@@ -102,7 +95,7 @@ const (
 	StepCheck ReverseStep = "check"
 	// StepHold puts existing topics under the mirror in the held phase, and returns when their logs no longer grow.
 	StepHold ReverseStep = "hold"
-	// StepSave has the leaders of held topics save what StepFollow will take. Release 0.6 does not know it.
+	// StepSave has the leaders of held topics save what StepFollow will take.
 	StepSave ReverseStep = "save"
 	// StepFollow resets offsets in held topics, truncates the topics to Points, and starts to mirror them. Topics
 	// has the ones that the mirror is to create.
@@ -127,7 +120,7 @@ type ReverseResult struct {
 	SourceIDs map[string]model.TopicID `json:"source_ids,omitempty"`
 	// Deleted has the topics that were deleted after their promotion.
 	Deleted []string `json:"deleted,omitempty"`
-	// FormerIDs has the source's id of each such topic, also if its name is in use again. Earlier releases have not recorded it.
+	// FormerIDs has the source's id of each such topic, also if its name is in use again. It may be missing.
 	FormerIDs map[string]model.TopicID `json:"former_ids,omitempty"`
 	// Replaced and Settings are those of the reversal that has made this cluster a mirror. Primary is as in Replaced.
 	Replaced *Replaced         `json:"replaced,omitempty"`
@@ -151,7 +144,7 @@ type ReverseResult struct {
 	// Recopied has the same for those in which that offset has left the disks. The object store cannot hold an open transaction, so
 	// these logs are cut there, and get the records up to the point again.
 	Recopied map[string]model.Offset `json:"recopied,omitempty"`
-	// KeepsHistory is false if the controller's release lets the topics take the source's retention and log starts.
+	// KeepsHistory is always set, since the command line of release 0.7 refuses a controller without it.
 	KeepsHistory bool `json:"keeps_history,omitempty"`
 }
 

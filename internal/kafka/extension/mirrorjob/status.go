@@ -14,15 +14,13 @@ type Status struct {
 	Brief bool `json:"brief,omitempty"`
 	// Fresh lists the source's current end offsets, instead of using those from the last Fetch responses.
 	Fresh bool `json:"fresh,omitempty"`
-	// Committed also asks the group coordinators where clients have committed in the named mirror's topics.
+	// Committed is only a sign of an old command line; see Request.Outdated.
 	Committed bool `json:"committed,omitempty"`
 }
 
 // StatusResult has mirrors in the order of their names.
 type StatusResult struct {
 	Mirrors []MirrorStatus `json:"mirrors"`
-	// Committed answers Status.Committed. It is nil if the controller is too old for that.
-	Committed []LocalCommits `json:"committed,omitzero"`
 }
 
 // MirrorStatus is the state of a mirror.
@@ -104,11 +102,11 @@ type SchemaStatus struct {
 // TopicStatus is the state of a topic that is or was mirrored.
 type TopicStatus struct {
 	Name string `json:"name"`
-	// State is the topic's meta.MirrorState, such as "failing over". A controller of an older version leaves it empty.
+	// State is the topic's meta.MirrorState, such as "failing over".
 	State string `json:"state"`
 	// Phase is the name of the topic's model.MirrorPhase, such as "following".
 	Phase string `json:"phase"`
-	// Owner is the side that takes the topic's writes. A controller of an older version leaves it empty.
+	// Owner is the side that takes the topic's writes.
 	Owner      Owner             `json:"owner"`
 	Since      time.Time         `json:"since,omitzero"`
 	Partitions []PartitionStatus `json:"partitions"`
@@ -145,7 +143,7 @@ type PartitionStatus struct {
 	Halt   string `json:"halt,omitempty"`
 	Notice string `json:"notice,omitempty"`
 	Error  string `json:"error,omitempty"`
-	// Cause is that of Halt. A controller of an older version leaves it empty.
+	// Cause is that of Halt.
 	Cause model.HaltCause `json:"halt_cause,omitempty"`
 	// End is where the source's records end in a promoted partition, and Epochs has their leader epochs at the source.
 	End    model.Offset       `json:"end"`

@@ -74,7 +74,7 @@ func DeadLetterLosses(ctx context.Context, node kmsg.Requestor, changes map[stri
 	return all, nil
 }
 
-// Ask returns a node's answer to the query. Kafka and release 0.5 report no problems.
+// Ask returns a node's answer to the query. Kafka reports no problems.
 func (q DeadLetterQuery) Ask(ctx context.Context, node kmsg.Requestor) ([]DeadLetterProblem, error) {
 	resp, err := Request{DeadLetters: &q}.Send(ctx, node)
 	if err != nil {

@@ -54,7 +54,7 @@ type Topic struct {
 type Partition struct {
 	Leader   int32   `json:"leader"`
 	Replicas []int32 `json:"replicas"`
-	// ISR leaves out members that may have lost data. Lost lists those, since release 0.5.
+	// ISR leaves out members that may have lost data. Lost lists those.
 	ISR      []int32 `json:"isr"`
 	Lost     []int32 `json:"lost,omitempty"`
 	Adding   []int32 `json:"adding,omitempty"`

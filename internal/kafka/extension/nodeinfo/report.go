@@ -14,7 +14,7 @@ type Report struct {
 	// Limited is set for a client without DESCRIBE on the cluster. It gets no Machine, Traffic, Load, Throttle,
 	// Changes, Stalls, Store, Connections or Quorum, and no sizes, followers or moves.
 	Limited bool `json:"limited,omitempty"`
-	// NoMirrors is set if the cluster has no mirror, which spares a client the question. Release 0.4 never sets it.
+	// NoMirrors is set if the cluster has no mirror, which spares a client the question.
 	NoMirrors bool `json:"no_mirrors,omitempty"`
 
 	Layout  *Layout  `json:"layout,omitempty"`
@@ -28,7 +28,7 @@ type Report struct {
 	// Throttle is nil if there is none, or the client lacks DESCRIBE_CONFIGS on the cluster.
 	Throttle *Throttle `json:"throttle,omitempty"`
 
-	// Host also needs DESCRIBE_CONFIGS on the cluster. Releases before 0.6 have it only on their admin listeners.
+	// Host also needs DESCRIBE_CONFIGS on the cluster.
 	Host *host.Page `json:"host,omitempty"`
 
 	Connections *Connections        `json:"connections,omitempty"`
@@ -81,10 +81,9 @@ type Log struct {
 
 // Machine is a node's process and its disks.
 type Machine struct {
-	Version string `json:"version"`
-	Started int64  `json:"started"`
-	Disks   []Disk `json:"disks"`
-	// StartedBy is empty from releases before 0.6.
+	Version   string  `json:"version"`
+	Started   int64   `json:"started"`
+	Disks     []Disk  `json:"disks"`
 	StartedBy Starter `json:"started_by,omitempty"`
 	// Unopened counts the replicas whose logs cannot be opened.
 	Unopened int `json:"unopened"`
@@ -92,7 +91,7 @@ type Machine struct {
 	Journal *Journal `json:"journal,omitempty"`
 	// Renewals lists the certificates that expire soon, or are not valid.
 	Renewals []Renewal `json:"renewals,omitempty"`
-	// Alarms lists the faults of its storage. It is nil, and not just empty, from a release that does not look for them.
+	// Alarms lists the faults of its storage. It is never nil, which the command line of release 0.7 would call unchecked.
 	Alarms []Alarm `json:"alarms"`
 	// HungNodes are fenced because their disks hang, so they cannot say that themselves. Only the active controller lists them.
 	HungNodes []int32 `json:"hung_nodes,omitempty"`

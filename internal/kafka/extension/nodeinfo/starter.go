@@ -3,7 +3,7 @@ package nodeinfo
 // Starter says what has started a node. Advice on a node that is down takes it from the node's peers.
 type Starter string
 
-// The starters. Kafka and releases before 0.6 report none.
+// The starters. Kafka reports none.
 const (
 	ByHand       Starter = "hand"
 	ByDev        Starter = "dev"

@@ -1,5 +1,5 @@
 // Package nodeinfo defines what a node reports beyond Kafka's protocol, and carries it in a tagged field of
-// DescribeCluster. Kafka and older nodes ignore the field.
+// DescribeCluster. Kafka ignores the field.
 //
 // Requests and reports are JSON, so that fields can be added while a cluster runs two releases. Times are
 // milliseconds since 1970, by the clock of the reporting node.
@@ -20,31 +20,30 @@ const requestBytesMax = 10 << 10
 
 // Request names the parts of a Report that are wanted.
 type Request struct {
-	Layout  bool `json:"layout,omitempty"`
-	Logs    bool `json:"logs,omitempty"`
-	Machine bool `json:"machine,omitempty"`
-	Traffic bool `json:"traffic,omitempty"`
-	Stalls  bool `json:"stalls,omitempty"`
-	Store   bool `json:"store,omitempty"`
-	// Host asks for the facts that the doctor checks.
-	Host bool `json:"host,omitempty"`
-	// Load and Throttle are ignored by release 0.5.
+	Layout   bool `json:"layout,omitempty"`
+	Logs     bool `json:"logs,omitempty"`
+	Machine  bool `json:"machine,omitempty"`
+	Traffic  bool `json:"traffic,omitempty"`
+	Stalls   bool `json:"stalls,omitempty"`
+	Store    bool `json:"store,omitempty"`
 	Load     bool `json:"load,omitempty"`
 	Throttle bool `json:"throttle,omitempty"`
-	// History adds the earlier totals to Traffic. Release 0.6 ignores it.
+	// Host asks for the facts that the doctor checks.
+	Host bool `json:"host,omitempty"`
+	// History adds the earlier totals to Traffic.
 	History bool `json:"history,omitempty"`
 	// Connections asks who is connected.
 	Connections *ConnectionQuery `json:"connections,omitempty"`
 	// DeadLetters asks which share groups' dead letters are not written.
 	DeadLetters *DeadLetterQuery `json:"dead_letters,omitempty"`
-	// Rights asks which rights the client lacks. Release 0.6 ignores it.
+	// Rights asks which rights the client lacks.
 	Rights *RightsQuery `json:"rights,omitempty"`
 	// Changes is how many of the newest changes are wanted.
 	Changes int `json:"changes,omitempty"`
 	// Topic limits Layout, Logs and Stalls to one topic. Moving limits Logs to partitions that are being reassigned.
 	Topic  string `json:"topic,omitempty"`
 	Moving bool   `json:"moving,omitempty"`
-	// Short limits Layout to the topics in which a replica is out of sync or lost. Release 0.4 ignores it.
+	// Short limits Layout to the topics in which a replica is out of sync or lost.
 	Short bool `json:"short,omitempty"`
 }
 
@@ -65,7 +64,7 @@ func (q Request) Send(ctx context.Context, node kmsg.Requestor) (*kmsg.DescribeC
 	return resp, err
 }
 
-// Report returns a node's answer to the request, or nil if it does not answer, is Kafka, or is a release without reports.
+// Report returns a node's answer to the request, or nil if it does not answer, or is Kafka.
 func (q Request) Report(ctx context.Context, node kmsg.Requestor) *Report {
 	resp, err := q.Send(ctx, node)
 	if err != nil {

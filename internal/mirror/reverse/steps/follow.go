@@ -121,7 +121,7 @@ func truncateAndFollow(ctx context.Context, m *site.Mirror, step mirrorjob.Rever
 		return err
 	}
 	overrides := map[string]string{}
-	maps.Copy(overrides, step.Settings)
+	maps.Copy(overrides, step.Replaced.Spec.Settings)
 	notes := []note.Change{
 		note.SchemasOpposite.Set(step.SchemasOpposite), note.SourceSettings.Set(overrides), note.Replaced.Set(step.Replaced), note.Standby.Set(step.Standby),
 	}
@@ -182,7 +182,7 @@ func truncateAndFollow(ctx context.Context, m *site.Mirror, step mirrorjob.Rever
 
 // checkedCuts returns the step's truncations, if all are still possible as the client has planned them.
 func checkedCuts(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse) (map[fetch.ID]cut, error) {
-	const remedy = "; run the command again, with this cluster's release of chronik"
+	const remedy = "; run the command again"
 	checked, cuts, err := check(ctx, m.Cluster, step)
 	if err != nil {
 		return nil, err

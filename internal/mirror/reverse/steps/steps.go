@@ -64,8 +64,6 @@ func run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress f
 			return m.MakeWritable(ctx, meta.EventRelease, held, nil)
 		}
 		return nil
-	case step.Unfence:
-		return m.LiftFences(ctx, site.Fences(m.Meta()))
 	case len(step.Reopen) > 0:
 		_, err := reopen(ctx, m, named(m, step.Reopen, model.MirrorPromoted, model.MirrorClosed), nil)
 		return err
@@ -74,17 +72,15 @@ func run(ctx context.Context, m *site.Mirror, step mirrorjob.Reverse, progress f
 			return err
 		}
 		return AwaitQuiet(ctx, m, named(m, step.Close, model.MirrorClosed), progress)
-	case step.Step == mirrorjob.StepHold || len(step.Adopt) > 0:
-		return hold(ctx, m, slices.Concat(step.Adoptions, step.Adopt), progress)
+	case step.Step == mirrorjob.StepHold:
+		return hold(ctx, m, step.Adoptions, progress)
 	case step.Step == mirrorjob.StepFollow:
 		if err := follow.ShareRights(ctx, m, step.Shared); err != nil {
 			return err
 		}
 		return truncateAndFollow(ctx, m, step)
-	case len(step.Follow) > 0:
-		return truncateAndFollow(ctx, m, mirrorjob.Reverse{Points: step.Follow})
 	}
-	return wire.Errorf(kerr.InvalidRequest, "the request names no step of a reversal")
+	return wire.Errorf(kerr.InvalidRequest, "this node does not know the step %.50q of a reversal", step.Step)
 }
 
 // named returns those of the named topics that are in the mirror, and in one of the phases.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/admin/access"
 	"github.com/chronik/chronik/internal/kafka/extension"
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -96,8 +97,8 @@ func (r *restorer) checkUsers(ctx context.Context) error {
 	// Exporting the empty user name shows whether the cluster supports imports, and needs the same permission.
 	probe, err := access.ExportUsers(ctx, r.cluster, "")
 	if err == nil && probe.Keys == nil {
-		return errors.New("a node cannot import saved credentials, because it is Apache Kafka or an older chronik; " +
-			"upgrade it, or leave out this flag and run chronik user create")
+		return client.NeedsChronik("a node cannot import saved credentials, because it is Apache Kafka; " +
+			"leave out this flag and run chronik user create")
 	}
 	return err
 }

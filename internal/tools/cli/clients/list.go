@@ -134,7 +134,7 @@ func askNode(ctx context.Context, c *client.Cluster, q *nodeinfo.ConnectionQuery
 	case r != nil && r.Limited:
 		return nil, errDenied
 	case r == nil || r.Connections == nil:
-		return nil, fmt.Errorf("node %d does not list its connections: that needs chronik 0.4 or later", node)
+		return nil, client.NeedsChronik(fmt.Sprintf("node %d does not list its connections, since it is Apache Kafka", node))
 	case r.Node != node:
 		return nil, fmt.Errorf("the address of node %d leads to node %d: check its advertised.listeners", node, r.Node)
 	default:

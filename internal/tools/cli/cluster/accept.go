@@ -68,7 +68,7 @@ func acceptedPage(p *cli.Page, a *bucketjob.Accepted) {
 	p.Field("Folder", a.Folder)
 	p.Field("Partitions", fmt.Sprintf("%d with all objects, %d incomplete", a.Intact, a.Incomplete))
 	p.Field("Lost offsets", a.LostOffsets)
-	showAccount(p, a.Account, a.Lost)
+	p.Account(a.Account)
 	for _, note := range a.Notes {
 		p.Line("%s", note)
 	}

@@ -22,8 +22,8 @@ const healthDescription = `Query every node, and report whether the cluster serv
   4     unavailable  the metadata quorum or a partition has no leader, a partition is below
                      min.insync.replicas, or its leader's disk is full
 
-Each fault comes with its effects and its remedy. What could not be checked, for lack of rights or
-on an older node, is listed as "not checked". chronik doctor shows these faults too, and adds risks.
+Each fault comes with its effects and its remedy. What could not be checked, for lack of rights,
+is listed as "not checked". chronik doctor shows these faults too, and adds risks.
 A user without DESCRIBE on the cluster cannot see the quorum. The best result for such a user is
 "no fault found", with the status unknown and exit code 1.
 

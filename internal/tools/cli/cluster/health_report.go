@@ -39,6 +39,9 @@ type healthReport struct {
 func inspect(ctx context.Context, env *cli.Env) (*survey.State, error) {
 	c, s, err := Survey(ctx, env)
 	if err == nil {
+		err = s.OldNodes()
+	}
+	if err == nil {
 		s.Inspect(ctx, c, env.Timeout())
 		return s, nil
 	}
@@ -47,7 +50,7 @@ func inspect(ctx context.Context, env *cli.Env) (*survey.State, error) {
 			defer d.Close()
 			if d.QuorumLost() { // otherwise it has just come back, and the mirrors would go unchecked
 				d.AddReports(ctx, d, env.Timeout())
-				return d.State, nil
+				return d.State, d.OldNodes()
 			}
 		}
 	}

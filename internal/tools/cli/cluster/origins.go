@@ -51,8 +51,8 @@ func (rows settingRows) checkKnown(names ...string) error {
 	return nil
 }
 
-// checkUnset rejects a misspelt name, which brokers would accept. Any setting known to this build passes: nodes of an
-// older release do not describe it, but may have it stored.
+// checkUnset rejects a misspelt name, which brokers would accept. Any setting known to this build passes: nodes of the
+// previous release may not describe it, but may have it stored.
 func (rows settingRows) checkUnset(name string) error {
 	if _, known := settings.BrokerScope.Lookup(name); known {
 		return nil

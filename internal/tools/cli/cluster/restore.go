@@ -167,9 +167,6 @@ func cancelRestore(ctx context.Context, env *cli.Env) error {
 // restore runs a restore and prints the result. It makes a dry run first if it has to ask. Without --take-over it asks only on a
 // terminal, since nothing is deleted then.
 func restore(ctx context.Context, env *cli.Env, r bucketjob.Restore) error {
-	if err := checkRestoreRelease(ctx, env, r); err != nil {
-		return err
-	}
 	run := func(r bucketjob.Restore) (*bucketjob.Restored, error) {
 		return runJob(ctx, env, func(jobs client.BucketJobs) (*bucketjob.Restored, error) { return jobs.Restore(ctx, r) })
 	}
@@ -243,7 +240,7 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 			rows.Row(t.Name, t.Partitions, t.ReplicationFactor, records, t.Offsets, missing)
 		}
 	}
-	showAccount(p, r.Account, r.Lost)
+	p.Account(r.Account)
 	for _, topic := range r.WithoutTopics {
 		p.Line("%s topic %s, with all its records", cli.Warn("Left out:"), topic)
 	}
@@ -267,13 +264,5 @@ func restoredPage(p *cli.Page, r *bucketjob.Restored) {
 		p.Line("%s", cli.Warn("The cluster is restored with the losses above: all partitions are led and in sync."))
 	default:
 		p.Line("%s", cli.Good("The cluster is restored: all partitions are led and in sync."))
-	}
-}
-
-// showAccount adds an account to a page. Of a node of an earlier release, only the lost ranges are known.
-func showAccount(p *cli.Page, account loss.Account, lost []bucketjob.Loss) {
-	p.Account(account)
-	if account == nil && len(lost) > 0 {
-		p.Account(bucketjob.AccountOf(lost...))
 	}
 }

@@ -58,7 +58,7 @@ func (u *upgrade) run(ctx context.Context, env *cli.Env) error {
 	if err != nil {
 		return err
 	}
-	u.From = s.Features[survey.MetadataVersion]
+	u.From = s.Features[client.MetadataVersion]
 	u.To = cmp.Or(u.To, slices.MaxFunc(s.Nodes, func(a, b survey.Node) int { return cmp.Compare(a.VersionMax, b.VersionMax) }).VersionMax)
 	switch {
 	case u.From == 0:
@@ -87,7 +87,7 @@ func (u *upgrade) run(ctx context.Context, env *cli.Env) error {
 func (u *upgrade) updateFeatures(ctx context.Context, c *client.Cluster, timeout time.Duration, validateOnly bool) error {
 	ask := kmsg.NewPtrUpdateFeaturesRequest()
 	ask.ValidateOnly, ask.TimeoutMillis = validateOnly, int32(min(timeout.Milliseconds(), math.MaxInt32))
-	ask.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: survey.MetadataVersion, MaxVersionLevel: u.To, UpgradeType: 1}}
+	ask.FeatureUpdates = []kmsg.UpdateFeaturesRequestFeatureUpdate{{Feature: client.MetadataVersion, MaxVersionLevel: u.To, UpgradeType: 1}}
 	answer, err := ask.RequestWith(ctx, c)
 	if err != nil {
 		return err

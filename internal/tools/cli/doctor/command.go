@@ -106,7 +106,10 @@ func (f *flags) examine(ctx context.Context, env *cli.Env, local bool) (none doc
 		}
 		return err
 	}
-	report := gather.Examine(ctx, gather.Options{Client: options, Skip: f.skip, Hosts: hosts})
+	report, err := gather.Examine(ctx, gather.Options{Client: options, Skip: f.skip, Hosts: hosts})
+	if err != nil {
+		return none, err
+	}
 	for _, c := range report.Checks {
 		for i := range c.Findings {
 			finding := &c.Findings[i]

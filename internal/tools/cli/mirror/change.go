@@ -1,7 +1,6 @@
 package mirror
 
 import (
-	"cmp"
 	"reflect"
 
 	"github.com/spf13/cobra"
@@ -165,11 +164,10 @@ func (c call) resume(r mirrorjob.Resume) error {
 			return err
 		}
 	}
-	response, err := run[mirrorjob.Response](c, mirrorjob.Request{Resume: &r})
+	left, err := run[mirrorjob.ResumeResult](c, mirrorjob.Request{Resume: &r})
 	if err != nil {
 		return err
 	}
-	left := cmp.Or(response.Resume, new(mirrorjob.ResumeResult)) // an older controller sends none
 	failed := len(left.Halted) + len(left.Retrying)
 	err = c.Print(struct {
 		outcome

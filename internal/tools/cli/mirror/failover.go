@@ -11,7 +11,6 @@ import (
 
 	"github.com/chronik/chronik/internal/client/admin/transactions"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
-	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -55,7 +54,7 @@ func failoverCommand(env *cli.Env) *cobra.Command {
 			if f.DryRun || r.Finished {
 				return false, nil
 			}
-			if err := f.Accept.Require(exceptionsOf(r)); err != nil {
+			if err := f.Accept.Require(r.Exceptions); err != nil {
 				return false, err
 			}
 			return true, c.ConfirmLoss(r.Account, failoverPrompt(c.name, r))
@@ -134,7 +133,7 @@ func failoverPage(p *cli.Page, name string, r *mirrorjob.FailoverResult, planned
 		p.Line("Deleted at the source, and kept with all records: %s.", joinNames(deleted))
 	}
 	p.Account(r.Account)
-	leftOutLines(p, exceptionsOf(r))
+	leftOutLines(p, r.Exceptions)
 	if r.MissingRights != "" {
 		p.Line("%s %s", cli.Warn("Warning:"), r.MissingRights)
 	}
@@ -153,23 +152,6 @@ func failoverPage(p *cli.Page, name string, r *mirrorjob.FailoverResult, planned
 	default:
 		p.Line("Mirror %s has failed over. Its topics accept writes: restart the clients with this cluster's address.", name)
 	}
-}
-
-// exceptionsOf returns a result's exceptions. A controller of an older release reports them only in the other fields.
-func exceptionsOf(r *mirrorjob.FailoverResult) []loss.Entry {
-	if len(r.Exceptions) > 0 {
-		return r.Exceptions
-	}
-	all := loss.Account(slices.Clone(r.LeftOutGroups))
-	for _, id := range r.BehindGroups {
-		all.Add(loss.KindGroup, id, "it may process a few records again")
-	}
-	for _, p := range r.Partitions {
-		if p.Inconsistent != "" && !p.Deleted {
-			all.Add(loss.KindPartition, fmt.Sprintf("%s-%d", p.Topic, p.Partition), "it keeps all records: %s", p.Inconsistent)
-		}
-	}
-	return all
 }
 
 const drillStartDescription = `Start a drill: make a mirror's topics writable for a trial, so that you can try your applications on

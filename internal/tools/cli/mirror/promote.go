@@ -1,14 +1,12 @@
 package mirror
 
 import (
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
-	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/platform/printable"
 	"github.com/chronik/chronik/internal/tools/cli"
 )
@@ -125,14 +123,8 @@ func promotePage(p *cli.Page, name string, request mirrorjob.Promote, r *mirrorj
 
 // promoteFindings prints what a promotion leaves out, and what is still going on at the source.
 func promoteFindings(p *cli.Page, r *mirrorjob.PromoteResult) {
-	left := r.Exceptions
-	if len(left) == 0 { // a controller of release 0.4 reports only these
-		for _, id := range slices.Sorted(maps.Keys(r.LeftOutGroups)) {
-			left = append(left, loss.Entry{Kind: "group", Name: id, Reason: r.LeftOutGroups[id]})
-		}
-	}
 	p.Account(r.Account)
-	leftOutLines(p, slices.Concat(left, r.KeptGroups))
+	leftOutLines(p, slices.Concat(r.Exceptions, r.KeptGroups))
 	if len(r.ActiveGroups) > 0 {
 		p.Line("%s %s. What they consume there after the switch, they get again here.",
 			cli.Warn("Groups with members at the source:"), joinNames(r.ActiveGroups))

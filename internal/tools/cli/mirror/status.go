@@ -202,9 +202,6 @@ func statusPage(p *cli.Page, m mirrorjob.MirrorStatus, partitions bool) {
 
 // movesOf names the groups that have moved, each with its topics unless it has moved in all.
 func movesOf(m mirrorjob.MirrorStatus) (names []string) {
-	if m.Moves == nil { // an older controller
-		return m.MovedGroups
-	}
 	for _, g := range m.Moves {
 		switch {
 		case !g.AllTopics:

@@ -73,7 +73,7 @@ func (g *guide) check(ctx context.Context, fill func(*survey.State) error) (err 
 
 // noteDeleted adds a note about soft-deleted topics, because draining a node does not move their replicas.
 func (g *guide) noteDeleted(ctx context.Context, id int32) {
-	kept, _ := client.SoftDeletedTopics(ctx, g.cluster) // an older release has none, and returns an error
+	kept, _ := client.SoftDeletedTopics(ctx, g.cluster) // Kafka has none, and returns an error
 	var names []string
 	for _, t := range kept {
 		if !slices.Contains(names, t.Name) {

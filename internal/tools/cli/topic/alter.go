@@ -161,7 +161,7 @@ func (o alterFlags) send(ctx context.Context, c *client.Cluster, t kadm.TopicDet
 	if !o.resizes(t) {
 		return nil
 	}
-	if t.IsInternal { // Apache Kafka and chronik 0.3 would allow this
+	if t.IsInternal { // Apache Kafka would allow this
 		return errors.New("it is internal, and cannot get more partitions: coordinators find the state of each group or producer " +
 			"by the number of partitions, and would lose all of it")
 	}

@@ -23,7 +23,7 @@ import (
 // noStore is the reason why records wait on a leader without remote.storage.url. It does not count their bytes.
 const noStore = "no-store"
 
-// isTiered reports whether a topic is tiered. That is false for Kafka and older chronik nodes.
+// isTiered reports whether a topic is tiered. That is false for Kafka.
 func isTiered(ctx context.Context, c *client.Cluster, name string) bool {
 	ctx, cancel := context.WithTimeout(ctx, figuresWaitMax)
 	defer cancel()

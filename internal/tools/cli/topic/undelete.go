@@ -103,7 +103,7 @@ func chooseSoftDeleted(deleted []model.SoftDeletedTopic, name, id string) (none 
 		return none, fmt.Errorf("no deleted topic %q has the id %s: `chronik topic undelete` lists those that are kept", name, id)
 	}
 	return none, fmt.Errorf("no deleted topic %q is kept: "+
-		"topics are kept for delete.topic.grace.ms, from metadata.version 31 on, unless a disk needs the space", name)
+		"topics are kept for delete.topic.grace.ms, unless a disk needs the space", name)
 }
 
 // undelete restores a topic, and waits until all its partitions can be read.

@@ -69,8 +69,8 @@ export function NotEnforced() {
       </p>
       <p>
         To turn them on, name your administrators in <code>super.users</code>, set{" "}
-        <code>authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer</code>, and restart each node. ACLs need
-        metadata.version 31. docs/secure/start.md has the steps that keep clients running.
+        <code>authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer</code>, and restart each node.
+        docs/secure/start.md has the steps that keep clients running.
       </p>
     </Notice>
   );

@@ -41,8 +41,8 @@ type Step struct {
 	Total int    `json:"total"`
 }
 
-// Examine collects the facts from all nodes concurrently, and runs the checks.
-func Examine(ctx context.Context, o Options) doctor.Report {
+// Examine collects the facts from all nodes concurrently, and runs the checks. It fails only with a client.OldNodesError.
+func Examine(ctx context.Context, o Options) (doctor.Report, error) {
 	const steps = 4
 	done, now := 0, time.Now()
 	begin := func(what string) {
@@ -54,9 +54,12 @@ func Examine(ctx context.Context, o Options) doctor.Report {
 	begin("Asking the nodes")
 	d, err := survey.TakeDirect(ctx, o.Client)
 	if err != nil {
-		return doctor.Examine(&doctor.Facts{Now: now, Err: err, State: new(survey.State)}, o.Skip)
+		return doctor.Examine(&doctor.Facts{Now: now, Err: err, State: new(survey.State)}, o.Skip), nil
 	}
 	defer d.Close()
+	if err := d.OldNodes(); err != nil {
+		return doctor.Report{}, err
+	}
 	v, f := &collector{d, o.Hosts}, doctor.FactsOf(d.State, now)
 	begin("Reading partitions, settings and hosts")
 	v.collect(ctx, f)
@@ -66,7 +69,7 @@ func Examine(ctx context.Context, o Options) doctor.Report {
 		begin("Watching the disks")
 		watch(ctx, f, v.askHost)
 	}
-	return doctor.Examine(f, o.Skip)
+	return doctor.Examine(f, o.Skip), nil
 }
 
 // collector is one call of Examine.

@@ -93,7 +93,7 @@ func (e *exporter) findHiddenTopics(ctx context.Context) error {
 		if _, err := access.FindACLs(ctx, e.node, []access.Binding{filter}); errors.Is(err, kerr.SecurityDisabled) {
 			return nil
 		}
-		return errors.New("this release does not count them")
+		return errors.New("the cluster does not count them")
 	}
 	names = slices.DeleteFunc(names, func(name string) bool {
 		return e.topics[name] != nil || topicpolicy.Exempt(name) || !strings.HasPrefix(name, e.Prefix)
