@@ -56,11 +56,11 @@ func execute(ctx context.Context, cmd *cobra.Command, args []string, stdout, std
 		return exitOK
 	}
 	fmt.Fprintf(stderr, "chronik-bench: %s\n", printable.Lines(err.Error())) //nolint:errcheck // there is nowhere else to report it
-	if wrong := (*usageError)(nil); errors.As(err, &wrong) {
+	if _, ok := errors.AsType[*usageError](err); ok {
 		fmt.Fprintf(stderr, "See chronik-bench --help.\n") //nolint:errcheck // as above
 		return exitUsage
 	}
-	if broken := (*checkFailedError)(nil); errors.As(err, &broken) {
+	if _, ok := errors.AsType[*checkFailedError](err); ok {
 		return exitNotHeld
 	}
 	return exitFailed

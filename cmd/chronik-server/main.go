@@ -47,7 +47,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer, p process
 	queue := logging.NewQueue(stderr, nil) // a node that has failed must exit, even if nobody reads why
 	defer queue.Flush()
 	fmt.Fprintf(escaping(queue), "chronik-server: %v\n", err) //nolint:errcheck // nobody is left to be told
-	if usage := (*usageError)(nil); errors.As(err, &usage) {
+	if _, ok := errors.AsType[*usageError](err); ok {
 		fmt.Fprintf(queue, "See chronik-server --help.\n") //nolint:errcheck // as above
 		return exitUsage
 	}

@@ -161,8 +161,8 @@ func (o Options) explainFirstRequest(err error) error {
 
 // isTLSAlert reports whether the server has sent a TLS alert.
 func isTLSAlert(err error) bool {
-	var op *net.OpError
-	return errors.As(err, &op) && op.Op == "remote error"
+	op, ok := errors.AsType[*net.OpError](err)
+	return ok && op.Op == "remote error"
 }
 
 // closedByPeer reports whether the server has closed the connection.

@@ -9,9 +9,8 @@ import (
 // CodeOf returns the Kafka error for an error of the runtime or a machine. It is retriable unless a retry cannot
 // succeed.
 func CodeOf(err error) *kerr.Error {
-	var code *kerr.Error
-	switch {
-	case errors.As(err, &code):
+	switch code, ok := errors.AsType[*kerr.Error](err); {
+	case ok:
 		return code
 	case errors.Is(err, ErrNotLeader):
 		return kerr.NotCoordinator

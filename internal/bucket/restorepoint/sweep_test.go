@@ -139,7 +139,7 @@ func TestSweepInDoubtDeletesNothing(t *testing.T) {
 
 func TestSweepOfAPartitionWithMoreKeysThanItHolds(t *testing.T) {
 	f := newSweepFixture(t, false)
-	folder := f.own[0][:strings.LastIndex(f.own[0], "/")]
+	folder, _, _ := strings.CutLast(f.own[0], "/")
 	for n := range groupKeysMax + 100 {
 		require.NoError(t, f.Put(t.Context(), fmt.Sprintf("%s/%d-0-5-%x.data", folder, 1+n%3, n), nil))
 	}

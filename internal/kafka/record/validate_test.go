@@ -166,8 +166,7 @@ func TestInspectReportsNullKeysByRecord(t *testing.T) {
 		batch := b.Build()
 		require.NoError(t, batch.Validate(Limits{}))
 		_, err := batch.Inspect(Rules{RequireKeys: true})
-		var invalid *InvalidRecordError
-		if !errors.As(err, &invalid) || invalid.Index != 1 || len(invalid.Records) != 2 || invalid.Records[1].Index != 3 {
+		if invalid, ok := errors.AsType[*InvalidRecordError](err); !ok || invalid.Index != 1 || len(invalid.Records) != 2 || invalid.Records[1].Index != 3 {
 			t.Errorf("%s: %+v", codec, err)
 		}
 	}
@@ -197,8 +196,7 @@ func TestInspectBoundsItsReport(t *testing.T) {
 		b.Append(1, nil, nil)
 	}
 	_, err := b.Build().Inspect(Rules{RequireKeys: true, CheckTimestamps: false})
-	var invalid *InvalidRecordError
-	if !errors.As(err, &invalid) || len(invalid.Records) != recordErrorsMax {
+	if invalid, ok := errors.AsType[*InvalidRecordError](err); !ok || len(invalid.Records) != recordErrorsMax {
 		t.Errorf("%v", err)
 	}
 }

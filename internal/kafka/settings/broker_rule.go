@@ -121,17 +121,17 @@ func connectionOverrides() rule {
 func ParseConnectionOverrides(value string) (map[netip.Addr]int, error) {
 	limits := make(map[netip.Addr]int)
 	for _, item := range SplitList(value) {
-		i := strings.LastIndexByte(item, ':')
-		if i <= 0 {
+		host, count, ok := strings.CutLast(item, ":")
+		if !ok || host == "" {
 			return nil, fmt.Errorf("%q is not of the form address:limit", item)
 		}
-		address, err := netip.ParseAddr(strings.Trim(item[:i], "[]"))
+		address, err := netip.ParseAddr(strings.Trim(host, "[]"))
 		if err != nil {
-			return nil, fmt.Errorf("%q is not an IP address", item[:i])
+			return nil, fmt.Errorf("%q is not an IP address", host)
 		}
-		limit, err := strconv.ParseInt(item[i+1:], 10, 32)
+		limit, err := strconv.ParseInt(count, 10, 32)
 		if err != nil || limit < 0 {
-			return nil, fmt.Errorf("%q: %q is not a whole number from 0 to %d", item, item[i+1:], math.MaxInt32)
+			return nil, fmt.Errorf("%q: %q is not a whole number from 0 to %d", item, count, math.MaxInt32)
 		}
 		limits[address.Unmap()] = int(limit)
 	}

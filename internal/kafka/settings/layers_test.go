@@ -122,13 +122,11 @@ func TestOnlyClusterWideBrokerSettingsAlterAtRunTime(t *testing.T) {
 		t.Error(err)
 	}
 	err := ValidateDynamicBroker(map[string]string{"num.partitions": "5", "node.id": "9"})
-	var readOnly *ReadOnlyError
-	if !errors.As(err, &readOnly) || !slices.Equal(readOnly.Names, []string{"node.id", "num.partitions"}) {
+	if readOnly, ok := errors.AsType[*ReadOnlyError](err); !ok || !slices.Equal(readOnly.Names, []string{"node.id", "num.partitions"}) {
 		t.Errorf("read-only settings: %v", err)
 	}
 	err = ValidateDynamicBroker(map[string]string{"num.io.threads": "5"})
-	var unknown *UnknownError
-	if !errors.As(err, &unknown) || unknown.Reason == "" {
+	if unknown, ok := errors.AsType[*UnknownError](err); !ok || unknown.Reason == "" {
 		t.Errorf("num.io.threads: %v", err)
 	}
 }

@@ -90,8 +90,7 @@ func TestMalformedBodiesAreRefusedWithAReason(t *testing.T) {
 		{"a key that Kafka dropped", 4, 0, "", reasonUnknown},
 	} {
 		_, err := CheckBody(c.key, c.version, []byte(c.body))
-		var malformed *MalformedError
-		if !errors.As(err, &malformed) || malformed.Reason != c.reason {
+		if malformed, ok := errors.AsType[*MalformedError](err); !ok || malformed.Reason != c.reason {
 			t.Errorf("%s: %v; want %q", c.name, err, c.reason)
 		}
 		if r, err := Decode(c.key, c.version, []byte(c.body)); err == nil {
@@ -132,8 +131,7 @@ func TestUnknownTagsAreBoundedOverTheWholeRequest(t *testing.T) {
 	}
 	r.UnknownTags.Set(5, nil)
 	_, err := CheckBody(0, 9, r.AppendTo(nil))
-	var malformed *MalformedError
-	if !errors.As(err, &malformed) || malformed.Reason != reasonTags {
+	if malformed, ok := errors.AsType[*MalformedError](err); !ok || malformed.Reason != reasonTags {
 		t.Fatalf("one more: %v", err)
 	}
 }

@@ -242,8 +242,7 @@ func TestFrameThatMakesKmsgAllocateManyTimesItsSizeIsRefused(t *testing.T) {
 		t.Logf("%s: kmsg alone allocates %d MiB for %d", bomb.name, alone>>20, size>>20)
 		refused := allocating(func() {
 			_, err := Decode(bomb.key, bomb.version, bomb.body)
-			var malformed *MalformedError
-			if !errors.As(err, &malformed) {
+			if _, ok := errors.AsType[*MalformedError](err); !ok {
 				t.Errorf("%s: %v", bomb.name, err)
 			}
 		})

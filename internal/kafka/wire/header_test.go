@@ -29,8 +29,7 @@ func TestFrameSizeRefusesWhatNoRequestCanHave(t *testing.T) {
 			}
 			continue
 		}
-		var tooBad *FrameSizeError
-		if !errors.As(err, &tooBad) || tooBad.Size != int(c.size) {
+		if tooBad, ok := errors.AsType[*FrameSizeError](err); !ok || tooBad.Size != int(c.size) {
 			t.Errorf("FrameSize(%d) = %d, %v; want a FrameSizeError", c.size, size, err)
 		}
 	}
@@ -101,8 +100,7 @@ func TestMalformedHeadersAreRefused(t *testing.T) {
 		"unknown key":               {0x7f, 0xff, 0, 1, 0, 0, 0, 9, 0xff, 0xff},
 	} {
 		_, body, err := ParseHeader(frame)
-		var malformed *HeaderError
-		if !errors.As(err, &malformed) || body != nil {
+		if _, ok := errors.AsType[*HeaderError](err); !ok || body != nil {
 			t.Errorf("%s: body %x, err %v; want a HeaderError", name, body, err)
 		}
 	}

@@ -130,15 +130,15 @@ func IsAsideName(name string) bool {
 
 // parseAside returns what the name of an entry of a log directory says, if that was set aside.
 func parseAside(name string) (a Aside, ok bool) {
-	dot := strings.LastIndexByte(name, '.')
-	if name == MirroredAsideDir || dot < 0 {
+	dir, ending, hasEnding := strings.CutLast(name, ".")
+	if name == MirroredAsideDir || !hasEnding {
 		return Aside{Kind: AsideMirrored}, name == MirroredAsideDir
 	}
-	if tp, ok := ParsePartitionDir(name[:dot]); ok && name[:dot] != MetadataLogDir {
+	if tp, ok := ParsePartitionDir(dir); ok && dir != MetadataLogDir {
 		a.Of = tp
 	}
 	for a.Kind = AsideDamaged; a.Kind <= AsideForeign; a.Kind++ {
-		rest, ok := strings.CutSuffix(name[dot+1:], a.Kind.rule().suffix)
+		rest, ok := strings.CutSuffix(ending, a.Kind.rule().suffix)
 		if a.Kind.rule().expires {
 			a.Expires = parseExpiry(rest)
 		}
@@ -146,7 +146,7 @@ func parseAside(name string) (a Aside, ok bool) {
 		case !ok, a.Kind == AsideStray && a.Expires.IsZero():
 			a.Expires = time.Time{}
 		case a.Kind == AsideUnconfirmed:
-			a.Evicted, ok = parseEvicted(name[dot+1:])
+			a.Evicted, ok = parseEvicted(ending)
 			return a, ok
 		default:
 			return a, true

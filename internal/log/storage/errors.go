@@ -36,8 +36,8 @@ var (
 type CorruptError = segment.CorruptError
 
 func isCorrupt(err error) bool {
-	var corrupt *CorruptError
-	return errors.As(err, &corrupt)
+	_, ok := errors.AsType[*CorruptError](err)
+	return ok
 }
 
 func isTooShort(err error) bool { return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) }

@@ -87,12 +87,12 @@ func segmentPath(dir string, base model.Offset) string { return filepath.Join(di
 
 // ParsePartitionDir returns the partition that a directory's name stands for.
 func ParsePartitionDir(name string) (model.TopicPartition, bool) {
-	at := strings.LastIndexByte(name, '-')
-	if at <= 0 {
+	topic, digits, ok := strings.CutLast(name, "-")
+	if !ok || topic == "" {
 		return model.TopicPartition{}, false
 	}
-	number, err := strconv.ParseInt(name[at+1:], 10, 32)
-	tp := model.TopicPartition{Topic: name[:at], Partition: model.Partition(number)}
+	number, err := strconv.ParseInt(digits, 10, 32)
+	tp := model.TopicPartition{Topic: topic, Partition: model.Partition(number)}
 	return tp, err == nil && number >= 0 && tp.String() == name
 }
 

@@ -513,10 +513,10 @@ func SetForRemoval(fs vfs.FS, dataDir, name string, tp model.TopicPartition) err
 // unknown if its name was too long for the directory's name.
 func ParseFutureDir(name string) (tp model.TopicPartition, known, ok bool) {
 	rest, ok := strings.CutSuffix(name, futureDirSuffix)
-	at := strings.LastIndexByte(rest, '.')
-	if !ok || at < 0 {
+	dir, _, hasID := strings.CutLast(rest, ".")
+	if !ok || !hasID {
 		return tp, false, false
 	}
-	tp, known = ParsePartitionDir(rest[:at])
+	tp, known = ParsePartitionDir(dir)
 	return tp, known, true
 }

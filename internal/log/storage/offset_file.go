@@ -32,8 +32,7 @@ const smallFileBytesMax = 64 << 20
 // readFile reads a small file whole.
 func readFile(fs vfs.FS, path string) ([]byte, error) {
 	data, err := vfs.ReadFile(fs, path, smallFileBytesMax)
-	var tooLarge *vfs.TooLargeError
-	if errors.As(err, &tooLarge) {
+	if _, ok := errors.AsType[*vfs.TooLargeError](err); ok {
 		return nil, &CorruptError{Path: path, Position: smallFileBytesMax, Offset: model.NoOffset, Reason: err.Error()}
 	}
 	return data, err

@@ -461,11 +461,11 @@ func TestLaterLayoutsAreRead(t *testing.T) {
 		t.Fatalf("%v, %v", got, err)
 	}
 	_, err = DecodeRecords([]byte{99, 1, 0})
-	if unknown := new(UnknownRecordError); !errors.As(err, &unknown) || unknown.Type != 99 {
+	if unknown, ok := errors.AsType[*UnknownRecordError](err); !ok || unknown.Type != 99 {
 		t.Fatalf("unknown type: %v", err)
 	}
 	_, _, err = new(Image).Apply([]Record{&VersionRecord{Newest + 1}}, 1)
-	if unsupported := new(UnsupportedVersionError); !errors.As(err, &unsupported) {
+	if _, ok := errors.AsType[*UnsupportedVersionError](err); !ok {
 		t.Fatalf("later metadata version: %v", err)
 	}
 }

@@ -211,7 +211,7 @@ func TestCorruptFilesStopStartup(t *testing.T) {
 		removed := mem.Clone()
 		require.NoError(t, removed.Remove(path))
 		_, err = startNode(t, nodeOptions{id: 1, fs: removed})
-		if corrupt := (*CorruptError)(nil); !errors.As(err, &corrupt) {
+		if _, ok := errors.AsType[*CorruptError](err); !ok {
 			t.Errorf("%s removed: %v", name, err)
 		}
 	}

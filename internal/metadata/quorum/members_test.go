@@ -83,8 +83,8 @@ func TestChangesThatAreRefused(t *testing.T) {
 }
 
 func isNotLeader(err error) bool {
-	not := (*NotLeaderError)(nil)
-	return errors.As(err, &not)
+	_, ok := errors.AsType[*NotLeaderError](err)
+	return ok
 }
 
 // Goal: a candidate is never more than one change behind, whatever commit index

@@ -59,8 +59,8 @@ func TestOneVoterDecidesAndRestarts(t *testing.T) {
 }
 
 func isCode(err error, code *kerr.Error) bool {
-	var e *wire.Error
-	return errors.As(err, &e) && e.Code == wire.CodeOf(code)
+	e, ok := errors.AsType[*wire.Error](err)
+	return ok && e.Code == wire.CodeOf(code)
 }
 
 func TestClusterIDIsTheGivenOne(t *testing.T) {

@@ -80,7 +80,7 @@ func readState(fs vfs.FS, dir string) (*raftpb.HardState, error) {
 	if errors.Is(err, iofs.ErrNotExist) {
 		return nil, nil
 	}
-	if tooLarge := (*vfs.TooLargeError)(nil); errors.As(err, &tooLarge) {
+	if _, ok := errors.AsType[*vfs.TooLargeError](err); ok {
 		return nil, &CorruptError{Path: path, Reason: err.Error()}
 	}
 	if err != nil {

@@ -192,7 +192,7 @@ func TestThreeVotersAgree(t *testing.T) {
 				continue
 			}
 			_, err := n.submit(controller.InitCluster{})
-			if not := (*NotLeaderError)(nil); !errors.As(err, &not) || not.Leader != l.o.Node {
+			if not, ok := errors.AsType[*NotLeaderError](err); !ok || not.Leader != l.o.Node {
 				t.Errorf("node %d: %v", id, err)
 			}
 		}

@@ -19,8 +19,8 @@ func goroutines(w http.ResponseWriter, r *http.Request) {
 	var dump, page strings.Builder
 	_ = profiles.Lookup("goroutine").WriteTo(&dump, 2) // a Builder takes everything
 	for line := range strings.Lines(dump.String()) {
-		if open := strings.LastIndexByte(line, '('); open >= 0 && strings.HasSuffix(line, ")\n") {
-			line = line[:open] + "(...)\n"
+		if function, _, ok := strings.CutLast(line, "("); ok && strings.HasSuffix(line, ")\n") {
+			line = function + "(...)\n"
 		}
 		page.WriteString(line)
 	}

@@ -319,12 +319,9 @@ func (h *Handler) setProduceError(r *kmsg.ProduceRequest, a *produceAppend) {
 	}
 	a.resp.ErrorCode = code.Code
 	a.resp.ErrorMessage = errorMessage(a.err)
-	var records *record.InvalidRecordError
-	var times *record.InvalidTimestampError
-	switch {
-	case errors.As(a.err, &records):
+	if records, ok := errors.AsType[*record.InvalidRecordError](a.err); ok {
 		a.resp.ErrorRecords = errorRecords(records.Records)
-	case errors.As(a.err, &times):
+	} else if times, ok := errors.AsType[*record.InvalidTimestampError](a.err); ok {
 		a.resp.ErrorRecords = errorRecords(times.Records)
 	}
 	if r.Version < 10 || code != kerr.NotLeaderForPartition && code != kerr.FencedLeaderEpoch {

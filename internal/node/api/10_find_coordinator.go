@@ -126,11 +126,11 @@ func (c call) groupOfShareKey(key string) (string, error) {
 	if err := c.require(acl.ClusterAction, acl.Cluster, acl.ClusterName); err != nil {
 		return "", err
 	}
-	last := max(strings.LastIndexByte(key, ':'), 0)
-	if end := strings.LastIndexByte(key[:last], ':'); end > 0 { // the group may have colons too
-		_, badTopic := model.ParseUUID(key[end+1 : last])
-		if _, err := strconv.ParseInt(key[last+1:], 10, 32); err == nil && badTopic == nil {
-			return key[:end], nil
+	rest, partition, _ := strings.CutLast(key, ":")
+	if group, topic, ok := strings.CutLast(rest, ":"); ok && group != "" { // the group may have colons too
+		_, badTopic := model.ParseUUID(topic)
+		if _, err := strconv.ParseInt(partition, 10, 32); err == nil && badTopic == nil {
+			return group, nil
 		}
 	}
 	return "", wire.Errorf(kerr.InvalidRequest, "the key of a share coordinator is group:topicId:partition")
@@ -160,8 +160,7 @@ func (h *Handler) internalTopic(name string) *coordinator.Topic {
 // createInternalTopic creates a coordinator's topic. It is not an error if another request was faster.
 func (h *Handler) createInternalTopic(ctx context.Context, t *coordinator.Topic) error {
 	err := h.CreateInternalTopic(ctx, t)
-	var known *wire.Error
-	if errors.As(err, &known) && known.Code == wire.CodeOf(kerr.TopicAlreadyExists) {
+	if known, ok := errors.AsType[*wire.Error](err); ok && known.Code == wire.CodeOf(kerr.TopicAlreadyExists) {
 		return nil
 	}
 	return err

@@ -125,9 +125,8 @@ func errorMessage(err error) *string {
 	if err == nil {
 		return nil
 	}
-	var own *wire.Error
 	text := err.Error()
-	if errors.As(err, &own) && own.Message != "" {
+	if own, ok := errors.AsType[*wire.Error](err); ok && own.Message != "" {
 		text = own.Message
 	}
 	return new(shortString(text))

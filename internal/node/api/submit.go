@@ -28,9 +28,8 @@ func submit[R any](ctx context.Context, c Controller, command controller.Command
 }
 
 func controllerError(err error) error {
-	var own *wire.Error
-	switch {
-	case errors.As(err, &own):
+	switch own, ok := errors.AsType[*wire.Error](err); {
+	case ok:
 		return own
 	case errors.Is(err, context.DeadlineExceeded):
 		return wire.Errorf(kerr.RequestTimedOut, "the controller did not answer in time; the change may still happen")

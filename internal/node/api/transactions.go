@@ -55,9 +55,9 @@ func checkTransactional(id string) error {
 // errors get a code that all producers retry.
 func verificationError(err error, version int16) error {
 	const abortable = 11
-	var code *kerr.Error
+	code, ok := errors.AsType[*kerr.Error](err)
 	switch {
-	case !errors.As(err, &code):
+	case !ok:
 		return err
 	case code == kerr.ProducerFenced:
 		return wire.Errorf(kerr.InvalidProducerEpoch, "another producer has the transactional id")

@@ -40,7 +40,7 @@ func readText(path string) ([]byte, error) {
 }
 
 func openError(path string, err error) error {
-	if pathError := (*fs.PathError)(nil); errors.As(err, &pathError) {
+	if pathError, ok := errors.AsType[*fs.PathError](err); ok {
 		err = pathError.Err
 	}
 	return fmt.Errorf("%s cannot be read: %w", path, err)

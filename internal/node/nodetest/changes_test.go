@@ -85,7 +85,7 @@ func TestChangesAreLogged(t *testing.T) {
 	}
 	for _, line := range want {
 		what := line[:strings.Index(line, "=")]
-		what = what[:strings.LastIndex(what, " ")]
+		what, _, _ = strings.CutLast(what, " ")
 		if !strings.Contains(log.String(), `msg="`+what+`"`) {
 			t.Errorf("the log does not have %q", what)
 		}

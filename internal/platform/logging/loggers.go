@@ -85,11 +85,11 @@ func (l *Loggers) Level(name string) slog.Level {
 		if level, ok := own[name]; ok {
 			return level
 		}
-		above := strings.LastIndexByte(name, '.')
-		if above < 0 {
+		parent, _, ok := strings.CutLast(name, ".")
+		if !ok {
 			return own[Root]
 		}
-		name = name[:above]
+		name = parent
 	}
 }
 

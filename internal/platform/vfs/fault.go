@@ -181,8 +181,8 @@ func (f *faultyFile) transfer(kind OpKind, p []byte, off int64, do func([]byte, 
 	if err == nil {
 		return do(p, off)
 	}
-	var short *ShortError
-	if !errors.As(err, &short) {
+	short, ok := errors.AsType[*ShortError](err)
+	if !ok {
 		return 0, err
 	}
 	n, err := do(p[:min(short.Bytes, len(p))], off)

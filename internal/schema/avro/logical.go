@@ -1,12 +1,12 @@
 package avro
 
 import (
-	"encoding/hex"
 	"fmt"
 	"math"
 	"strconv"
 	"strings"
 	"time"
+	"uuid"
 
 	"github.com/chronik/chronik/internal/platform/units"
 )
@@ -175,7 +175,7 @@ func (l logical) refuse(v *value) *fault {
 // appendBytes also reports whether the encoder takes what it has appended without uncheckedKey.
 func (l logical) appendBytes(dst, b []byte) ([]byte, bool) {
 	if l.name == "uuid" {
-		return fmt.Appendf(dst, `"%x-%x-%x-%x-%x"`, b[:4], b[4:6], b[6:8], b[8:10], b[10:]), true
+		return fmt.Appendf(dst, `"%s"`, uuid.UUID(b)), true
 	}
 	if l.precision == 0 {
 		return appendLatin1(dst, b), l.name == "" || !isText(b)
@@ -188,9 +188,6 @@ func (l logical) appendBytes(dst, b []byte) ([]byte, bool) {
 
 // parseUUID returns the bytes of a UUID in its usual form.
 func parseUUID(text string) ([]byte, bool) {
-	if len(text) != 36 || text[8] != '-' || text[13] != '-' || text[18] != '-' || text[23] != '-' {
-		return nil, false
-	}
-	b, err := hex.DecodeString(strings.ReplaceAll(text, "-", ""))
-	return b, err == nil && len(b) == 16
+	id, err := uuid.Parse(text)
+	return id[:], err == nil && len(text) == 36 // Parse takes other forms too, which Java does not
 }

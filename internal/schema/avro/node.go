@@ -45,8 +45,8 @@ type name struct{ space, simple string }
 
 // qualify returns the name that text stands for in a namespace.
 func qualify(text, space string) name {
-	if dot := strings.LastIndexByte(text, '.'); dot >= 0 {
-		return name{text[:dot], text[dot+1:]}
+	if own, simple, ok := strings.CutLast(text, "."); ok {
+		return name{own, simple}
 	}
 	return name{space, text}
 }

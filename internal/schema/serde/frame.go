@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
+	"uuid"
 
 	"github.com/chronik/chronik/internal/schema"
 )
@@ -55,8 +56,8 @@ type ID struct {
 func (id ID) IsGUID() bool { return id.GUID != [16]byte{} }
 
 func (id ID) String() string {
-	if g := id.GUID; id.IsGUID() {
-		return fmt.Sprintf("%x-%x-%x-%x-%x", g[:4], g[4:6], g[6:8], g[8:10], g[10:])
+	if id.IsGUID() {
+		return uuid.UUID(id.GUID).String()
 	}
 	return strconv.Itoa(int(id.Number))
 }

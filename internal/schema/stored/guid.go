@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"uuid"
 
 	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/schema/rest"
@@ -105,7 +106,4 @@ func ParseGUID(text string) (g GUID, _ error) {
 }
 
 // String returns the GUID as a UUID is written.
-func (g GUID) String() string {
-	h := hex.EncodeToString(g[:])
-	return h[:8] + "-" + h[8:12] + "-" + h[12:16] + "-" + h[16:20] + "-" + h[20:]
-}
+func (g GUID) String() string { return uuid.UUID(g).String() }

@@ -61,11 +61,10 @@ func (r *Raw) Receive() ([]byte, error) {
 func (r *Raw) Closed() {
 	r.T.Helper()
 	frame, err := r.Receive()
-	var timeout net.Error
-	switch {
+	switch timeout, ok := errors.AsType[net.Error](err); {
 	case err == nil:
 		r.T.Errorf("the broker answered with %d bytes; it should have closed the connection", len(frame))
-	case errors.As(err, &timeout) && timeout.Timeout():
+	case ok && timeout.Timeout():
 		r.T.Error("the broker neither answered nor closed the connection")
 	}
 }

@@ -76,16 +76,16 @@ func (a *API) AwaitOthers(ctx context.Context, host string) error {
 // awaited reads the pod of a host into own, and returns the name of a pod for which it has to wait, or "".
 func (a *API) awaited(ctx context.Context, host string, own *pod) (string, error) {
 	name, domain, _ := strings.Cut(host, ".")
-	dash := strings.LastIndexByte(name, '-')
-	ordinal, err := strconv.Atoi(name[dash+1:])
-	if dash < 0 || err != nil {
+	setName, digits, _ := strings.CutLast(name, "-")
+	ordinal, err := strconv.Atoi(digits)
+	if err != nil {
 		return "", fmt.Errorf("%q is not the name of a StatefulSet's pod", name)
 	}
 	if err := a.get(ctx, a.core("pods/"+name), own); err != nil || own.Metadata.DeletionTimestamp == "" {
 		return "", err
 	}
 	var set statefulSet
-	err = a.get(ctx, "/apis/apps/v1/namespaces/"+a.namespace+"/statefulsets/"+name[:dash], &set)
+	err = a.get(ctx, "/apis/apps/v1/namespaces/"+a.namespace+"/statefulsets/"+setName, &set)
 	if err != nil || set.Metadata.DeletionTimestamp != "" || ordinal >= set.Spec.Replicas {
 		return "", err
 	}
@@ -94,7 +94,7 @@ func (a *API) awaited(ctx context.Context, host string, own *pod) (string, error
 			continue
 		}
 		var other pod
-		otherName := name[:dash+1] + strconv.Itoa(i)
+		otherName := setName + "-" + strconv.Itoa(i)
 		err := a.get(ctx, a.core("pods/"+otherName), &other)
 		if errors.Is(err, errDenied) { // the role names only the pods that Helm knows of
 			continue

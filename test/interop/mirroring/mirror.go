@@ -188,8 +188,8 @@ func (m *twoSites) tryWrite(c *harness.Check, s *sites.Site, topic string) error
 
 // isRefusal returns an error unless err is a broker's answer that ends retries.
 func isRefusal(err error) error {
-	var answer *kerr.Error
-	return harness.ErrorUnless(errors.As(err, &answer) && !answer.Retriable, "got %v, want a final refusal", err)
+	answer, ok := errors.AsType[*kerr.Error](err)
+	return harness.ErrorUnless(ok && !answer.Retriable, "got %v, want a final refusal", err)
 }
 
 func (m *mirrored) refusesWrites(c *harness.Check) {

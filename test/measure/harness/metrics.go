@@ -27,15 +27,15 @@ func Scrape(ctx context.Context, nodes ...*cluster.Node) (Metrics, error) {
 			return nil, err
 		}
 		for line := range strings.Lines(string(page)) {
-			space := strings.LastIndexByte(line, ' ')
-			if space < 0 || line[0] == '#' {
+			series, number, ok := strings.CutLast(line, " ")
+			if !ok || line[0] == '#' {
 				continue
 			}
-			value, err := strconv.ParseFloat(strings.TrimSpace(line[space:]), 64)
+			value, err := strconv.ParseFloat(strings.TrimSpace(number), 64)
 			if err != nil {
 				return nil, fmt.Errorf("node %d, /metrics: %q: %w", n.ID, line, err)
 			}
-			all[line[:space]] += value
+			all[series] += value
 		}
 	}
 	return all, nil

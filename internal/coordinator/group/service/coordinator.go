@@ -2,8 +2,6 @@ package service
 
 import (
 	"context"
-	"crypto/rand"
-	"fmt"
 	"log/slog"
 	"sync"
 	"time"
@@ -191,12 +189,4 @@ func (c *Coordinator) do(ctx context.Context, p model.Partition, failure func(er
 
 func (c *Coordinator) doFor(ctx context.Context, p model.Partition, w *waiter, e event) any {
 	return c.runtime.Do(ctx, p, w, func(m *machine, now time.Time) outcome { return m.logChanges(e(m.withFreshImage(), now, w)) })
-}
-
-// randomUUID returns a version 4 UUID as text. It makes member ids unique.
-func randomUUID() string {
-	var b [16]byte
-	rand.Read(b[:]) // never fails
-	b[6], b[8] = b[6]&0x0f|0x40, b[8]&0x3f|0x80
-	return fmt.Sprintf("%x-%x-%x-%x-%x", b[:4], b[4:6], b[6:8], b[8:10], b[10:])
 }

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"time"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -12,7 +13,7 @@ import (
 // JoinGroup returns once the member's group has a new generation.
 func (c *Coordinator) JoinGroup(ctx context.Context, client group.Client, r *kmsg.JoinGroupRequest) *kmsg.JoinGroupResponse {
 	resp := serve[*kmsg.JoinGroupResponse](ctx, c, r.Group, r, func(s *group.Groups, now time.Time, w *waiter) outcome {
-		return s.Join(now, w, group.Join{Client: client, Request: r, Unique: randomUUID()})
+		return s.Join(now, w, group.Join{Client: client, Request: r, Unique: uuid.NewV4().String()})
 	})
 	resp.Version = r.Version
 	return resp
@@ -48,7 +49,7 @@ func (c *Coordinator) ConsumerGroupHeartbeat(
 ) *kmsg.ConsumerGroupHeartbeatResponse {
 	h := group.ConsumerHeartbeat{Client: client, Request: r}
 	if r.MemberID == "" {
-		h.Unique = randomUUID()
+		h.Unique = uuid.NewV4().String()
 	}
 	// A pattern in the request is matched first, so that an invalid one creates no group.
 	var pattern string

@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"time"
+	"uuid"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -44,7 +45,7 @@ func (c *Coordinator) ShareGroupHeartbeat(
 
 // WhileShareGroupEmpty runs change while a share group has no members, and lets none join.
 func (c *Coordinator) WhileShareGroupEmpty(ctx context.Context, id string, create bool, change func(context.Context) error) error {
-	token := randomUUID()
+	token := uuid.NewV4().String()
 	// The lock may have been taken even if try fails. A machine that is not active has no locks.
 	defer c.runtime.Inspect(func(m *machine) { m.UnlockShareGroup(id, token) })
 	err := c.try(ctx, id, func(s *group.Groups, _ time.Time) (outcome, error) { return s.LockShareGroup(id, token, create) })

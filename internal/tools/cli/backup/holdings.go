@@ -124,9 +124,8 @@ func (s scope) narrow(h loss.Holdings) {
 	}
 	for _, kind := range []string{loss.KindGroup, loss.KindQueue} {
 		h.Drop(kind, func(name string) bool {
-			i := strings.LastIndex(name, " in ")
-			if i >= 0 && s.topics[name[i+len(" in "):]] {
-				s.groups[name[:i]] = true
+			if group, topic, ok := strings.CutLast(name, " in "); ok && s.topics[topic] {
+				s.groups[group] = true
 				return false
 			}
 			return true

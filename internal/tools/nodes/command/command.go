@@ -57,11 +57,10 @@ func Run(ctx context.Context, line Line) (Output, error) {
 	p.Stdout, p.Stderr = &stdout, &stderr
 	err := p.Run()
 	out := Output{Stdout: stdout.String(), Stderr: stderr.String(), Code: p.ProcessState.ExitCode()}
-	var exit *exec.ExitError
 	if ctx.Err() != nil {
 		return out, fmt.Errorf("%s: no end after %s", line.Title(), limit)
 	}
-	if err != nil && !errors.As(err, &exit) {
+	if _, exited := errors.AsType[*exec.ExitError](err); err != nil && !exited {
 		return out, fmt.Errorf("%s: %w", line.Title(), err)
 	}
 	return out, nil

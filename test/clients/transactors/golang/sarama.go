@@ -56,8 +56,7 @@ func (s *saramaClient) send(topic string, partition, first, last int) error {
 
 // firstError is that of the first record that has one.
 func firstError(err error) error {
-	var all sarama.ProducerErrors
-	if errors.As(err, &all) && len(all) > 0 {
+	if all, ok := errors.AsType[sarama.ProducerErrors](err); ok && len(all) > 0 {
 		return all[0].Err
 	}
 	return err

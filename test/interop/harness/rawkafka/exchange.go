@@ -72,8 +72,7 @@ func receiveWithin(conn net.Conn, request kmsg.Request, timeout time.Duration) (
 // ErrorName returns Kafka's name of an error code, such as UNKNOWN_MEMBER_ID.
 func ErrorName(code int16) string {
 	err := kerr.ErrorForCode(code)
-	var known *kerr.Error
-	if errors.As(err, &known) {
+	if known, ok := errors.AsType[*kerr.Error](err); ok {
 		return known.Message
 	}
 	return "NONE"
