@@ -14,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/oauth"
 
 	"github.com/chronik/chronik/internal/client/oauthclient"
+	"github.com/chronik/chronik/internal/platform/plaintext"
 )
 
 const (
@@ -86,7 +87,11 @@ func (s settings) tokenSource(options settings) (func(context.Context) (string, 
 }
 
 func readToken(file *url.URL) (string, error) {
-	text, err := readFile(cmp.Or(file.Path, file.Opaque))
+	path := cmp.Or(file.Path, file.Opaque)
+	text, err := readFile(path, plaintext.Decode)
+	if errors.As(err, new(*plaintext.LineError)) {
+		err = fmt.Errorf("%s: %w", path, err)
+	}
 	return strings.TrimSpace(string(text)), err
 }
 

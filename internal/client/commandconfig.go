@@ -66,7 +66,7 @@ func TLSOf(values map[string]string) (*tls.Config, error) {
 
 // ReadSettings reads a Java properties file, or kcat's configuration file.
 func ReadSettings(path string) (map[string]string, error) {
-	text, err := readFile(path)
+	text, err := readFile(path, plaintext.DecodeProperties)
 	if err != nil {
 		if e, ok := errors.AsType[*fs.PathError](err); ok {
 			err = e.Err
@@ -88,7 +88,7 @@ func ReadSettings(path string) (map[string]string, error) {
 }
 
 // readFile reads a text file.
-func readFile(path string) ([]byte, error) {
+func readFile(path string, decode func([]byte) ([]byte, error)) ([]byte, error) {
 	text, err := bounded.ReadFile(path, fileBytesMax)
 	if errors.Is(err, bounded.ErrTooLarge) {
 		err = fmt.Errorf("it is %w; is it the right one?", err)
@@ -96,7 +96,7 @@ func readFile(path string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return plaintext.Decode(text)
+	return decode(text)
 }
 
 func (s settings) options() (o Options, err error) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/sasl"
 
+	"github.com/chronik/chronik/internal/platform/plaintext"
 	"github.com/chronik/chronik/internal/security/sasl/jaas"
 	"github.com/chronik/chronik/internal/security/sasl/kerberos"
 )
@@ -105,7 +106,7 @@ func (s settings) kerberosModule() (jaas.Module, error) {
 		return jaas.Module{}, nil
 	}
 	var sections map[string][]jaas.Module
-	text, err := readFile(path)
+	text, err := readFile(path, plaintext.Decode)
 	if err == nil {
 		sections, err = jaas.ParseFile(string(text))
 	}

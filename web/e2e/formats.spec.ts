@@ -12,7 +12,7 @@ async function topicWith(cluster: Cluster, ...records: NewRecord[]) {
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const valueOn = (page: Page) => page.getByRole("region", { name: "Content of the value" });
-const file = (name: string, text: string, encoding?: "utf16le") => ({ name, mimeType: "text/plain", buffer: Buffer.from(text, encoding) });
+const file = (name: string, text: string, encoding?: BufferEncoding) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text, encoding) });
 
 test("a pasted Avro schema decodes a topic's values, and is kept", async ({ page, cluster }) => {
   const schema: avsc.Schema = { type: "record", name: "Order", fields: [{ name: "note", type: "string" }] };
@@ -52,6 +52,8 @@ test("Protobuf files from Windows are uploaded, and a message is chosen", async 
   const upload = page.getByLabel("Or add files");
   await upload.setInputFiles(file("order.bin", "\0"));
   await expect(page.getByRole("alert")).toContainText("order.bin is not text");
+  await upload.setInputFiles(file("order.proto", "\n// Zoë\n", "latin1"));
+  await expect(page.getByRole("alert")).toContainText("order.proto is not text in line 2");
   await upload.setInputFiles([
     file("money.proto", "\uFEFFmessage Money { optional int64 cents = 1; }", "utf16le"),
     file("shop.proto", shop),

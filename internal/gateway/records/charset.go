@@ -13,7 +13,7 @@ import (
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
-// text returns a body without a byte order mark. UTF-16 is recognized and converted here; other charsets by toUTF8.
+// text returns a body without a byte order mark. UTF-16 with a mark is converted here, and other charsets by toUTF8.
 func (c *call) text(from *bufio.Reader) io.Reader {
 	text, wasUTF16 := plaintext.Unmarked(from)
 	if _, parameters, _ := mime.ParseMediaType(c.Header.Get("Content-Type")); !wasUTF16 {

@@ -5,9 +5,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 
 	"github.com/chronik/chronik/internal/gateway/body"
@@ -311,30 +312,17 @@ func badRequest(format string, args ...any) error {
 	return rest.Errorf(http.StatusBadRequest, format, args...)
 }
 
-// decodeStrictly refuses what would be lost or altered without notice: unknown and repeated fields, and damaged text. The
-// members called verbatim are those with the data of keys and values.
-func (c *call) decodeStrictly(text []byte, into any, verbatim ...string) error {
+// decodeStrictly refuses what would be lost or altered without notice: unknown and repeated fields, and damaged text.
+func (c *call) decodeStrictly(text []byte, into any) error {
 	text, err := c.toUTF8(text)
 	if err != nil {
 		return err
 	}
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	err = d.Decode(into)
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		err = fmt.Errorf("%q cannot be a JSON %s", wrong.Field, wrong.Value)
-	} else if err == nil {
-		if _, after := d.Token(); !errors.Is(after, io.EOF) {
-			err = errors.New("something follows the JSON")
-		}
-	}
-	if err != nil {
-		return badRequest("This is not what the route takes: %.200v. GET /openapi.json describes it.", err)
-	}
-	if err := plaintext.CheckJSON(text, verbatim...); errors.Is(err, plaintext.ErrNotUTF8) {
+	switch err := plaintext.UnmarshalJSON(text, into); {
+	case errors.Is(err, plaintext.ErrNotUTF8):
 		return badRequest("The %v. Send UTF-8, name the charset in the Content-Type, or send binary data in base64.", err)
-	} else if err != nil {
-		return badRequest("The %v.", err)
+	case err != nil:
+		return badRequest("This is not what the route takes: %.400v. GET /openapi.json describes it.", err)
 	}
 	return nil
 }
@@ -342,22 +330,24 @@ func (c *call) decodeStrictly(text []byte, into any, verbatim ...string) error {
 // list is a JSON array that is not decoded beyond recordsMax elements, each of which may be far larger than its text.
 type list[T any] []T
 
-// UnmarshalJSON implements json.Unmarshaler.
-func (l *list[T]) UnmarshalJSON(text []byte) error {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.DisallowUnknownFields()
-	if first, _ := d.Token(); first != nil && first != json.Delim('[') {
-		return errors.New("records and headers are arrays")
+// UnmarshalJSONFrom implements jsonv2.UnmarshalerFrom.
+func (l *list[T]) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	if d.PeekKind() != '[' {
+		return jsonv2.UnmarshalDecode(d, (*[]T)(l)) // null, or an error
 	}
-	for *l = nil; d.More(); {
+	if _, err := d.ReadToken(); err != nil {
+		return err
+	}
+	for d.PeekKind() != ']' {
 		if len(*l) == recordsMax {
 			return fmt.Errorf("an array may have %d elements", recordsMax)
 		}
 		var element T
-		if err := d.Decode(&element); err != nil {
+		if err := jsonv2.UnmarshalDecode(d, &element); err != nil {
 			return err
 		}
 		*l = append(*l, element)
 	}
-	return nil
+	_, err := d.ReadToken()
+	return err
 }

@@ -84,7 +84,7 @@ func (g *Gateway) produceV2(c *call) error {
 		return err
 	}
 	var request requestV2
-	if err := c.decodeStrictly(text, &request, "key", "value"); err != nil {
+	if err := c.decodeStrictly(text, &request); err != nil {
 		return err
 	}
 	if len(request.Records) == 0 {

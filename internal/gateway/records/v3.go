@@ -162,7 +162,7 @@ func (g *Gateway) produceEach(c *call, texts []json.RawMessage, spread int) ([]a
 
 func (c *call) encodeV3(ctx context.Context, e *encoder, text []byte, out *producer.Record, r *report) (err error) {
 	var in requestV3
-	if err := c.decodeStrictly(text, &in, "data"); err != nil {
+	if err := c.decodeStrictly(text, &in); err != nil {
 		return err
 	}
 	if e.refusal != nil {

@@ -2,12 +2,15 @@ package config
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"io/fs"
 	"path"
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/chronik/chronik/internal/platform/plaintext"
 )
 
 // Variables of Bitnami's image.
@@ -35,7 +38,10 @@ func (s Surroundings) withFileVariables() (Surroundings, error) {
 			continue
 		}
 		variable := m[1]
-		text, err := readText(m[len(m)-1])
+		text, err := readText(m[len(m)-1], plaintext.Decode)
+		if errors.As(err, new(*plaintext.LineError)) {
+			return s, fmt.Errorf("%s_FILE: %w", variable, err)
+		}
 		if err != nil || strings.TrimSpace(string(text)) == "" { // err has the file's name, where people often write the password itself
 			return s, fmt.Errorf("%s_FILE names no file that has a value and can be read: mount one there, or set %[1]s instead", variable)
 		}

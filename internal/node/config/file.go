@@ -17,7 +17,7 @@ const fileBytesMax = 1 << 20
 
 // readFile reads a server.properties file.
 func readFile(path string) (layer, error) {
-	text, err := readText(path)
+	text, err := readText(path, plaintext.DecodeProperties)
 	if err != nil {
 		return nil, fmt.Errorf("configuration file %w", err)
 	}
@@ -25,7 +25,7 @@ func readFile(path string) (layer, error) {
 }
 
 // readText reads a text file of at most fileBytesMax, and converts it to UTF-8. Errors begin with its name.
-func readText(path string) ([]byte, error) {
+func readText(path string, decode func([]byte) ([]byte, error)) ([]byte, error) {
 	text, err := bounded.ReadFile(path, fileBytesMax)
 	if errors.Is(err, bounded.ErrTooLarge) {
 		return nil, fmt.Errorf("%s is %w; is it the right one?", path, err)
@@ -33,7 +33,7 @@ func readText(path string) ([]byte, error) {
 	if err != nil {
 		return nil, openError(path, err)
 	}
-	if text, err = plaintext.Decode(text); err != nil {
+	if text, err = decode(text); err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	return text, nil

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronik/chronik/internal/platform/plaintext"
 	"github.com/chronik/chronik/internal/security/sasl/jaas"
 )
 
@@ -48,7 +49,7 @@ func (s listenerSettings) loginModules() ([]jaas.Module, error) {
 func (s listenerSettings) loginSection() ([]jaas.Module, error) {
 	path := jaas.Path(s.text(loginFileSetting))
 	if s.loginFile == nil {
-		text, err := readText(path)
+		text, err := readText(path, plaintext.Decode)
 		if err != nil {
 			return nil, err
 		}

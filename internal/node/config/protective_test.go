@@ -104,6 +104,8 @@ func TestAProtectionThatWouldNotApplyIsRefusedAndItsHarmlessTwinIsNot(t *testing
 		{"sasl.jaas.config=" + plainLine + "user_a=b;", "no listener speaks SASL", "sasl.enabled.mechanisms=PLAIN"},
 		{loginFileSetting + "=" + tempFile(t, "KafkaServer { "+plainLine+"user_a=b; };", 0o600), "no listener speaks SASL",
 			loginFileSetting + "=" + tempFile(t, "Client { "+plainLine+"username=a; };", 0o600)},
+		{loginFileSetting + "=" + tempFile(t, "// Zo\xeb\nKafkaServer { "+plainLine+"user_a=b; };", 0o600), "no listener speaks SASL",
+			loginFileSetting + "=" + tempFile(t, "// Zo\xeb\nClient { "+plainLine+"username=a; };", 0o600)},
 		{"super.users=User:a", "without an authorizer", "super.users=User:a\nallow.everyone.if.no.acl.found=true"},
 		{"allow.everyone.if.no.acl.found=false", "without an authorizer", authorized + "allow.everyone.if.no.acl.found=false"},
 		{"schema.subject.rights=subject", "without an authorizer", "schema.subject.rights=topic"},

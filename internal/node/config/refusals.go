@@ -9,6 +9,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/node/audit"
 	"github.com/chronik/chronik/internal/node/server"
+	"github.com/chronik/chronik/internal/platform/plaintext"
 	"github.com/chronik/chronik/internal/security/sasl/jaas"
 )
 
@@ -143,7 +144,8 @@ func unusedCredentials(g given, c *Config) string {
 // namesLogins reports whether a setting says who may log in. A JAAS file may be only for ZooKeeper.
 func namesLogins(setting, text string) bool {
 	if setting == loginFileSetting {
-		file, _ := readText(jaas.Path(strings.TrimSpace(text))) // one that cannot be read names nobody
+		// One that cannot be read names nobody. Latin-1 is taken here, so that a stray byte does not hide the section.
+		file, _ := readText(jaas.Path(strings.TrimSpace(text)), plaintext.DecodeProperties)
 		return strings.Contains(string(file), "KafkaServer")
 	}
 	return setting == loginSetting || setting == oauthPrefix+"jwks.endpoint.url"

@@ -2,11 +2,13 @@ package config
 
 import (
 	"crypto/tls"
+	"errors"
 	"fmt"
 	"strings"
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/node/server"
+	"github.com/chronik/chronik/internal/platform/plaintext"
 	"github.com/chronik/chronik/internal/security/certificate"
 )
 
@@ -85,8 +87,10 @@ func (s listenerSettings) password(setting string) (certificate.Source, error) {
 		return certificate.Source{}, nil
 	}
 	if v.InFile {
-		text, err := readText(v.Text)
-		if err != nil { // err contains the file name, where people often write the password itself
+		text, err := readText(v.Text, plaintext.Decode)
+		if errors.As(err, new(*plaintext.LineError)) {
+			return certificate.Source{}, fmt.Errorf("%s: %w", v.Origin, err)
+		} else if err != nil { // err contains the file name, where people often write the password itself
 			return certificate.Source{}, fmt.Errorf("%s names no file in %s that can be read; name one that has the password, or set %s",
 				v.Origin, kafkaSecrets, name)
 		}

@@ -1,128 +1,83 @@
 package plaintext
 
 import (
-	"bytes"
-	"encoding/json"
+	jsonv1 "encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
+	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 	"strings"
-	"unicode/utf16"
 	"unicode/utf8"
 )
 
-// namesMax is how many names of an object CheckJSON remembers. It is more than any struct has fields.
-const namesMax = 32
-
-// CheckJSON refuses what encoding/json would silently alter when it reads a valid text into a struct: bytes that are not
-// UTF-8, the escape of half a surrogate pair, and a name that an object has twice, in any case. The error names the field.
-// Objects and arrays in the members called verbatim are not read into Go values, and so need only be UTF-8.
-func CheckJSON(text []byte, verbatim ...string) error {
-	var open []container
-	for i := 0; i < len(text); i++ {
-		last := len(open) - 1
-		switch c := text[i]; {
-		case c == '{' || c == '[':
-			open = append(open, container{isArray: c == '[', verbatim: last >= 0 && open[last].holdsVerbatim(verbatim)})
-		case c == '"':
-			end, halfPair := endOfString(text, i)
-			if err := checkString(open, text[i:end], halfPair); err != nil {
-				return fmt.Errorf("%s %w", pathOf(open), err)
-			}
-			i = end - 1
-		case last < 0:
-		case c == '}' || c == ']':
-			open = open[:last]
-		case c == ',':
-			open[last].index, open[last].name = open[last].index+1, nil
+var (
+	// strictly still matches names in any case, as encoding/json does.
+	strictly = json.JoinOptions(json.RejectUnknownMembers(true), json.MatchCaseInsensitiveNames(true), jsonv1.MatchCaseSensitiveDelimiter(true))
+	// keepingPayloads is for valid UTF-8 only, since the library has one option for half pairs and for bytes that are not UTF-8.
+	keepingPayloads = json.WithUnmarshalers(json.UnmarshalFromFunc(func(d *jsontext.Decoder, raw *jsontext.Value) error {
+		if kind := d.PeekKind(); kind != '{' && kind != '[' {
+			return errors.ErrUnsupported // the library reads it
 		}
-	}
-	return nil
-}
+		return json.UnmarshalDecode(d, raw, json.WithUnmarshalers(nil), jsontext.AllowDuplicateNames(true), jsontext.AllowInvalidUTF8(true))
+	}))
+)
 
-// container is an object or an array that has begun.
-type container struct {
-	isArray, verbatim bool
-	index             int
-	name              []byte   // of the current member; nil before it
-	earlier           [][]byte // names
-}
-
-func (c *container) holdsVerbatim(names []string) bool {
-	return c.verbatim || slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, string(c.name)) })
-}
-
-// checkString checks a name or a value, with its quotes, and notes a name in its object.
-func checkString(open []container, quoted []byte, halfPair bool) error {
-	in := &container{isArray: true}
-	if len(open) > 0 {
-		in = &open[len(open)-1]
+// UnmarshalJSON reads a user's JSON into a struct, and refuses what would be lost or altered: unknown and repeated fields,
+// bytes that are not UTF-8, and the escape of half a surrogate pair. The error names the field. An object or array that is
+// read into a jsontext.Value is a payload, which keeps its text, and so need only be UTF-8.
+func UnmarshalJSON(text []byte, into any) error {
+	isUTF8, options := utf8.Valid(text), []json.Options{strictly}
+	if isUTF8 {
+		options = append(options, keepingPayloads)
 	}
-	isName := !in.isArray && in.name == nil
-	if isName {
-		in.name = unquote(quoted)
-	}
-	switch {
-	case !utf8.Valid(quoted):
-		return ErrNotUTF8
-	case in.verbatim:
-	case halfPair:
-		return ErrHalfPair
-	case !isName:
-	case slices.ContainsFunc(in.earlier, func(name []byte) bool { return bytes.EqualFold(name, in.name) }):
-		return errRepeated
-	case len(in.earlier) < namesMax:
-		in.earlier = append(in.earlier, in.name)
-	}
-	return nil
-}
-
-func unquote(quoted []byte) []byte {
-	var content string
-	if bytes.IndexByte(quoted, '\\') >= 0 && json.Unmarshal(quoted, &content) == nil {
-		return []byte(content)
-	}
-	return bytes.TrimSuffix(quoted[1:], []byte(`"`))
-}
-
-// endOfString returns the index after the string that begins at start, and whether it escapes half a surrogate pair.
-func endOfString(text []byte, start int) (end int, halfPair bool) {
-	for i := start + 1; i < len(text); i++ {
-		switch {
-		case text[i] == '"':
-			return i + 1, halfPair
-		case text[i] != '\\':
-		case !utf16.IsSurrogate(escapedUnit(text, i)):
-			i++
-		case utf16.DecodeRune(escapedUnit(text, i), escapedUnit(text, i+6)) == utf8.RuneError:
-			halfPair = true
+	err := json.Unmarshal(text, into, options...)
+	if wrong, ok := errors.AsType[*jsontext.SyntacticError](err); ok {
+		switch field := fieldAt(wrong.JSONPointer); {
+		case errors.Is(err, jsontext.ErrDuplicateName):
+			return fmt.Errorf("%s is given twice", field)
+		case !jsonv1.Valid(text): // it takes any bytes and escapes in a string
+			return fmt.Errorf("it is not JSON at byte %d: %w", wrong.ByteOffset, wrong.Err)
+		case isUTF8:
+			return fmt.Errorf("%s %w", field, ErrHalfPair)
 		default:
-			i += len(`\ud83d\ude00`) - 1
+			return fmt.Errorf("%s %w", field, ErrNotUTF8)
 		}
 	}
-	return len(text), halfPair
-}
-
-// escapedUnit returns the number in \uXXXX at an index, or 0 if something else is there.
-func escapedUnit(text []byte, i int) rune {
-	if i+6 > len(text) || string(text[i:i+2]) != `\u` {
-		return 0
+	if wrong, ok := errors.AsType[*json.SemanticError](err); ok {
+		return &ShapeError{wrong}
 	}
-	unit, _ := strconv.ParseUint(string(text[i+2:i+6]), 16, 16) // 0 on failure
-	return rune(unit)
+	return err
 }
 
-func pathOf(open []container) string {
+// ShapeError is the error for JSON that has an unknown field, or a value that its field does not take.
+type ShapeError struct{ cause *json.SemanticError }
+
+func (e *ShapeError) Error() string {
+	field, kind := fieldAt(e.cause.JSONPointer), e.cause.JSONKind.String()
+	switch {
+	case errors.Is(e.cause, json.ErrUnknownName):
+		return "unknown " + field
+	case len(e.cause.JSONValue) > 0:
+		return fmt.Sprintf("%s cannot be %.50s", field, e.cause.JSONValue)
+	case e.cause.Err != nil:
+		return fmt.Sprintf("%s: %v", field, e.cause.Err)
+	}
+	return field + " cannot be a JSON " + strings.NewReplacer("{", "object", "[", "array", "true", "bool", "false", "bool").Replace(kind)
+}
+
+// fieldAt names a place in a document, for example as field "headers[0].value".
+func fieldAt(p jsontext.Pointer) string {
+	if p == "" {
+		return "it"
+	}
 	var path []byte
-	for _, c := range open {
-		if c.isArray {
-			path = fmt.Appendf(path, "[%d]", c.index)
+	for step := range p.Tokens() {
+		if index, err := strconv.Atoi(step); err == nil {
+			path = fmt.Appendf(path, "[%d]", index)
 		} else {
-			path = fmt.Appendf(path, ".%.100s", c.name)
+			path = fmt.Appendf(path, ".%.100s", step)
 		}
 	}
-	if path == nil {
-		return "the string"
-	}
-	return fmt.Sprintf("field %.200q", bytes.TrimPrefix(path, []byte(".")))
+	return fmt.Sprintf("field %.200q", strings.TrimPrefix(string(path), "."))
 }

@@ -1,6 +1,6 @@
 // Package plaintext reads text as editors, spreadsheets and shells save it, and returns UTF-8 with \n as the end of a
-// line. Decode is for files that are known to be text. A Reader is for streams that might be binary, so it does not
-// guess as Decode does.
+// line. A byte order mark says that the text is UTF-8 or UTF-16; without one, it is UTF-8. Other bytes are refused, never
+// guessed at or replaced. Decode is for whole files, and a Reader for streams.
 package plaintext
 
 import (
@@ -13,33 +13,59 @@ import (
 	"golang.org/x/text/transform"
 )
 
-const byteOrderMark = "\ufeff"
-
 // The reasons why input is not text.
 var (
-	ErrZeroBytes = errors.New("holds zero bytes, which no text does")
+	ErrZeroBytes = errors.New("holds zero bytes, as binary data does, or UTF-16 without a byte order mark")
 	ErrNotUTF8   = errors.New("is not UTF-8")
 	ErrHalfPair  = errors.New("holds half of a UTF-16 character, as text does that was cut")
 )
 
-var errRepeated = errors.New("is given twice")
+// LineError names the first line that is not text. It does not quote the line, which may be a secret.
+type LineError struct {
+	Line   int // from 1
+	Reason error
+}
 
-// Decode converts a file in UTF-8, in UTF-16 (as PowerShell writes it), or else in Windows-1252, which has all letters of Latin-1.
-func Decode(raw []byte) ([]byte, error) {
-	text, err := raw, error(nil)
-	if order := detectUTF16(func(n int) []byte { return raw[:min(n, len(raw))] }); order != nil {
-		text, _, err = transform.Bytes(fromUTF16{order: order}, raw[:len(raw)&^1]) // editors ignore half a character too
-	} else if !utf8.Valid(raw) {
-		text, err = charmap.Windows1252.NewDecoder().Bytes(bytes.TrimPrefix(raw, []byte(byteOrderMark)))
+func (e *LineError) Error() string {
+	return fmt.Sprintf("line %d %v; save the text as UTF-8", e.Line, e.Reason)
+}
+
+func (e *LineError) Unwrap() error { return e.Reason }
+
+// Decode converts a file. Its error is a *LineError.
+func Decode(raw []byte) ([]byte, error) { return decode(raw, transform.Nop) }
+
+// DecodeProperties is Decode with Java's rule for .properties files: one that has no byte order mark and is not UTF-8 is
+// Latin-1.
+func DecodeProperties(raw []byte) ([]byte, error) {
+	if utf8.Valid(raw) {
+		return Decode(raw)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("it %w", err)
+	return decode(raw, charmap.ISO8859_1.NewDecoder())
+}
+
+func decode(raw []byte, unmarked transform.Transformer) ([]byte, error) {
+	text, _, halfPair := transform.Bytes(byMark(unmarked), raw) // text ends before half a character
+	text = bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n"))
+	for i, line := range bytes.Split(text, []byte("\n")) {
+		if reason := whyNotText(line); reason != nil {
+			return nil, &LineError{i + 1, reason}
+		}
 	}
-	if bytes.IndexByte(text, 0) >= 0 {
-		return nil, errors.New("it " + ErrZeroBytes.Error() + "; save it as UTF-8, if it is the right file")
+	if halfPair != nil {
+		return nil, &LineError{bytes.Count(text, []byte("\n")) + 1, halfPair}
 	}
-	text = bytes.TrimPrefix(text, []byte(byteOrderMark))
-	return bytes.ReplaceAll(bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n")), []byte("\r"), []byte("\n")), nil
+	return text, nil
+}
+
+func whyNotText(line []byte) error {
+	switch {
+	case bytes.IndexByte(line, 0) >= 0:
+		return ErrZeroBytes
+	case !utf8.Valid(line):
+		return ErrNotUTF8
+	}
+	return nil
 }
 
 // FromWindows1252 converts text that is said to be in that encoding. It refuses the bytes that the encoding lacks, and text

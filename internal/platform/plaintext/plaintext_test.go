@@ -2,6 +2,7 @@ package plaintext
 
 import (
 	"encoding/binary"
+	"encoding/json/jsontext"
 	"fmt"
 	"io"
 	"strings"
@@ -29,18 +30,60 @@ func read(raw string, o Options) string {
 }
 
 func TestEveryWayToSaveGivesTheSameText(t *testing.T) {
-	const want, windows = "Zoë\n5 €\n", "Zoë\r\n5 €\r\n"
+	// The U+FFFD is one that the file really has.
+	const want, windows = "Zoë 😀\n5 € \ufffd\n", "Zoë 😀\r\n5 € \ufffd\r\n"
 	for _, raw := range []string{
-		want, windows, "Zoë\r5 €\r", byteOrderMark + windows, "Zo\xeb\r\n5 \x80\r\n",
-		wide(binary.LittleEndian, windows), wide(binary.LittleEndian, byteOrderMark+windows),
-		wide(binary.BigEndian, windows), wide(binary.BigEndian, byteOrderMark+windows),
+		want, windows, strings.ReplaceAll(want, "\n", "\r"), byteOrderMark + windows,
+		wide(binary.LittleEndian, byteOrderMark+windows), wide(binary.BigEndian, byteOrderMark+windows),
 	} {
 		if got, err := Decode([]byte(raw)); string(got) != want || err != nil {
 			t.Errorf("Decode(%q): %q, %v", raw, got, err)
 		}
-		if got := read(raw, Options{Windows1252: !strings.HasPrefix(raw, "Zoë")}); got != want {
+		if got := read(raw, Options{}); got != want {
 			t.Errorf("a Reader of %q: %q", raw, got)
 		}
+	}
+}
+
+func TestOtherBytesAreRefusedWithTheirLine(t *testing.T) {
+	whole, long := wide(binary.LittleEndian, byteOrderMark+"ab\n😀\n"), wide(binary.BigEndian, byteOrderMark+strings.Repeat("😀\ufffd\n", 5000))
+	for raw, want := range map[string]string{
+		"a\r\nZo\xeb\r\n":                   "line 2 is not UTF-8",
+		byteOrderMark + "a\nZo\xeb":         "line 2 is not UTF-8",
+		wide(binary.LittleEndian, "a\nb\n"): "line 1 holds zero bytes",
+		wide(binary.BigEndian, "a\nb\n"):    "line 1 holds zero bytes",
+		"\xff\xfe\x00\x00a\x00\x00\x00":     "line 1 holds zero bytes", // UTF-32
+		whole[:10] + whole[12:]:             "line 2 holds half",
+		whole[:8] + whole[10:]:              "line 2 holds half",
+		whole[:10]:                          "line 2 holds half",
+		whole[:9]:                           "line 2 holds half",
+		long + "\xd8\x3d\x00a":              "line 5001 holds half",
+	} {
+		_, err := Decode([]byte(raw))
+		for _, got := range []string{fmt.Sprint(err), read(raw, Options{})} {
+			if !strings.Contains(got, want) || !strings.HasSuffix(got, "; save the text as UTF-8") {
+				t.Errorf("%.30q: %.100q; want %q", raw, got, want)
+			}
+		}
+	}
+}
+
+func TestWindows1252IsReadOnlyIfItIsNamedAndFits(t *testing.T) {
+	for raw, want := range map[string]string{
+		"Zo\xeb\r\n5 \x80": "Zoë\n5 €\n", byteOrderMark + "Zoë": "Zoë\n", wide(binary.BigEndian, byteOrderMark+"Zoë"): "Zoë\n",
+		"a\nZoë\n": "a\nline 2 seems to be UTF-8", "\x81": "line 1 holds a byte that is no character",
+	} {
+		if got := read(raw, Options{Windows1252: true}); !strings.HasPrefix(got, want) {
+			t.Errorf("%q: %q; want %q", raw, got, want)
+		}
+	}
+}
+
+func TestAShortFirstLineIsNotHeldBack(t *testing.T) {
+	later := strings.NewReader("b\n")
+	r := NewReader(io.MultiReader(strings.NewReader("a\n"), later), Options{LineBytesMax: 100})
+	if n, err := r.Read(make([]byte, 10)); n != 2 || err != nil || later.Len() != 2 {
+		t.Errorf("it returned %d bytes and %v, and left %d bytes of the next line", n, err, later.Len())
 	}
 }
 
@@ -59,34 +102,31 @@ func TestAStreamIsReadByLines(t *testing.T) {
 	f("\na\n\nb\n\r\n\n", DropLastBlanks, "\na\n\nb\n")
 	f("\na\n \t\nb\n\r\n\n", DropBlanks, "a\nb\n")
 	f("\n", DropLastBlanks, "\n")
-	f("a\nZo\xeb\n", KeepBlanks, "a\nline 2 is not UTF-8")
-	f("\x00\x00\x00\x00\x07avro\n", KeepBlanks, "line 1 holds zero bytes, which no text does")
 	f(strings.Repeat("a", 70_000), KeepBlanks, "line 1 is longer than 100 bytes")
 }
 
-func TestDamagedTextIsNotRepaired(t *testing.T) {
-	whole := wide(binary.LittleEndian, "ab\n😀\n")
-	for raw, want := range map[string]string{
-		whole: "ab\n😀\n", whole[:8] + whole[10:]: "ab\nline 2 holds half", whole[:6] + whole[8:]: "ab\nline 2 holds half",
-		whole[:7]: "ab\nline 2 holds half", "a\nZoë\n": "a\nline 2 seems to be UTF-8", "\x81": "line 1 holds a byte that is no character",
-	} {
-		if got := read(raw, Options{Windows1252: true}); !strings.HasPrefix(got, want) {
-			t.Errorf("%q: %q; want %q", raw, got, want)
-		}
-	}
-}
-
 func TestJSONThatWouldBeAlteredIsRefused(t *testing.T) {
-	for text, want := range map[string]string{
-		`{"a": "\ud83d\ude00 \\ud83d \ufffd \"", "b": [{"a": 1}, {"a": 2}], "": "a", "c": "a"}`: "<nil>",
-		`{"data": {"a": ["\ud83d"], "a": 1}}`:                                                   "<nil>",
-		`{"data": "\ud83d"}`:                                                                    `field "data" holds half`,
-		`{"a": [1, {"b": "\ude00\ud83d"}]}`:                                                     `field "a[1].b" holds half`,
-		`{"data": {}, "a": 1, "\u0041": 2}`:                                                     `field "A" is given twice`,
-		"{\"data\": {\"name\": \"Zo\xeb\"}}":                                                    `field "data.name" is not UTF-8`,
-	} {
-		if got := fmt.Sprint(CheckJSON([]byte(text), "data")); !strings.HasPrefix(got, want) {
-			t.Errorf("%s: %s; want %s", text, got, want)
+	f := func(text, want string) {
+		t.Helper()
+		var into struct {
+			Text string                 `json:"a_text"`
+			List []struct{ Count int8 } `json:"list"`
+			Data jsontext.Value         `json:"data"`
+		}
+		err := UnmarshalJSON([]byte(text), &into)
+		if got := into.Text + string(into.Data); err == nil && got != want || err != nil && err.Error() != want {
+			t.Errorf("%s: %q, %v; want %s", text, got, err, want)
 		}
 	}
+	f(`{"A_Text": "\ud83d\ude00 \\ud83d \ufffd", "list": [{"count": 1}, {"count": 2}]}`, "😀 \\ud83d \ufffd")
+	f(`{"data": {"a": ["\ud83d"], "a": 1.0}}`, `{"a": ["\ud83d"], "a": 1.0}`)
+	f(`{"data": "\ud83d"}`, `field "data" `+ErrHalfPair.Error())
+	f(`{"data": [], "a_text": "\ude00\ud83d"}`, `field "a_text" `+ErrHalfPair.Error())
+	f(`{"data": {}, "list": [{}, {"count": 1, "\u0043ount": 2}]}`, `field "list[1].Count" is given twice`)
+	f(`{"data": {}, "data": {}}`, `field "data" is given twice`)
+	f("{\"data\": {\"name\": \"Zo\xeb\"}}", `field "data.name" is not UTF-8`)
+	f(`{"atext": ""}`, `unknown field "atext"`)
+	f(`{"list": {}}`, `field "list" cannot be a JSON object`)
+	f(`{"list": [{"count": 300}]}`, `field "list[0].count" cannot be 300`)
+	f(`{"data": [1`, `it is not JSON at byte 11: unexpected EOF`)
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"unicode/utf8"
 
 	"golang.org/x/text/transform"
 )
@@ -23,23 +22,19 @@ const (
 
 // Options says how a Reader interprets its input.
 type Options struct {
-	Windows1252  bool // text that is not UTF-16 and has no byte order mark is Windows-1252, not UTF-8
+	Windows1252  bool // text that has no byte order mark is Windows-1252, not UTF-8
 	Blanks       Blanks
 	LineBytesMax int
-	// NotText, if set, is told of the first line that is not text, which is then no error: it and all later lines keep
-	// their exact bytes. It does not apply to input that is known to be UTF-16 or Windows-1252.
-	NotText func(error)
 }
 
 // Reader converts a stream line by line, and ends the last line of text too. It drops a byte order mark at the start of any line,
-// where concatenated files have it. A lone \r ends a line only if the input has no \n.
+// where concatenated files have it. A lone \r ends a line only if the input has no \n. A line that is not text is a *LineError.
 type Reader struct {
 	options Options
 	from    *bufio.Reader
 	number  int    // of the last line read
 	blanks  int    // empty lines that have not been returned yet
 	hasText bool   // a line was not empty
-	exact   bool   // see Options.NotText
 	line    []byte // the buffer of rest
 	rest    []byte // what Read returns after the blanks
 	err     error  // what Read returns after rest
@@ -61,7 +56,6 @@ func (r *Reader) Read(p []byte) (int, error) {
 		}
 		r.rest, r.err = r.next()
 		switch {
-		case r.exact:
 		case r.options.Blanks == DropLastBlanks && len(r.rest) == 1:
 			r.rest = nil
 			r.blanks++
@@ -94,26 +88,23 @@ func (r *Reader) readLastBlanks(p []byte) (int, error) {
 // next returns the next line with its \n.
 func (r *Reader) next() ([]byte, error) {
 	if r.number == 0 {
-		r.detect()
+		if start, err := r.from.Peek(2); errors.Is(err, io.EOF) { // a terminal reports it only once; other errors come again
+			r.from = bufio.NewReader(bytes.NewReader(start))
+		} else if beginsWithUnit(start, '\ufeff') {
+			r.from, r.options.Windows1252 = bufio.NewReader(transform.NewReader(r.from, byMark(transform.Nop))), false
+		}
 	}
 	r.number++
 	line, err := r.readLine()
 	if errors.Is(err, ErrHalfPair) {
-		return nil, fmt.Errorf("line %d %w", r.number, err)
+		return nil, &LineError{r.number, err}
 	} else if err != nil && !errors.Is(err, io.EOF) {
 		return nil, err
 	}
-	if r.exact {
-		return line, err
-	}
-	text, notText := r.decode(line)
+	text, reason := r.decode(line)
 	switch {
-	case notText != nil && (r.options.NotText == nil || r.options.Windows1252):
-		return nil, notText
-	case notText != nil:
-		r.options.NotText(notText)
-		r.exact = true
-		return line, err
+	case reason != nil:
+		return nil, &LineError{r.number, reason}
 	case len(text) == 0:
 		return nil, err
 	}
@@ -129,33 +120,11 @@ func (r *Reader) decode(line []byte) ([]byte, error) {
 	if after, marked := bytes.CutPrefix(line, []byte(byteOrderMark)); marked {
 		line, r.options.Windows1252 = after, false
 	}
-	switch {
-	case bytes.IndexByte(line, 0) >= 0:
-		return nil, fmt.Errorf("line %d %w", r.number, ErrZeroBytes)
-	case r.options.Windows1252:
-		text, err := FromWindows1252(line)
-		if err != nil {
-			return nil, fmt.Errorf("line %d %w", r.number, err)
-		}
-		return text, nil
-	case !utf8.Valid(line):
-		return nil, fmt.Errorf("line %d %w", r.number, ErrNotUTF8)
+	reason := whyNotText(line)
+	if r.options.Windows1252 && !errors.Is(reason, ErrZeroBytes) {
+		return FromWindows1252(line)
 	}
-	return line, nil
-}
-
-func (r *Reader) detect() {
-	order := detectUTF16(func(n int) []byte {
-		b, err := r.from.Peek(n)
-		if errors.Is(err, io.EOF) { // a terminal reports it only once; other errors come again
-			r.from = bufio.NewReader(bytes.NewReader(b))
-		}
-		return b
-	})
-	if order != nil {
-		r.from = bufio.NewReader(transform.NewReader(r.from, fromUTF16{order: order}))
-		r.options.Windows1252, r.options.NotText = false, nil
-	}
+	return line, reason
 }
 
 func (r *Reader) readLine() ([]byte, error) {

@@ -19,7 +19,7 @@ type Property struct {
 // Parse reads a file as java.util.Properties does. If a name is there twice, the last one counts;
 // lines without a name are ignored. ${} is plain text.
 func Parse(raw []byte) ([]Property, error) {
-	text, err := plaintext.Decode(raw)
+	text, err := plaintext.DecodeProperties(raw)
 	if err != nil {
 		return nil, err
 	}
@@ -127,6 +127,9 @@ func codePoint(s string) (r rune, rest string, err error) {
 				return both, next[4:], nil
 			}
 		}
+	}
+	if utf16.IsSurrogate(unit) {
+		return 0, "", errors.New(`\u... is half of a UTF-16 character; write both halves, or the character itself`)
 	}
 	return unit, rest, nil
 }

@@ -30,6 +30,7 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 	f("\\\n# nothing goes on here\na=1", Property{"a", "1", 3})
 	f(`a\=b\ c=\t\n\r\f\q\:`, Property{"a=b c", "\t\n\r\fq:", 1})
 	f(`a=\u00e9\u0041\ud83d\ude00x`, Property{"a", "éA😀x", 1})
+	f("a=\xe9\x80", Property{"a", "é\u0080", 1}) // Latin-1, not Windows-1252
 	f("dir=${b}/x", Property{"dir", "${b}/x", 1})
 }
 
@@ -48,7 +49,6 @@ func TestFilesOfOtherEncodingsAreRead(t *testing.T) {
 	}
 	for name, raw := range map[string][]byte{
 		"UTF-8": []byte(text), "UTF-8 with a mark": []byte("\ufeff" + text), "Latin-1": latin1,
-		"UTF-16, little endian": little, "UTF-16, big endian": big,
 		"UTF-16 with a mark, little endian": append([]byte("\xff\xfe"), little...),
 		"UTF-16 with a mark, big endian":    append([]byte("\xfe\xff"), big...),
 	} {
@@ -62,7 +62,10 @@ func TestOtherFilesAreRefusedWithTheReason(t *testing.T) {
 	for text, want := range map[string]string{
 		"a=1\nlog.dirs=C:\\users\\kafka": `line 2: \u... is no character: four hexadecimal digits follow \u; write \\ for a backslash`,
 		"a=\\u00":                        `line 1: \u... is no character: `,
-		"\x7fELF\x00\x01\x00\x00":        "it holds zero bytes, which no text does; save it as UTF-8",
+		"\x7fELF\x00\x01\x00\x00":        "line 1 holds zero bytes",
+		"a\x00=\x001\x00":                "line 1 holds zero bytes",
+		"\ufeffa=1\nb=\xe9":              "line 2 is not UTF-8",
+		`a=\ud83dx`:                      `line 1: \u... is half of a UTF-16 character`,
 	} {
 		if got, err := Parse([]byte(text)); err == nil || !strings.HasPrefix(err.Error(), want) {
 			t.Errorf("%q: %+v, %v; want %s", text, got, err, want)

@@ -156,11 +156,10 @@ func (a allowlist) property(path, key string) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if text, err = plaintext.Decode(text); err != nil {
-		return "", errors.New("the file is not text")
-	}
 	all, err := Parse(text)
-	if err != nil {
+	if notText, ok := errors.AsType[*plaintext.LineError](err); ok {
+		return "", notText
+	} else if err != nil {
 		return "", errors.New("the file is not in the format of properties") // err may quote it
 	}
 	for _, p := range slices.Backward(all) {

@@ -4,12 +4,27 @@ import { bytes } from "../app/format";
 import { Button, Field, Icon, Notice, Text, visible } from "../ui";
 import { type SchemaFile, schemaBytesMax } from "./api";
 
-/** Windows saves text as UTF-16 too, after a byte order mark. */
+/** Decodes by a byte order mark, or else as UTF-8. The text ends with a NUL where the bytes stop being characters. */
+function decode(content: Uint8Array): string {
+  const mark = content.subarray(0, 2).join();
+  const decoder = new TextDecoder(mark === "255,254" ? "utf-16le" : mark === "254,255" ? "utf-16be" : "utf-8", { fatal: true });
+  let text = "";
+  try {
+    // Byte by byte, because the decoder does not say where it has failed.
+    for (let i = 0; i < content.length; i++) text += decoder.decode(content.subarray(i, i + 1), { stream: true });
+    return text + decoder.decode();
+  } catch {
+    return `${text}\0`;
+  }
+}
+
 async function read(file: File): Promise<SchemaFile> {
   if (file.size > schemaBytesMax) throw new Error(`${file.name} is larger than ${bytes(schemaBytesMax)}, the limit for a schema.`);
-  const content = new Uint8Array(await file.arrayBuffer());
-  const text = new TextDecoder(content[0] === 0xff ? "utf-16le" : content[0] === 0xfe ? "utf-16be" : "utf-8").decode(content);
-  if (text.includes("\0")) throw new Error(`${file.name} is not text. Choose an .avsc or a .proto file.`);
+  const text = decode(new Uint8Array(await file.arrayBuffer()));
+  if (text.includes("\0")) {
+    const line = text.slice(0, text.indexOf("\0")).split("\n").length;
+    throw new Error(`${file.name} is not text in line ${line}. Choose an .avsc or a .proto file that is saved as UTF-8.`);
+  }
   return { name: file.name, text };
 }
 

@@ -18,6 +18,7 @@ import (
 	"github.com/chronik/chronik/internal/platform/fips"
 	"github.com/chronik/chronik/internal/platform/objstore"
 	"github.com/chronik/chronik/internal/platform/objstore/httpstore"
+	"github.com/chronik/chronik/internal/platform/plaintext"
 )
 
 // storageResource is what tokens are asked for.
@@ -65,6 +66,9 @@ func readAccount(c objstore.Config) (account, error) {
 		content, err := os.ReadFile(c.CredentialsFile)
 		if err != nil {
 			return account{}, refusal(err.Error(), "correct remote.storage.credentials.file")
+		}
+		if content, err = plaintext.Decode(content); err != nil {
+			return account{}, refusal(c.CredentialsFile+": "+err.Error(), "correct remote.storage.credentials.file")
 		}
 		source, text = "the connection string in "+c.CredentialsFile, string(content)
 	} else if text == "" {

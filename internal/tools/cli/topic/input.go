@@ -76,8 +76,6 @@ type inputOptions struct {
 	tombstones bool   // an empty line deletes a key
 	inSeconds  func() // called for each timestamp that is taken as seconds
 	inQuotes   func() // called for each line that seems to have quoted fields of CSV
-	// notText is called for the first line of a layout that is not text. From there on, the bytes are kept.
-	notText func(error)
 	// keys and values are told the form of each record's.
 	keys, values *encoder
 	skipsBlanks  func() // called once JSON values for a schema have had an empty line
@@ -87,19 +85,11 @@ type inputOptions struct {
 
 // text returns the input as UTF-8 with \n as the end of a line.
 func (o inputOptions) text(from io.Reader, blanks plaintext.Blanks) io.Reader {
-	r := plaintext.NewReader(from, plaintext.Options{
-		Windows1252: o.encoding == windows1252, Blanks: blanks, LineBytesMax: inputBytesMax, NotText: o.notText,
-	})
+	r := plaintext.NewReader(from, plaintext.Options{Windows1252: o.encoding == windows1252, Blanks: blanks, LineBytesMax: inputBytesMax})
 	if o.opened != nil {
 		o.opened(r)
 	}
 	return r
-}
-
-// jsonText is text for JSON, which cannot keep other bytes: its decoder would replace them.
-func (o inputOptions) jsonText(from io.Reader) io.Reader {
-	o.notText = nil
-	return o.text(from, plaintext.KeepBlanks)
 }
 
 // toMillis takes a timestamp of ten digits as seconds, like -o @TIME. As milliseconds it would be in 1970, and retention
@@ -179,14 +169,14 @@ func (o inputOptions) layoutSource(from io.Reader, layout string) (source, error
 	}, nil
 }
 
-// explainEncoding adds the remedy to an error of input that is not text.
+// explainEncoding adds the remedies of flags to an error of input that is not text.
 func explainEncoding(err error) error {
 	const exact = "binary data needs --encoding binary, or base64 in JSON"
 	switch {
 	case errors.Is(err, plaintext.ErrNotUTF8):
-		return fmt.Errorf("%w; save it as UTF-8, or give --encoding %s; %s", err, windows1252, exact)
+		return fmt.Errorf("%w, or give --encoding %s; %s", err, windows1252, exact)
 	case errors.Is(err, plaintext.ErrZeroBytes):
-		return fmt.Errorf("%w; save it as UTF-8; %s", err, exact)
+		return fmt.Errorf("%w; %s", err, exact)
 	}
 	return err
 }

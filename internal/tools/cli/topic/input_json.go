@@ -5,6 +5,8 @@ import (
 	"bytes"
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
@@ -62,8 +64,12 @@ func (e *encoder) take(raw json.RawMessage, encoding *string, from usedSchema, f
 	return p, err
 }
 
-// UnmarshalJSON reads a string's content, and any other JSON value as its compact text.
-func (t *payload) UnmarshalJSON(raw []byte) error {
+// UnmarshalJSONFrom reads a string's content, and any other JSON value as its compact text.
+func (t *payload) UnmarshalJSONFrom(d *jsontext.Decoder) error {
+	var raw jsontext.Value
+	if err := jsonv2.UnmarshalDecode(d, &raw); err != nil {
+		return err
+	}
 	if raw[0] == '"' {
 		return json.Unmarshal(raw, (*string)(t))
 	}
@@ -75,7 +81,7 @@ func (t *payload) UnmarshalJSON(raw []byte) error {
 
 // jsonSource returns a source that reads records as "consume --format json" writes them, or one array of them.
 func (o inputOptions) jsonSource(from io.Reader) source {
-	in := &input{from: o.jsonText(from)}
+	in := &input{from: o.text(from, plaintext.KeepBlanks)}
 	start := bufio.NewReader(in)
 	decoder := json.NewDecoder(start)
 	var began, inArray bool
@@ -107,15 +113,15 @@ func (o inputOptions) jsonSource(from io.Reader) source {
 
 func (o inputOptions) readDocument(text []byte, r *kgo.Record) error {
 	d := &givenDocument{document: document{Partition: -1}}
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields() // or any object would be a tombstone
-	if err := decoder.Decode(&d); err != nil {
-		return explainJSON(err, false)
+	if err := plaintext.UnmarshalJSON(text, &d); errors.As(err, new(*plaintext.ShapeError)) {
+		return fmt.Errorf("%w; %s", err, jsonHint)
+	} else if err != nil {
+		return err
 	}
 	if d == nil {
 		return errors.New("it is null; " + jsonHint)
 	}
-	if err := cmp.Or(plaintext.CheckJSON(text, "key", "value"), o.setTimestamp(r, d)); err != nil {
+	if err := o.setTimestamp(r, d); err != nil {
 		return err
 	}
 	var keyErr, valueErr error
@@ -126,7 +132,7 @@ func (o inputOptions) readDocument(text []byte, r *kgo.Record) error {
 
 // jsonValueSource returns a source of JSON documents as values. kgo's reader fails on white space after the last one.
 func (o inputOptions) jsonValueSource(from io.Reader) source {
-	in := &input{from: o.jsonText(from)}
+	in := &input{from: o.text(from, plaintext.KeepBlanks)}
 	decoder := json.NewDecoder(in)
 	return func(r *kgo.Record) error {
 		in.taken = 0
@@ -177,20 +183,11 @@ func beginsArray(r *bufio.Reader) (bool, error) {
 }
 
 func explainJSON(err error, inArray bool) error {
-	if wrong, ok := errors.AsType[*json.UnmarshalTypeError](err); ok {
-		field := "it"
-		if wrong.Field != "" {
-			field = wrong.Field[strings.LastIndexByte(wrong.Field, '.')+1:]
-		}
-		return fmt.Errorf("%s cannot be a JSON %s; %s", field, wrong.Value, jsonHint)
-	}
-	switch text, own := strings.CutPrefix(err.Error(), "json: "); {
-	case errors.Is(err, io.ErrUnexpectedEOF) || inArray && (errors.Is(err, io.EOF) || text == "unexpected end of JSON input"):
+	switch {
+	case errors.Is(err, io.ErrUnexpectedEOF) || inArray && (errors.Is(err, io.EOF) || err.Error() == "unexpected end of JSON input"):
 		return errors.New("the input ends within the JSON")
 	case errors.As(err, new(*json.SyntaxError)):
 		return fmt.Errorf("it is %w: %w", errNotJSON, err)
-	case own:
-		return fmt.Errorf("%s; %s", text, jsonHint)
 	}
 	return err
 }

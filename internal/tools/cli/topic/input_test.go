@@ -47,7 +47,6 @@ func TestInputIsReadByItsLayout(t *testing.T) {
 
 	f(`%k,%v\n`, "\ufeffalice,paid\r\n\r\nbob,\r\n\r\n", "alice=paid,bob=,EOF")
 	f(`%v\n`, "\xff\xfea\x00\r\x00\n\x00b\x00\r\x00\n\x00\r\x00\n\x00", "=a,=b,EOF")
-	f(`%v\n`, "a\nZo\xeb\n", "=a,=Zo\xeb,EOF")
 	f(`%v\n`, "\xff\xfea\x00\x00\x00", "line 1 holds zero bytes")
 	f(`%k\n%v\n`, "a\r\n\r\n", "a=,EOF")
 	f(`%k,%v;\n`, "a,1\n\n2;\n\n", "a=1\n\n2,EOF")
@@ -71,21 +70,12 @@ func TestBinaryInputStaysExact(t *testing.T) {
 	wantRecords(t, produceFlags{layout: `%v\r\n`}, "a\nb\r\n", "=a\nb,EOF")
 }
 
-func TestLinesThatAreNotTextAreKeptWithAWarning(t *testing.T) {
+func TestLinesThatAreNotTextAreRefused(t *testing.T) {
 	const avro = "\x00\x00\x00\x00\x07a\r"
-	wantRecords(t, produceFlags{layout: `%v\n`}, "a\n\n"+avro+"\n\ufeffb\r\n\n\xeb", "=a,=,="+avro+",=\ufeffb\r,=,=\xeb,EOF")
-	wantRecords(t, produceFlags{layout: `%k %v\n`}, "k "+avro+"\n", "k="+avro+",EOF")
+	wantRecords(t, produceFlags{layout: `%v\n`}, "a\nZo\xeb\n", "=a,line 2 is not UTF-8")
+	wantRecords(t, produceFlags{layout: `%v\n`}, "a\x00\n\x00", "line 1 holds zero bytes")
+	wantRecords(t, produceFlags{layout: `%k %v\n`}, "k "+avro+"\n", "line 1 holds zero bytes")
 	wantRecords(t, produceFlags{layout: `%v\n`, encoding: windows1252}, avro, "line 1 holds zero bytes")
-
-	var notes strings.Builder
-	o := produceFlags{layout: `%v\n`, compression: "none", encoding: autoEncoding}
-	next, err := o.source(&cli.Env{In: strings.NewReader("a\nZo\xeb\nZo\xeb\n"), Err: &notes})
-	for err == nil {
-		err = next(new(kgo.Record))
-	}
-	if strings.Count(notes.String(), "\n") != 1 || !strings.Contains(notes.String(), "line 2 is not UTF-8") {
-		t.Errorf("the notes are %q", &notes)
-	}
 }
 
 func TestJSONIsReadAsPeopleWriteIt(t *testing.T) {
@@ -106,7 +96,7 @@ func TestJSONIsReadAsPeopleWriteIt(t *testing.T) {
 	f(`{"timestamp": "12/01/2026"}`, `timestamp: "12/01/2026" is no time`)
 	f("{\"value\": \"Zo\xeb\"}", "line 1 is not UTF-8")
 	f(`{"id": 1}`, `unknown field "id"; a record is like`)
-	f(`{"headers": {"a": "b"}}`, "headers cannot be a JSON object")
+	f(`{"headers": {"a": "b"}}`, `field "headers" cannot be a JSON object`)
 	f(`null`, "it is null")
 	f(`{"value": "a", "Value": "b"}`, `field "Value" is given twice`)
 	f(`{"key": "\ud83d\ude00", "value": {"a": "\ud83d", "a": 1}}`, `😀={"a":"\ud83d","a":1},EOF`)

@@ -75,9 +75,9 @@ serializers do. One value may then span several lines, unless you give -f or -Z.
 a null value is a tombstone, and a record from "consume --decode" keeps its schema version and its
 Protobuf message type.
 
-The input is read as text in UTF-8 or UTF-16. A byte order mark, the CR of CRLF and empty last lines
-are dropped. To keep the exact bytes, use --encoding binary, -f %v, or a layout with lengths. If a
-line turns out not to be text, the command warns, and keeps the exact bytes from that line on.`,
+The input is read as text in UTF-8, or in UTF-16 if it begins with that byte order mark. The mark, the
+CR of CRLF and empty last lines are dropped. The command stops at a line that is not text. To keep the
+exact bytes, use --encoding binary, -f %v, or a layout with lengths.`,
 		Example: `  echo paid | chronik topic produce orders -k customer-42 -H source=web
   printf 'a 1\nb 2\n' | chronik topic produce orders -f '%k %v\n'
   echo '{"key": "a", "value": null}' | chronik topic produce orders --json
@@ -99,7 +99,7 @@ line turns out not to be text, the command warns, and keeps the exact bytes from
 	f := cmd.Flags()
 	f.StringVarP(&o.layout, "layout", "f", `%v\n`, "`layout` of each record in the input")
 	f.BoolVar(&o.json, "json", false, "the input is records in JSON")
-	f.StringVar(&o.encoding, "encoding", autoEncoding, "`encoding` of the input: auto (UTF-8 or UTF-16), windows-1252 or binary")
+	f.StringVar(&o.encoding, "encoding", autoEncoding, "`encoding` of the input: auto (UTF-8, or UTF-16 with a byte order mark), windows-1252 or binary")
 	f.BoolVar(&o.keepPartitions, "keep-partitions", false, "with --json, write each record to the partition that it names")
 	f.StringVarP(&o.key, "key", "k", "", "the `key` of records that have none")
 	f.StringArrayVarP(&o.headers, "header", "H", nil, "a header for all records, as `name=value`; may be repeated")
@@ -179,10 +179,6 @@ func (o *produceFlags) source(env *cli.Env) (source, error) {
 		opened:    func(r *plaintext.Reader) { o.text = r },
 		inSeconds: sync.OnceFunc(func() { env.Notef("Timestamps of ten digits are taken as seconds.") }),
 		inQuotes:  sync.OnceFunc(func() { env.Notef("A layout is not CSV: quotes are kept, and do not hide a separator; see --json.") }),
-		notText: func(err error) {
-			env.Notef("The input's %v, so from there on it is produced byte for byte. "+
-				"For text, give --encoding windows-1252; for binary data, --encoding binary.", err)
-		},
 	}
 	switch _, known := codecs[o.compression]; {
 	case !known:
@@ -190,7 +186,7 @@ func (o *produceFlags) source(env *cli.Env) (source, error) {
 	case slices.ContainsFunc(o.headers, func(h string) bool { return !strings.Contains(h, "=") }):
 		return nil, cli.Usagef("-H takes name=value; write -H source=web where rpk has -H source:web")
 	case !slices.Contains([]string{autoEncoding, windows1252, binary}, in.encoding):
-		return nil, cli.Usagef("--encoding is %q; write auto for UTF-8 and UTF-16, windows-1252 or binary", o.encoding)
+		return nil, cli.Usagef("--encoding is %q; write auto, windows-1252 or binary", o.encoding)
 	case o.json && in.encoding == binary:
 		return nil, cli.Usagef(`JSON is text: write binary data in base64, with "value_encoding": "base64"`)
 	case o.json:
