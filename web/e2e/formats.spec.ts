@@ -12,7 +12,11 @@ async function topicWith(cluster: Cluster, ...records: NewRecord[]) {
 
 const button = (page: Page, name: string) => page.getByRole("button", { name, exact: true });
 const valueOn = (page: Page) => page.getByRole("region", { name: "Content of the value" });
-const file = (name: string, text: string, encoding?: BufferEncoding) => ({ name, mimeType: "text/plain", buffer: Buffer.from(text, encoding) });
+const file = (name: string, text: string, encoding?: BufferEncoding) => ({
+  name,
+  mimeType: "text/plain",
+  buffer: Buffer.from(text, encoding),
+});
 
 test("a pasted Avro schema decodes a topic's values, and is kept", async ({ page, cluster }) => {
   const schema: avsc.Schema = { type: "record", name: "Order", fields: [{ name: "note", type: "string" }] };

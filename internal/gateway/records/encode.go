@@ -321,6 +321,8 @@ func (c *call) decodeStrictly(text []byte, into any) error {
 	switch err := plaintext.UnmarshalJSON(text, into); {
 	case errors.Is(err, plaintext.ErrNotUTF8):
 		return badRequest("The %v. Send UTF-8, name the charset in the Content-Type, or send binary data in base64.", err)
+	case errors.Is(err, plaintext.ErrZeroBytes):
+		return explainBody(err)
 	case err != nil:
 		return badRequest("This is not what the route takes: %.400v. GET /openapi.json describes it.", err)
 	}

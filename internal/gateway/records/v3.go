@@ -121,7 +121,7 @@ func explainBody(err error) error {
 	if rest.StatusOf(err) != 0 {
 		return err
 	}
-	return badRequest("The body is not JSON: %v.", err)
+	return badRequest("The body is not JSON: %v. Send JSON in UTF-8.", err)
 }
 
 // produceEach returns a *report or a *rest.Error for each record. If it fails, nothing is written.

@@ -6,6 +6,7 @@ import (
 	"encoding/json/v2"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode/utf8"
@@ -36,6 +37,8 @@ func UnmarshalJSON(text []byte, into any) error {
 		switch field := fieldAt(wrong.JSONPointer); {
 		case errors.Is(err, jsontext.ErrDuplicateName):
 			return fmt.Errorf("%s is given twice", field)
+		case slices.Contains(text, 0):
+			return fmt.Errorf("it %w", ErrZeroBytes)
 		case !jsonv1.Valid(text): // it takes any bytes and escapes in a string
 			return fmt.Errorf("it is not JSON at byte %d: %w", wrong.ByteOffset, wrong.Err)
 		case isUTF8:

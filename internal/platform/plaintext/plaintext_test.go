@@ -125,6 +125,7 @@ func TestJSONThatWouldBeAlteredIsRefused(t *testing.T) {
 	f(`{"data": {}, "list": [{}, {"count": 1, "\u0043ount": 2}]}`, `field "list[1].Count" is given twice`)
 	f(`{"data": {}, "data": {}}`, `field "data" is given twice`)
 	f("{\"data\": {\"name\": \"Zo\xeb\"}}", `field "data.name" is not UTF-8`)
+	f(wide(binary.LittleEndian, "{}"), "it "+ErrZeroBytes.Error())
 	f(`{"atext": ""}`, `unknown field "atext"`)
 	f(`{"list": {}}`, `field "list" cannot be a JSON object`)
 	f(`{"list": [{"count": 300}]}`, `field "list[0].count" cannot be 300`)
