@@ -25,9 +25,9 @@ const placeholderVersion = "local"
 func (r *release) makeLibraries() (libraries, error) {
 	dir := filepath.Join(r.dir, "testing")
 	_, err := output(filepath.Join(dir, "java"), []string{"MAVEN_ARGS=", "MAVEN_OPTS=-XX:TieredStopAtLevel=1"},
-		"mvn", "--batch-mode", "--quiet", "compiler:compile", "-Doutput="+filepath.Join(r.scratch, "java"))
+		"mvn", "--batch-mode", "--quiet", "validate", "compiler:compile", "-Doutput="+filepath.Join(r.scratch, "java"))
 	if err != nil {
-		return libraries{}, fmt.Errorf("the jar for tests needs a JDK and Maven: %w", err)
+		return libraries{}, fmt.Errorf("the jar for tests needs a JDK and Maven 3.10: %w", err)
 	}
 	python, pythonErr := readMatching(filepath.Join(dir, "python"), "chroniktest/*.py", "chroniktest/py.typed", "dist-info/*")
 	node, nodeErr := readMatching(filepath.Join(dir, "node"), "dist/*", "package.json")

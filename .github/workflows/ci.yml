@@ -37,10 +37,14 @@ jobs:
         uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
-      # Debian's Java, Maven and Python are too old.
+      # Debian's Java, Maven and Python are too old, and so is conda-forge's Maven.
       - &toolchains
         run: |
-          micromamba create -qy -p /opt/toolchains -c conda-forge openjdk=25 maven python=3.15
+          micromamba create -qy -p /opt/toolchains -c conda-forge openjdk=25 python=3.15
+          curl -fsSL -o /tmp/maven.tar.gz https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven/3.10.3/apache-maven-3.10.3-bin.tar.gz
+          echo "b1700e1b386c37af31b844749c33b478b7074646af6bd7f399eede47538176a1  /tmp/maven.tar.gz" | sha256sum -c
+          tar -xzf /tmp/maven.tar.gz -C /opt
+          ln -s /opt/apache-maven-3.10.3/bin/mvn /opt/toolchains/bin/mvn
           echo /opt/toolchains/bin >>"$GITHUB_PATH"
       - run: sh -c "$COMMAND"
 
