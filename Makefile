@@ -78,7 +78,7 @@ help: ## list the tasks
 build: ## build the programs into bin/
 	CGO_ENABLED=0 go build -trimpath -o bin/ ./cmd/...
 
-release: ## build archives, .deb, .rpm, images, the chart and the packages for tests of a tag, or else a snapshot (needs a JDK and Maven): PLATFORMS=linux/amd64 DIST=dist
+release: ## build archives, .deb, .rpm, images, the chart and the packages for tests of a tag, or else a snapshot (needs a JDK and Maven 3.10): PLATFORMS=linux/amd64 DIST=dist
 	CGO_ENABLED=0 go -C packaging run -trimpath . -platforms '$(PLATFORMS)' -out '$(abspath $(DIST))'
 
 # As root. Installs the platforms that it uses.

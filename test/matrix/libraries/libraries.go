@@ -34,7 +34,7 @@ func All() []Library {
 	return []Library{
 		{Name: "java", Version: "4.4.0", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true, install: java},
 		{Name: "java", Version: toolchain.Kafka39, Racks: true, Transactions: true, Idempotence: true, install: olderJava},
-		{Name: "librdkafka", Version: "2.16.2", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
+		{Name: "librdkafka", Version: "2.17.0", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
 			install: python(newestPython, confluent)},
 		{Name: "librdkafka", Version: "2.12.2", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
 			install: python(librdkafka212, confluent)},
