@@ -194,7 +194,7 @@ func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
 
 func (s *Service) peerCall() relay.Call[request, response] {
 	return relay.Call[request, response]{
-		Relay: s.Relay, Kind: membership.KindRestore, Since: model.Protocol4, Format: relay.JSON[request, response](),
+		Relay: s.Relay, Kind: membership.KindRestore, Format: relay.JSON[request, response](),
 		Serve: func(ctx context.Context, r request) (response, error) { return s.serve(ctx, r), nil },
 	}
 }

@@ -167,15 +167,10 @@ func checkNotOwn(sources []meta.BucketSource, own string) error {
 	return nil
 }
 
-// checkPolicies refuses a restore that would lose the point's principal groups and policies, or violate a policy of this
-// cluster. The point's own policies do not count, since its topics may be older than they are.
+// checkPolicies refuses a restore that would violate a policy of this cluster.
+// The point's own policies do not count, since its topics may be older than they are.
 func (p *plan) checkPolicies(cluster *meta.Image) error {
 	own := p.image.Configs.TopicPolicies()
-	if groups, _ := p.image.Configs.PrincipalGroups(); groups+own.Len() > 0 {
-		if err := controller.CheckGroupsAndPolicies(cluster.Version); err != nil {
-			return err
-		}
-	}
 	check := controller.NewPolicyCheck(cluster, nil)
 	check.Ignores = func(here topicpolicy.Policy) bool { return maps.Equal(here.Rules(), own.ByPrefix(here.Prefix).Rules()) }
 	check.Defaults = p.defaults.layers

@@ -227,7 +227,7 @@ func (s *Service) callAll(ctx context.Context, r request, tasks map[model.NodeID
 
 func (s *Service) peerCall() relay.Call[*request, response] {
 	return relay.Call[*request, response]{
-		Relay: s.Relay, Kind: membership.KindRestorePoint, Since: model.Protocol4, Serve: s.serve,
+		Relay: s.Relay, Kind: membership.KindRestorePoint, Serve: s.serve,
 		Format: relay.Binary((*request).encode, decodeRequest, func(resp response) []byte { return resp.encode() },
 			func(r *request, body []byte) (response, error) { return decodeResponse(body, len(r.tasks)) }),
 	}

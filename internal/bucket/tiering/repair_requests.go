@@ -50,7 +50,7 @@ func (c *Copier) KnownDamage(ctx context.Context, node model.NodeID) ([]RepairRe
 
 func (c *Copier) repairCall() relay.Call[RepairRequest, repairResponse] {
 	return relay.Call[RepairRequest, repairResponse]{
-		Relay: c.options.Relay, Kind: membership.KindRepair, Since: model.Protocol5,
+		Relay: c.options.Relay, Kind: membership.KindRepair,
 		Format: relay.JSON[RepairRequest, repairResponse](), Serve: c.serveRepair,
 	}
 }

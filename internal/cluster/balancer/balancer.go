@@ -205,7 +205,7 @@ func (b *balancer) sendThrottle(ctx context.Context, c *balance.Cluster) {
 			continue
 		}
 		g.Go(func() error {
-			_, err := b.o.Network.RequestSince(ctx, model.Protocol2, node.ID, membership.KindThrottle, body)
+			_, err := b.o.Network.Request(ctx, node.ID, membership.KindThrottle, body)
 			if err != nil && changed {
 				b.o.Logger.Info("Balancer cannot send the throttle to a node: its partitions are replicated unthrottled",
 					"broker", node.ID, "error", err)

@@ -25,7 +25,7 @@ const (
 // checkEra rejects a node that has the cluster's metadata from before a recovery, unless it is one of the survivors. Those
 // are registered with their data directories, and get the new metadata like any member that is behind.
 //
-// A node of a later era decides by itself, in the same handshake. Release 0.4 names no era, so it always has to be registered.
+// A node of a later era decides by itself, in the same handshake.
 func checkEra(image *meta.Image, h peer.Hello, confirmed bool) *peer.Rejection {
 	registered := image.Brokers.ByID(h.Node)
 	if quorum.Era(h.Era) >= quorum.EraOf(image.Index) || h.ClusterID != image.ClusterID ||
@@ -33,8 +33,7 @@ func checkEra(image *meta.Image, h peer.Hello, confirmed bool) *peer.Rejection {
 		return nil
 	}
 	// An image that lags may lack a new member, but no survivor. And a new member never has metadata of an earlier era.
-	namesEra := h.Protocol >= model.Protocol5 && len(h.Voters) > 0
-	return &peer.Rejection{Final: confirmed || namesEra, Reason: leftOutReason(h.Node)}
+	return &peer.Rejection{Final: confirmed || len(h.Voters) > 0, Reason: leftOutReason(h.Node)}
 }
 
 func leftOutReason(node model.NodeID) string {

@@ -173,10 +173,8 @@ func (n *Node) askNode(ctx context.Context, node model.NodeID, address string) (
 }
 
 // answerCheck is CheckPeer for the handshake of askNodes, once checkEra has passed. term is as in rejectOutdated.
-//
-// A node without metadata cannot know of a recovery. Earlier releases take any answer for "none", so it refuses those.
 func (n *Node) answerCheck(h peer.Hello, term uint64) *peer.Rejection {
-	if h.ClusterID != n.clusterID() || len(n.voters()) == 0 && h.State == peer.StateUnknown {
+	if h.ClusterID != n.clusterID() {
 		return &peer.Rejection{Reason: fmt.Sprintf("node %d has no metadata of cluster %s", n.o.Node, h.ClusterID)}
 	}
 	go n.MayHear(h.Node) // so that two returning nodes wait for a silent one at the same time

@@ -117,7 +117,6 @@ type Node struct {
 	start         wholeStart
 	storedEra     atomic.Uint32 // the object store has the notice of this era, or of a later one
 	copies        membership.Copies
-	cannotCopy    atomic.Pointer[[]model.NodeID] // the nodes that were too old to give a copy, when last asked
 }
 
 // Register founds or joins a cluster if necessary, and returns once member has registered the node. The network

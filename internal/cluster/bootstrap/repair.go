@@ -2,7 +2,6 @@ package bootstrap
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -75,8 +74,8 @@ func rejectOutdated(h peer.Hello, registered *meta.Broker, term uint64) *peer.Re
 
 func isOutdated(r *peer.Rejection) bool { return strings.HasSuffix(r.Reason, outdatedText) }
 
-// checkCaughtUp makes the comparison of rejectOutdated for this node, once it has registered. Nodes of release 0.4 do
-// not make it, and neither can one that lags. The log has caught up by now, but the replicas have not.
+// checkCaughtUp makes the comparison of rejectOutdated for this node, once it has registered. A node that lags
+// cannot make it. The log has caught up by now, but the replicas have not.
 func (n *Node) checkCaughtUp() error {
 	had := mustHaveLogged(n.quorum.Image().Brokers.ByID(n.o.Node), n.o.Incarnation)
 	if n.loggedAtStart == 0 || n.loggedAtStart >= had {
@@ -90,7 +89,6 @@ func (n *Node) checkCaughtUp() error {
 // fetchCopy is quorum.Repair.Fetch. It asks all nodes in turn, since this one does not know the leader.
 func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 	for {
-		var earlier []model.NodeID
 		for _, node := range slices.Sorted(n.Others()) {
 			file, err := membership.FetchCopy(ctx, n.network, node)
 			if err == nil {
@@ -98,12 +96,8 @@ func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 				n.start.copiesEnd.Store(0)
 				return file, nil
 			}
-			if _, old := errors.AsType[*peer.ProtocolError](err); old {
-				earlier = append(earlier, node)
-			}
 			n.logger.Debug("a node has not given a copy of the metadata", "asked", node, "error", err)
 		}
-		n.cannotCopy.Store(&earlier)
 		if retry.Sleep(ctx, fetchBackoff) != nil {
 			return nil, ctx.Err()
 		}
@@ -128,9 +122,6 @@ func (n *Node) HandleCopy(ctx context.Context, from model.NodeID, body []byte) (
 func (n *Node) logWithdrawn(why error) {
 	advice := "start the other voters, or all nodes if they come from copies; if most of the voters are damaged or gone for good, " +
 		n.o.Syntax.recoverAdvice()
-	if earlier := n.cannotCopy.Load(); earlier != nil && len(*earlier) > 0 {
-		advice = fmt.Sprintf("the nodes %v run a release before 0.5, which gives no copy: upgrade them", *earlier)
-	}
 	n.logger.Warn("Waiting for a copy of the metadata: a majority of the voters is needed, without this node",
 		"reason", why, "nodes", n.withAddresses(slices.Sorted(n.Others())...), "advice", advice)
 }

@@ -29,10 +29,10 @@ type survey struct {
 	brokers meta.Brokers
 }
 
-// wholeStart reports whether no node has been running. An earlier release does not say, and counts as running.
+// wholeStart reports whether no node has been running.
 func (s survey) wholeStart() bool {
 	for _, h := range s.answers {
-		if h.State == peer.StateRunning || h.State == peer.StateUnknown {
+		if h.State == peer.StateRunning {
 			return false
 		}
 	}

@@ -2,9 +2,7 @@ package membership
 
 import (
 	"context"
-	"errors"
 
-	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -58,10 +56,7 @@ func (r *Router) catchUpConfirmed(ctx context.Context) error {
 	case r.quorum.Node():
 		answer, err = r.HandleConfirmedIndex(ctx)
 	default:
-		answer, err = r.network.RequestSince(ctx, model.Protocol4, leader, KindConfirmedIndex, nil)
-	}
-	if _, earlier := errors.AsType[*peer.ProtocolError](err); earlier {
-		return r.catchUp(ctx)
+		answer, err = r.network.Request(ctx, leader, KindConfirmedIndex, nil)
 	}
 	if err != nil {
 		return err

@@ -59,7 +59,7 @@ func (r *Router) HandleJoin(ctx context.Context, body []byte) ([]byte, error) {
 
 // Join asks a node to admit this one to its cluster. A refusal is a *wire.Error.
 func Join(ctx context.Context, network Network, to model.NodeID, j JoinRequest) (JoinResponse, error) {
-	answer, err := network.RequestSince(ctx, model.Protocol2, to, KindJoin, encode(j))
+	answer, err := network.Request(ctx, to, KindJoin, encode(j))
 	if err != nil {
 		return JoinResponse{}, err
 	}
@@ -97,15 +97,8 @@ func (r *Router) changeMembers(ctx context.Context, change memberChange) (member
 }
 
 func (r *Router) forwardChange(ctx context.Context, leader model.NodeID, change memberChange) (memberChangeResponse, error) {
-	answer, err := r.network.RequestSince(ctx, model.Protocol2, leader, KindMembers, encode(change))
-	earlier, old := errors.AsType[*peer.ProtocolError](err)
+	answer, err := r.network.Request(ctx, leader, KindMembers, encode(change))
 	switch {
-	case old:
-		refused := wire.Errorf(kerr.UnsupportedVersion, "change the nodes of the cluster: %s", earlier)
-		if change.Join != nil { // retriable: the node can join once the others are upgraded
-			refused.Code = wire.CodeOf(kerr.NotController)
-		}
-		return memberChangeResponse{Refused: refused}, nil
 	case errors.Is(err, peer.ErrNotSent):
 		return memberChangeResponse{NotLeader: true}, nil
 	case err != nil:

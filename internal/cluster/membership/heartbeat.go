@@ -102,7 +102,6 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 		m.o.Logger.Debug("heartbeat was not answered", "error", err)
 		return m.o.Heartbeat / 4, nil
 	}
-	m.noteIgnoredFitness(beat.Fitness, answer)
 	if wait = m.o.Heartbeat - time.Since(sent); wait <= m.o.Heartbeat/2 {
 		wait = 0
 	}

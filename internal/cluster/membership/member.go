@@ -61,13 +61,12 @@ type Member struct {
 	o         Options
 	answers   electionAnswers
 	proposals isrProposals
-	beatNow   chan struct{}            // capacity 1: send a heartbeat now
-	beatAfter chan time.Duration       // capacity 1: the delay before the next heartbeat
-	unfenced  chan struct{}            // closed when the controller has let the broker serve
-	mayStop   chan struct{}            // closed when the controller allows the shutdown
-	revoked   chan struct{}            // capacity 1: the lease has ended early, because the node is stuck
-	judged    chan struct{}            // capacity 1: the verdict has changed
-	ignored   chan *controller.Fitness // unbuffered: see noteIgnoredFitness
+	beatNow   chan struct{}      // capacity 1: send a heartbeat now
+	beatAfter chan time.Duration // capacity 1: the delay before the next heartbeat
+	unfenced  chan struct{}      // closed when the controller has let the broker serve
+	mayStop   chan struct{}      // closed when the controller allows the shutdown
+	revoked   chan struct{}      // capacity 1: the lease has ended early, because the node is stuck
+	judged    chan struct{}      // capacity 1: the verdict has changed
 	peers     peerCheck
 	checking  atomic.Bool // checkRegistration is in progress
 	events    eventLogger // used only by the goroutine that applies metadata
@@ -96,7 +95,7 @@ func New(o Options) *Member {
 	m := &Member{
 		o: o, beatNow: make(chan struct{}, 1), beatAfter: make(chan time.Duration, 1),
 		unfenced: make(chan struct{}), mayStop: make(chan struct{}), revoked: make(chan struct{}, 1),
-		judged: make(chan struct{}, 1), ignored: make(chan *controller.Fitness),
+		judged: make(chan struct{}, 1),
 		events: newEventLogger(o.Node, o.Logger, o.Partitions),
 	}
 	m.peers.o, m.peers.changed, m.peers.wake = &m.o, m.heartbeatNow, make(chan struct{}, 1)
@@ -194,7 +193,6 @@ func (m *Member) Run(ctx context.Context) error {
 	g.Go(func() error { m.watchLease(ctx); return nil })
 	if m.o.Fitness != nil {
 		g.Go(func() error { m.peers.run(ctx); return nil })
-		g.Go(func() error { m.yieldUnderOlderController(ctx); return nil })
 	}
 	g.Go(func() error {
 		m.events.redundancy.run(ctx, m.o.Quorum.Image, func() int { return len(m.o.Quorum.Members().Voters) })

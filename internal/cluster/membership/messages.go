@@ -27,31 +27,31 @@ const (
 	KindLoadReport                            // empty → balance.Report
 	KindRaftPiece                             // a part of a large Raft message: package peer
 	KindRegistration                          // to any node: the sender's model.BrokerEpoch → registrationStatus
-	KindThrottle                              // since Protocol2: throttle.Paced → empty
+	KindThrottle                              // throttle.Paced → empty
 	KindFound                                 // package bootstrap
-	KindAddToTransaction                      // since Protocol3: package transaction/service
-	KindMarkers                               // since Protocol3: package transaction/service
-	KindAppend                                // since Protocol3: package relay
-	KindBounds                                // since Protocol3: package relay
-	KindShareState                            // since Protocol3: package sharestate
-	KindMarkersByID                           // since Protocol4: KindMarkers with topic ids
-	KindInquiry                               // since Protocol4: package transaction/service
-	KindConfirmedIndex                        // since Protocol4: KindIndex, after the controller has confirmed its leadership
-	KindTicket                                // since Protocol4: forward.Ticket → forward.User in JSON
-	KindRestore                               // since Protocol4: package restore
-	KindRestorePoint                          // since Protocol4: package restorepoint
-	KindMirrorLeaders                         // since Protocol4: package mirror/fetch
-	KindMirrorGroups                          // since Protocol4: package mirror/site
-	KindMirrorVerify                          // since Protocol4: package mirror/verify
-	KindRegistry                              // since Protocol4: package node/registry
-	KindAdoption                              // since Protocol4: package adopt/firststart
-	KindCopy                                  // since Protocol5: see Copies
-	KindStoreProbe                            // since Protocol5: package tiering
-	KindRepair                                // since Protocol5: package tiering
-	KindProducerRoom                          // message, which nodes before Protocol5 drop: producers.Room or null
-	KindSettle                                // from a node that stops: its applied index in 8 bytes → empty; earlier releases refuse it
-	KindSegment                               // package repair; earlier releases answer that they do not know it
-	KindMirrorJob                             // to a dedicated controller, which earlier releases cannot be: package node/broker
+	KindAddToTransaction                      // package transaction/service
+	_                                         // not in use
+	KindAppend                                // package relay
+	KindBounds                                // package relay
+	KindShareState                            // package sharestate
+	KindMarkersByID                           // package transaction/service
+	KindInquiry                               // package transaction/service
+	KindConfirmedIndex                        // KindIndex, after the controller has confirmed its leadership
+	KindTicket                                // forward.Ticket → forward.User in JSON
+	KindRestore                               // package restore
+	KindRestorePoint                          // package restorepoint
+	KindMirrorLeaders                         // package mirror/fetch
+	KindMirrorGroups                          // package mirror/site
+	KindMirrorVerify                          // package mirror/verify
+	KindRegistry                              // package node/registry
+	KindAdoption                              // package adopt/firststart
+	KindCopy                                  // see Copies
+	KindStoreProbe                            // package tiering
+	KindRepair                                // package tiering
+	KindProducerRoom                          // message: producers.Room or null
+	KindSettle                                // from a node that stops: its applied index in 8 bytes → empty
+	KindSegment                               // package repair
+	KindMirrorJob                             // to a dedicated controller: package node/broker
 )
 
 // commandResponse is the response to a forwarded command.
@@ -120,7 +120,6 @@ type voter struct {
 type Network interface {
 	Send(to model.NodeID, kind peer.Kind, body []byte)
 	Request(ctx context.Context, to model.NodeID, kind peer.Kind, body []byte) ([]byte, error)
-	RequestSince(ctx context.Context, since model.Protocol, to model.NodeID, kind peer.Kind, body []byte) ([]byte, error)
 	Probe(ctx context.Context, node model.NodeID) error
 }
 

@@ -65,7 +65,7 @@ func FetchCopy(ctx context.Context, network Network, from model.NodeID) ([]byte,
 	var file []byte
 	for {
 		ctx, cancel := context.WithTimeout(ctx, copyTimeout)
-		piece, err := network.RequestSince(ctx, model.Protocol5, from, KindCopy, binary.BigEndian.AppendUint64(nil, uint64(len(file))))
+		piece, err := network.Request(ctx, from, KindCopy, binary.BigEndian.AppendUint64(nil, uint64(len(file))))
 		cancel()
 		if err != nil {
 			return nil, err

@@ -32,15 +32,13 @@ type network struct {
 	apart map[[2]model.NodeID]bool
 	// lose, where not nil, picks raft's messages that are lost.
 	lose func(*quorum.Message) bool
-	// speaks is the version of the protocol that nodes speak.
-	speaks model.Protocol
-	wire   map[[2]model.NodeID]chan func()
+	wire map[[2]model.NodeID]chan func()
 }
 
 func newNetwork() *network {
 	return &network{
 		nodes: make(map[model.NodeID]*node), cut: make(map[model.NodeID]bool), apart: make(map[[2]model.NodeID]bool),
-		mute: make(map[peer.Kind]bool), speaks: model.NewestProtocol, sent: make(map[peer.Kind]int),
+		mute: make(map[peer.Kind]bool), sent: make(map[peer.Kind]int),
 		wire: make(map[[2]model.NodeID]chan func()),
 	}
 }
@@ -156,14 +154,6 @@ func (l line) Send(to model.NodeID, kind peer.Kind, body []byte) {
 			n.message(l.from, kind, body)
 		}
 	})
-}
-
-// RequestSince implements Network.
-func (l line) RequestSince(ctx context.Context, since model.Protocol, to model.NodeID, kind peer.Kind, body []byte) ([]byte, error) {
-	if speaks := l.w.speaks; since > speaks {
-		return nil, fmt.Errorf("%w: %w", peer.ErrNotSent, &peer.ProtocolError{Node: to, Speaks: speaks, Since: since})
-	}
-	return l.Request(ctx, to, kind, body)
 }
 
 // Request implements Network.

@@ -46,7 +46,7 @@ func (m *Member) checkRegistration(ctx context.Context) error {
 func (m *Member) checkRegistrationAt(ctx context.Context, other model.NodeID, epoch model.BrokerEpoch) error {
 	ctx, cancel := context.WithTimeout(ctx, registrationCheckTimeout)
 	defer cancel()
-	body, err := m.o.Network.RequestSince(ctx, model.Protocol2, other, KindRegistration, encode(epoch))
+	body, err := m.o.Network.Request(ctx, other, KindRegistration, encode(epoch))
 	var s registrationStatus
 	if err == nil {
 		s, err = decode[registrationStatus](body)

@@ -81,10 +81,7 @@ func (r *Router) submitLocally(ctx context.Context, command controller.Command) 
 
 // forward sends a command to another node. again means that the node has not accepted it, so a retry is safe.
 func (r *Router) forward(ctx context.Context, to model.NodeID, command controller.Command) (result any, again bool, err error) {
-	answer, err := r.request(ctx, to, command, model.NewestProtocol)
-	if earlier, ok := errors.AsType[*peer.ProtocolError](err); ok {
-		answer, err = r.request(ctx, to, command, earlier.Speaks)
-	}
+	answer, err := r.request(ctx, to, command)
 	refused, ok := errors.AsType[*wire.Error](err)
 	switch {
 	case ok:
@@ -112,16 +109,16 @@ func (r *Router) forward(ctx context.Context, to model.NodeID, command controlle
 	return result, false, err
 }
 
-// request sends a command in the encoding of the given protocol version.
-func (r *Router) request(ctx context.Context, to model.NodeID, command controller.Command, speaks model.Protocol) ([]byte, error) {
-	body, since, err := controller.EncodeCommand(command, speaks)
+// request sends a command to another node, and returns the encoded response.
+func (r *Router) request(ctx context.Context, to model.NodeID, command controller.Command) ([]byte, error) {
+	body, err := controller.EncodeCommand(command)
 	if err != nil {
 		return nil, err
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	go r.cancelOnceReplaced(ctx, to, cancel)
-	return r.network.RequestSince(ctx, since, to, KindCommand, body)
+	return r.network.Request(ctx, to, KindCommand, body)
 }
 
 // cancelOnceReplaced ends the wait for a controller that has a successor. One whose disk hangs keeps its connections, and never answers.

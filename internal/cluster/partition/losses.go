@@ -8,11 +8,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/chronik/chronik/internal/cluster/lifecycle"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/platform/retry"
 )
@@ -81,13 +78,9 @@ func (r *LossReporter) reportDue(ctx context.Context) bool {
 				OfLeader: l.kind == lifecycle.OfLeader, LeaderEpoch: l.epoch,
 			})
 		}
-		err := r.markLost(ctx, command)
-		for _, name := range names {
-			switch {
-			case errors.Is(err, ErrControllerTooOld):
-				r.reportToNode(name, due[name].loss)
-			case err != nil:
-				answered = false
+		if r.markLost(ctx, command) != nil {
+			answered = false
+			for _, name := range names {
 				r.table.setLossDue(name, true)
 			}
 		}
@@ -95,28 +88,13 @@ func (r *LossReporter) reportDue(ctx context.Context) bool {
 	return answered
 }
 
-// reportToNode passes a loss to Options.Damaged, if the controller of this release would have marked the replica.
-func (r *LossReporter) reportToNode(name model.TopicPartition, l loss) {
-	image := r.image.Load()
-	t := image.Topics.ByID(l.topic)
-	if t == nil || l.kind == lifecycle.OfLeader || r.options.Damaged == nil {
-		return
-	}
-	if p := &t.Partitions[name.Partition]; controller.Replaceable(image, p, r.node) {
-		r.options.Damaged(name, l.cause)
-	}
-}
-
-// ErrControllerTooOld reports that the active controller runs a release that cannot mark single replicas as lost.
-var ErrControllerTooOld = errors.New("the active controller runs an earlier release")
-
 // MarkAllLost has the controller mark every replica of this node as lost that has others to catch up with. It is called after the
 // first Apply, and before the node is unfenced. It returns when that is committed, or ctx has ended.
 func (r *LossReporter) MarkAllLost(ctx context.Context) error {
 	for {
 		err := r.markLost(ctx, controller.MarkReplicasLost{All: true, Replicas: r.dirs.missingSoftDeleted()})
-		if err == nil || errors.Is(err, ErrControllerTooOld) {
-			return err
+		if err == nil {
+			return nil
 		}
 		if retry.Sleep(ctx, reportRetry) != nil {
 			return fmt.Errorf("have this node's replicas marked as lost: %w", err)
@@ -133,8 +111,5 @@ func (r *LossReporter) markLost(ctx context.Context, command controller.MarkRepl
 	ctx, cancel := context.WithTimeout(ctx, confirmWait)
 	defer cancel()
 	_, err := r.options.Metadata.Submit(ctx, command)
-	if refused, ok := errors.AsType[*wire.Error](err); ok && refused.Code == wire.CodeOf(kerr.UnsupportedVersion) {
-		return ErrControllerTooOld
-	}
 	return err
 }

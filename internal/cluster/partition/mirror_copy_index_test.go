@@ -28,7 +28,7 @@ func copyRecords(image *meta.Image, copyIndex bool) []meta.Record {
 		mirroredLog(model.MirroredLog{Floor: controller.EpochJump}),
 	}
 	if copyIndex {
-		records = append(records, image.NewCopyIndex("m", topicID, image.Index+1))
+		records = append(records, &meta.CopyIndexRecord{Topic: topicID, CopyIndex: image.Index + 1})
 	}
 	return records
 }

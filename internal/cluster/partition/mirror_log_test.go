@@ -20,7 +20,7 @@ func newMirrored(t *testing.T, settings ...string) (*node, *Partition) {
 	n := newNode(t, vfs.NewMem())
 	n.startDisk()
 	p := n.create(self)
-	n.apply(&meta.VersionRecord{Version: meta.Version4})
+	n.apply(&meta.VersionRecord{Version: meta.Newest})
 	n.apply(&meta.MirrorRecord{Name: "m"}, phase(model.MirrorFollowing), mirroredLog(model.MirroredLog{Floor: 1000}))
 	for _, s := range settings {
 		name, value, _ := strings.Cut(s, "=")

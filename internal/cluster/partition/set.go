@@ -66,8 +66,6 @@ type Options struct {
 	PossibleLosses *datadir.PossibleLosses
 	// DiskLost is set if an operator has declared a log directory lost. Partitions without a directory then begin anew.
 	DiskLost bool
-	// Damaged, if not nil, is called for a log that other replicas can replace, if the controller is too old to have that done.
-	Damaged func(model.TopicPartition, error)
 	// RoleChanged, if not nil, is called after a partition has become leader, ceased to be
 	// leader, or was deleted. It is called on the goroutine that applies metadata, and must not
 	// block.

@@ -31,7 +31,7 @@ func completeStartOvers(ctx context.Context, waiting *workQueue[*Partition]) {
 // message to the same node replaces it.
 func (s *Streams) awaitsProducersLocked(to model.NodeID, m *replica.Message) bool {
 	// A follower of an older release accepts no snapshot, and at offset 0 there is no producer state yet.
-	needsSnapshot := m.StartOver && m.TakesProducers && m.End != 0
+	needsSnapshot := m.StartOver && m.End != 0
 	if !needsSnapshot {
 		delete(s.startOvers, to)
 		return false

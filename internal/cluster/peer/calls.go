@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-
-	"github.com/chronik/chronik/internal/kafka/model"
 )
 
 // call is a request, from when it is queued until the other node has answered it or cannot receive it any more.
@@ -30,12 +28,12 @@ func notSent(cause error) error { return fmt.Errorf("%w: %w", ErrNotSent, cause)
 func lost(cause error) error    { return fmt.Errorf("%w: %w", ErrLost, cause) }
 
 // request queues a request and waits for the answer.
-func (l *link) request(ctx context.Context, since model.Protocol, kind Kind, body []byte) ([]byte, error) {
+func (l *link) request(ctx context.Context, kind Kind, body []byte) ([]byte, error) {
 	c := &call{kind: kind, done: make(chan answer, 1)}
 	if err := l.acquireSlots(ctx, c); err != nil {
 		return nil, notSent(err)
 	}
-	if err := l.queueCall(c, since, kind, body); err != nil {
+	if err := l.queueCall(c, kind, body); err != nil {
 		l.releaseSlots(c)
 		return nil, notSent(err)
 	}
@@ -74,7 +72,7 @@ func (l *link) releaseSlots(c *call) {
 	<-l.slotsOf(c.kind)
 }
 
-func (l *link) queueCall(c *call, since model.Protocol, kind Kind, body []byte) error {
+func (l *link) queueCall(c *call, kind Kind, body []byte) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.mu.ended {
@@ -82,7 +80,7 @@ func (l *link) queueCall(c *call, since model.Protocol, kind Kind, body []byte) 
 	}
 	l.mu.lastID++
 	c.id = l.mu.lastID
-	f := outgoing{header: header{typ: frameRequest, kind: kind, id: c.id, body: len(body)}, body: body, call: c, since: since}
+	f := outgoing{header: header{typ: frameRequest, kind: kind, id: c.id, body: len(body)}, body: body, call: c}
 	if !l.putLocked(f) {
 		return errQueueFull
 	}
@@ -127,20 +125,6 @@ func (l *link) deliverAnswer(id uint64, a answer) bool {
 		c.done <- a
 	}
 	return true
-}
-
-// failUnsupportedLocked fails the queued calls that need a later protocol version than the other node speaks.
-func (l *link) failUnsupportedLocked(speaks model.Protocol) {
-	l.mu.queue = slices.DeleteFunc(l.mu.queue, func(f outgoing) bool {
-		if f.since <= speaks {
-			return false
-		}
-		l.mu.bytes -= len(f.body)
-		delete(l.mu.calls, f.call.id)
-		l.releaseSlots(f.call)
-		f.call.done <- answer{err: notSent(&ProtocolError{Node: l.to, Speaks: speaks, Since: f.since})}
-		return true
-	})
 }
 
 // fail drops the queued frames, and fails all unanswered calls.

@@ -18,7 +18,7 @@ type Purpose uint8
 const (
 	PurposeLink   Purpose = 1
 	PurposeStream Purpose = 2
-	// PurposeCheck is a handshake alone, which any node answers, whatever its id. Before Protocol5 the acceptor just closes.
+	// PurposeCheck is a handshake alone, which any node answers, whatever its id.
 	PurposeCheck Purpose = 3
 )
 
@@ -27,7 +27,7 @@ type State uint8
 
 // The states. The numbers are sent.
 const (
-	StateUnknown    State = iota // an earlier release
+	StateUnknown    State = iota // it has not opened its metadata yet
 	StateStarting                // it has metadata, and has had no leader since it started
 	StateRunning                 // it knows a leader, or has registered
 	StateOutdated                // it is on an old copy, and has withdrawn from the quorum
@@ -46,14 +46,14 @@ type Hello struct {
 	// Sightings are where the sender has last been connected to other nodes. The Network fills them in.
 	Sightings []Sighting
 	// Logged is the index of the last entry in the sender's metadata log, or 0 if it makes no claim. Address is where
-	// its cluster port is advertised, or "". Era is the quorum.Era of its metadata. All are sent since Protocol5.
+	// its cluster port is advertised, or "". Era is the quorum.Era of its metadata.
 	Logged  uint64
 	Address string
 	Era     uint32
 	// State is StateUnknown if the sender does not send the following. Applied is the index of the last entry that it has applied.
 	State                State
 	Applied, AppliedTerm uint64
-	// Shard is the part of the partitions that a stream is for. The acceptor repeats it, unless its release knows no shards.
+	// Shard is the part of the partitions that a stream is for. The acceptor repeats it.
 	Shard Shard
 	// Protocol is the version that the handshake has negotiated. It is not encoded in the Hello.
 	Protocol model.Protocol

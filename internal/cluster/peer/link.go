@@ -47,9 +47,8 @@ type link struct {
 type outgoing struct {
 	header
 	body    []byte
-	call    *call          // nil unless the frame is a request
-	since   model.Protocol // the protocol version that the request needs
-	dropped func()         // called if a message is dropped; may be nil
+	call    *call  // nil unless the frame is a request
+	dropped func() // called if a message is dropped; may be nil
 }
 
 // drop counts and reports a message that will not be sent; l may be nil.
@@ -112,14 +111,10 @@ func signal(c chan struct{}) {
 	}
 }
 
-// take swaps the queue for the empty batch, after failing the requests that the other node's protocol version
-// lacks. From now on the requests in the result count as sent.
-func (l *link) take(batch []outgoing, speaks model.Protocol) []outgoing {
+// take swaps the queue for the empty batch. From now on the requests in the result count as sent.
+func (l *link) take(batch []outgoing) []outgoing {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if speaks < model.NewestProtocol {
-		l.failUnsupportedLocked(speaks)
-	}
 	batch, l.mu.queue = l.mu.queue, batch
 	for i := range batch {
 		if c := batch[i].call; c != nil {

@@ -11,7 +11,6 @@ import (
 	"syscall"
 	"time"
 
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/errno"
 )
 
@@ -33,7 +32,7 @@ func (l *link) run(ctx context.Context) {
 		if err == nil {
 			log = linkLog{}
 			l.n.logger.Info("Connected to a node", "node", l.to, "incarnation", peer.Incarnation, "protocol", peer.Protocol)
-			err = l.serve(ctx, conn, peer.Protocol)
+			err = l.serve(ctx, conn)
 		}
 		if ctx.Err() != nil {
 			return
@@ -104,7 +103,7 @@ func (l *link) pause(ctx context.Context, backoff time.Duration) bool {
 }
 
 // serve writes until the connection ends, and returns why.
-func (l *link) serve(ctx context.Context, conn net.Conn, speaks model.Protocol) error {
+func (l *link) serve(ctx context.Context, conn net.Conn) error {
 	l.setConnected(true)
 	defer l.setConnected(false)
 	ended := make(chan error, 1)
@@ -112,7 +111,7 @@ func (l *link) serve(ctx context.Context, conn net.Conn, speaks model.Protocol) 
 		ended <- l.read(conn)
 		l.n.drop(conn)
 	})
-	err := l.write(ctx, conn, speaks, ended)
+	err := l.write(ctx, conn, ended)
 	l.n.drop(conn)
 	if why := <-ended; err == nil || errors.Is(err, net.ErrClosed) {
 		return why
@@ -134,13 +133,13 @@ func (l *link) setRefused(refused bool) {
 
 // write writes queued frames and heartbeats. If the reader ends, it returns nil and leaves the reader's error in
 // ended.
-func (l *link) write(ctx context.Context, conn net.Conn, speaks model.Protocol, ended chan error) error {
+func (l *link) write(ctx context.Context, conn net.Conn, ended chan error) error {
 	w := newFrameWriter(conn)
 	beat := newHeartbeatTimer()
 	defer beat.stop()
 	var batch []outgoing
 	for {
-		batch = l.take(batch[:0], speaks)
+		batch = l.take(batch[:0])
 		if len(batch) > 0 {
 			beat.wrote()
 		} else {

@@ -173,12 +173,6 @@ func (n *Network) send(to model.NodeID, kind Kind, body []byte, dropped func()) 
 // on the other node has failed, ErrNotSent if nothing was sent (which includes a rejected handshake), and
 // otherwise ErrLost. The caller must not change body afterwards, and may keep the answer.
 func (n *Network) Request(ctx context.Context, to model.NodeID, kind Kind, body []byte) ([]byte, error) {
-	return n.RequestSince(ctx, model.OldestProtocol, to, kind, body)
-}
-
-// RequestSince is Request for a kind or body that needs a protocol version. If the node speaks an earlier one,
-// nothing is sent and the error is a *ProtocolError.
-func (n *Network) RequestSince(ctx context.Context, since model.Protocol, to model.NodeID, kind Kind, body []byte) ([]byte, error) {
 	l := n.link(to)
 	switch {
 	case l == nil:
@@ -186,7 +180,7 @@ func (n *Network) RequestSince(ctx context.Context, since model.Protocol, to mod
 	case len(body) > BodyBytesMax:
 		return nil, fmt.Errorf("ask node %d: %w: %w: %d bytes", to, ErrNotSent, ErrTooLarge, len(body))
 	}
-	answer, err := l.request(ctx, since, kind, body)
+	answer, err := l.request(ctx, kind, body)
 	if err != nil {
 		if _, remote := errors.AsType[*RemoteError](err); !remote {
 			err = fmt.Errorf("ask node %d: %w", to, err)
@@ -202,7 +196,7 @@ func (n *Network) OpenStream(ctx context.Context, to model.NodeID) (*Stream, err
 	return n.OpenShard(ctx, to, Shard{})
 }
 
-// OpenShard is OpenStream for one of several streams to a node. Stream.Peer says whether the node has understood that.
+// OpenShard is OpenStream for one of several streams to a node.
 func (n *Network) OpenShard(ctx context.Context, to model.NodeID, shard Shard) (*Stream, error) {
 	conn, peer, err := n.connect(ctx, to, PurposeStream, shard)
 	if err == nil {

@@ -119,18 +119,6 @@ var (
 	ErrTooLarge = errors.New("too large to be sent to another node")
 )
 
-// ProtocolError means that the other node's release is too old for a request. It is wrapped together with
-// ErrNotSent.
-type ProtocolError struct {
-	Node          model.NodeID
-	Speaks, Since model.Protocol
-}
-
-func (e *ProtocolError) Error() string {
-	return fmt.Sprintf("node %d speaks version %d of the protocol between nodes, and %d is needed: start a later release there", e.Node,
-		e.Speaks, e.Since)
-}
-
 // ObsoleteError means that another node's newest protocol is older than model.OldestProtocol. Both nodes show its text.
 type ObsoleteError struct {
 	Node, Self model.NodeID

@@ -18,7 +18,6 @@ import (
 type Call[Q, A any] struct {
 	Relay  *Relay
 	Kind   peer.Kind
-	Since  model.Protocol // the first version of the protocol that has Kind
 	Format Format[Q, A]
 	Serve  func(context.Context, Q) (A, error)
 }
@@ -32,7 +31,7 @@ func (c Call[Q, A]) Send(ctx context.Context, node model.NodeID, request Q) (non
 	if err != nil {
 		return none, err
 	}
-	if body, err = c.Relay.Send(ctx, c.Since, node, c.Kind, body); err != nil {
+	if body, err = c.Relay.Send(ctx, node, c.Kind, body); err != nil {
 		return none, err
 	}
 	return c.Format.decodeResponse(request, body)

@@ -20,14 +20,13 @@ type greeting struct{ Name string }
 // wire passes requests to a handler, and records the last exchange.
 type wire struct {
 	handle            func(context.Context, []byte) ([]byte, error)
-	since             model.Protocol
 	to                model.NodeID
 	kind              peer.Kind
 	request, response []byte
 }
 
-func (w *wire) RequestSince(ctx context.Context, since model.Protocol, to model.NodeID, kind peer.Kind, body []byte) (_ []byte, err error) {
-	w.since, w.to, w.kind, w.request = since, to, kind, body
+func (w *wire) Request(ctx context.Context, to model.NodeID, kind peer.Kind, body []byte) (_ []byte, err error) {
+	w.to, w.kind, w.request = to, kind, body
 	w.response, err = w.handle(ctx, body)
 	return w.response, err
 }
@@ -38,7 +37,7 @@ var errNameless = errors.New("no name")
 func greeter(format Format[greeting, string]) (Call[greeting, string], *wire) {
 	w := new(wire)
 	c := Call[greeting, string]{
-		Relay: &Relay{Node: 1, Network: w}, Kind: 7, Since: model.Protocol4, Format: format,
+		Relay: &Relay{Node: 1, Network: w}, Kind: 7, Format: format,
 		Serve: func(_ context.Context, g greeting) (string, error) {
 			if g.Name == "" {
 				return "", errNameless
@@ -72,7 +71,7 @@ func TestFormatsAddNoBytesOfTheirOwn(t *testing.T) {
 		if got, err := c.Send(t.Context(), 2, greeting{"x"}); got != "hello x" || err != nil {
 			t.Errorf("%s: %q, %v", name, got, err)
 		}
-		if w.since != model.Protocol4 || w.to != 2 || w.kind != 7 || string(w.request) != want.request || string(w.response) != want.response {
+		if w.to != 2 || w.kind != 7 || string(w.request) != want.request || string(w.response) != want.response {
 			t.Errorf("%s: %+v", name, w)
 		}
 	}

@@ -40,7 +40,7 @@ type Relay struct {
 
 // Network sends requests to other nodes. *peer.Network implements it.
 type Network interface {
-	RequestSince(ctx context.Context, since model.Protocol, to model.NodeID, kind peer.Kind, body []byte) ([]byte, error)
+	Request(ctx context.Context, to model.NodeID, kind peer.Kind, body []byte) ([]byte, error)
 }
 
 // Target is a partition and its presumed leader.
@@ -74,12 +74,12 @@ var errNoLeader = errors.New("the partition has no leader")
 // Replaced reports whether the partition has another leader in image.
 func (t Target) Replaced(image *meta.Image) bool { return TargetIn(image, t.Topic, t.Partition) != t }
 
-// Send sends a request that needs the protocol version since to a leader on another node, and waits for the response.
-func (r *Relay) Send(ctx context.Context, since model.Protocol, leader model.NodeID, kind peer.Kind, body []byte) ([]byte, error) {
+// Send sends a request to a leader on another node, and waits for the response.
+func (r *Relay) Send(ctx context.Context, leader model.NodeID, kind peer.Kind, body []byte) ([]byte, error) {
 	if leader == model.NoNode || r.Network == nil {
 		return nil, errNoLeader
 	}
-	return r.Network.RequestSince(ctx, since, leader, kind, body)
+	return r.Network.Request(ctx, leader, kind, body)
 }
 
 // Ask is Send that stops waiting when the partition gets another leader.
@@ -87,7 +87,7 @@ func (r *Relay) Ask(ctx context.Context, to Target, kind peer.Kind, body []byte)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer CancelWhenReplaced(ctx, cancel, r, to).Stop()
-	return r.Send(ctx, model.Protocol3, to.Leader, kind, body)
+	return r.Send(ctx, to.Leader, kind, body)
 }
 
 // CancelWhenReplaced cancels the ctx of a slow request once the metadata shows that its receiver was replaced as

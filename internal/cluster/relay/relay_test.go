@@ -19,7 +19,7 @@ import (
 
 type networkFunc func(context.Context, model.NodeID) ([]byte, error)
 
-func (f networkFunc) RequestSince(ctx context.Context, _ model.Protocol, to model.NodeID, _ peer.Kind, _ []byte) ([]byte, error) {
+func (f networkFunc) Request(ctx context.Context, to model.NodeID, _ peer.Kind, _ []byte) ([]byte, error) {
 	return f(ctx, to)
 }
 

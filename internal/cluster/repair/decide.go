@@ -25,7 +25,6 @@ type need struct {
 type answer struct {
 	source source
 	piece  *storage.Piece // nil if there is no answer, or one that has failed its checks
-	tooOld bool           // the node's release cannot answer
 }
 
 // action is what a repair does at an offset.
@@ -61,13 +60,11 @@ type decision struct {
 func decide(n *need, answers []answer) decision {
 	d := decision{lacked: n.Range}
 	var doubtful, gap *storage.Piece
-	tooOld, readFailed := false, n.readFailed
+	readFailed := n.readFailed
 	for _, a := range answers {
 		switch p := a.piece; {
 		case n.suffices(p):
 			return decision{action: take, piece: p}
-		case a.tooOld:
-			tooOld = true
 		case p == nil:
 			d.silent = append(d.silent, a.source)
 		case p.Lacks:
@@ -82,9 +79,9 @@ func decide(n *need, answers []answer) decision {
 	switch {
 	case doubtful != nil:
 		return decision{action: takeIfSame, piece: doubtful}
-	case gap != nil && len(d.silent) == 0 && !tooOld: // a mirror's source was compacted, or an operator has given the offsets up there
+	case gap != nil && len(d.silent) == 0: // a mirror's source was compacted, or an operator has given the offsets up there
 		return decision{action: take, piece: gap}
-	case tooOld, uncommitted && n.blocksCommits && !n.alone:
+	case uncommitted && n.blocksCommits && !n.alone:
 		d.action = replace
 	case len(d.silent) > 0, uncommitted && !n.alone:
 		d.action = wait

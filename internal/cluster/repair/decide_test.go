@@ -30,13 +30,12 @@ func TestDecide(t *testing.T) {
 	}
 	whole, gap := has(10, false, upTo(0, 0)), has(15, false, upTo(0, 0))
 	lacks, failed := answer{piece: &storage.Piece{Lacks: true, Next: 20}}, answer{piece: &storage.Piece{Lacks: true, ReadFailed: true, Next: 20}}
-	silent, old, plain := answer{}, answer{tooOld: true}, need{committed: 100}
-	f("one replica is enough", plain, take, silent, old, lacks, whole)
+	silent, plain := answer{}, need{committed: 100}
+	f("one replica is enough", plain, take, silent, lacks, whole)
 	f("all lack it", plain, giveUp, lacks, lacks)
 	f("one may have it", plain, wait, lacks, silent)
 	f("one may have what another has given up", plain, wait, gap, silent)
 	f("an operator has given it up", plain, take, gap, lacks)
-	f("an earlier release", plain, replace, lacks, old)
 	f("a read error may pass", plain, keep, lacks, failed)
 	f("so may its own", need{committed: 100, readFailed: true}, keep, lacks)
 	f("the only replica", need{committed: 100, alone: true}, keep)

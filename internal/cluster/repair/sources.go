@@ -5,12 +5,10 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/partition"
-	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/cluster/relay"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -45,7 +43,7 @@ type request struct {
 
 func (s *Service) call() relay.Call[request, storage.Piece] {
 	return relay.Call[request, storage.Piece]{
-		Relay: s.relay, Kind: membership.KindSegment, Since: model.Protocol5, Format: relay.Gob[request, storage.Piece](), Serve: s.serve,
+		Relay: s.relay, Kind: membership.KindSegment, Format: relay.Gob[request, storage.Piece](), Serve: s.serve,
 	}
 }
 
@@ -81,10 +79,9 @@ func (s *sources) ask(ctx context.Context, n *need, want storage.Range, bytesMax
 		a := answer{source: from}
 		if !slices.Contains(s.silent, from) {
 			piece, err := s.askOne(ctx, from, want, bytesMax)
-			a.tooOld = isTooOld(err)
 			if err == nil {
 				a.piece = &piece
-			} else if !a.tooOld {
+			} else {
 				s.service.logger.Debug("a source of a repair has not answered", "partition", s.replica.Name(), "source", from, "error", err)
 				s.silent = append(s.silent, from)
 			}
@@ -128,11 +125,4 @@ func (s *sources) askOne(ctx context.Context, from source, want storage.Range, b
 		return piece, nil
 	}
 	return piece, s.check(&piece)
-}
-
-// isTooOld reports whether a request has failed because the other node's release does not have it.
-func isTooOld(err error) bool {
-	_, older := errors.AsType[*peer.ProtocolError](err)
-	refused, ok := errors.AsType[*peer.RemoteError](err)
-	return older || ok && strings.Contains(refused.Text, fmt.Sprintf("requests of kind %d are not known", membership.KindSegment))
 }

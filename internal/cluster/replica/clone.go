@@ -119,7 +119,7 @@ func (w *stateWriter) message(m *Message) {
 	w.num(int64(m.Kind), int64(m.Epoch), int64(m.Start), int64(m.End), int64(m.LastEpoch),
 		int64(m.ElectedEnd), int64(m.HighWatermark), int64(m.NewestEpoch))
 	w.stream(m.Stream)
-	w.flags(m.StartOver, m.Normal, m.TakesProducers)
+	w.flags(m.StartOver, m.Normal)
 }
 
 func (w *stateWriter) change(c *Change) {

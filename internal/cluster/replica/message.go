@@ -51,7 +51,4 @@ type Message struct {
 	NewestEpoch model.LeaderEpoch
 	// Normal is set if the follower is durably normal in Epoch.
 	Normal bool
-	// TakesProducers is set, in a Position and its reply, if the follower accepts a producer snapshot when it starts
-	// over. The caller sets it according to the protocol version between the two nodes.
-	TakesProducers bool
 }

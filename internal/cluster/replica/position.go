@@ -29,7 +29,7 @@ func (r *Replica) receivePosition(from model.NodeID, m Message, now time.Time) {
 		removals: removals, continues: sameLog && wasComplete && p.removals == removals, advanced: p.advanced,
 	}
 	reply := Message{
-		Stream: m.Stream, Epoch: r.view.LeaderEpoch, ElectedEnd: r.lead.electedEnd, HighWatermark: r.hw, TakesProducers: m.TakesProducers,
+		Stream: m.Stream, Epoch: r.view.LeaderEpoch, ElectedEnd: r.lead.electedEnd, HighWatermark: r.hw,
 	}
 	r.checkOwnStart(from, m.Start, m.End)
 	r.compareLogs(&m, &reply)
@@ -53,15 +53,15 @@ func (r *Replica) compareLogs(m, reply *Message) {
 	empty := m.Start == m.End && start <= m.End && m.End <= end
 	sameEpoch := epoch != model.NoLeaderEpoch && epoch == m.LastEpoch
 	switch {
-	case empty && m.TakesProducers && m.End == start && start > 0 && !sameEpoch:
+	case empty && m.End == start && start > 0 && !sameEpoch:
 		// It has no record to lose, and may not know the producers of the deleted ones.
 		reply.Kind, reply.End, reply.StartOver = Agreed, start, true
-	case empty && (!m.TakesProducers || m.LastEpoch == model.NoLeaderEpoch || m.End == 0): // nothing that could diverge
+	case empty && (m.LastEpoch == model.NoLeaderEpoch || m.End == 0): // nothing that could diverge
 		reply.Kind, reply.End = Agreed, m.End
 	case m.End < start, epoch == model.NoLeaderEpoch:
 		// What it has lies below all that this log knows of.
 		reply.Kind, reply.End, reply.StartOver = Agreed, start, true
-	case sameEpoch && m.TakesProducers && epochEnd < m.Start:
+	case sameEpoch && epochEnd < m.Start:
 		// It has deleted records that were not the leader's, and cannot tell its producers from them.
 		reply.Kind, reply.End, reply.StartOver = Agreed, start, true
 	case sameEpoch:

@@ -18,7 +18,7 @@ func compactedScenario(t *testing.T) *scenario {
 
 func (s *scenario) position(node model.NodeID, number uint32, start, end model.Offset, last model.LeaderEpoch) {
 	s.r.Receive(node, Message{
-		Kind: Position, Stream: stream(node, number), Epoch: 1, Start: start, End: end, LastEpoch: last, TakesProducers: true,
+		Kind: Position, Stream: stream(node, number), Epoch: 1, Start: start, End: end, LastEpoch: last,
 	}, s.now)
 }
 
@@ -53,7 +53,7 @@ func TestARestartedFollowerBehindARemovedTombstoneStartsOver(t *testing.T) {
 	s.r.Take()
 	restarted := stream(other, 1)
 	restarted.BrokerEpoch++
-	s.r.Receive(other, Message{Kind: Position, Stream: restarted, Epoch: 1, End: 5, TakesProducers: true}, s.now)
+	s.r.Receive(other, Message{Kind: Position, Stream: restarted, Epoch: 1, End: 5}, s.now)
 	s.wantEffects("1 starts over at 0")
 }
 
@@ -108,7 +108,4 @@ func TestAnEmptyFollowerOfATrimmedLogGetsTheProducers(t *testing.T) {
 	s.wantEffects("1 starts over at 7")
 	s.position(other, 2, 7, 7, 0) // it has had the deleted records
 	s.wantEffects("1 agreed at 7")
-	// A follower of an earlier release would get no producers, and lose its own.
-	s.r.Receive(third, Message{Kind: Position, Stream: stream(third, 1), Epoch: 1, Start: 7, End: 7, LastEpoch: model.NoLeaderEpoch}, s.now)
-	s.wantEffects("2 agreed at 7")
 }

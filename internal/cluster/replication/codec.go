@@ -20,7 +20,7 @@ import (
 //	│ start  │ end   │ last epoch │ elected end │ high watermark │ batch bytes  │ batches │
 //	└────────┴───────┴────────────┴─────────────┴────────────────┴──────────────┴─────────┘
 //
-// Broker epoch and number are the Stream's. Flags: 1 StartOver, 2 Normal. Since Protocol4 an Agreed with
+// Broker epoch and number are the Stream's. Flags: 1 StartOver, 2 Normal. An Agreed with
 // StartOver has a producer snapshot in place of batches (docs/internals/format.md).
 
 const entryHeaderBytes = 78

@@ -27,13 +27,11 @@ const highWatermarkDelay = 5 * time.Millisecond
 // leaderEnd is the leader's end of one stream to a follower node: it sends batches, and receives positions and
 // acknowledgements.
 type leaderEnd struct {
-	streams  *Streams
-	follower model.NodeID
-	stream   Stream
-	shard    Shard
-	files    bool // the stream can use sendfile
-	// takesProducers is set if the follower speaks Protocol4, and so accepts a producer snapshot when it starts over.
-	takesProducers     bool
+	streams            *Streams
+	follower           model.NodeID
+	stream             Stream
+	shard              Shard
+	files              bool    // the stream can use sendfile
 	out                *outbox // Diverged, Agreed
 	sender             sender
 	highWatermarkTimer *time.Timer
@@ -58,7 +56,6 @@ type leaderEnd struct {
 
 func newLeaderEnd(s *Streams, follower model.NodeID, stream Stream) *leaderEnd {
 	f := &leaderEnd{streams: s, follower: follower, stream: stream, shard: stream.Shard(), out: newOutbox(), ended: make(chan struct{})}
-	f.takesProducers = stream.Protocol() >= model.Protocol4
 	f.mu.window = newWindow()
 	f.mu.early = make(map[earlyKey]replica.Message)
 	if s, ok := stream.(FileStream); ok {
@@ -138,7 +135,6 @@ func (f *leaderEnd) receive(e entry) {
 	if !f.shard.has(e.topic, e.partition) {
 		return // it was queued before the number of streams changed, and a new position follows
 	}
-	e.message.TakesProducers = f.takesProducers
 	p := f.streams.options.Partitions.Find(e.topic, e.partition)
 	if p == nil {
 		f.holdEarly(e)

@@ -80,9 +80,6 @@ func (m *mirror) Write(frame []byte) error {
 // TryWrite implements Stream.
 func (m *mirror) TryWrite(frame []byte) bool { return m.Write(frame) == nil }
 
-// Protocol implements Stream.
-func (m *mirror) Protocol() model.Protocol { return model.NewestProtocol }
-
 // Shard implements Stream.
 func (m *mirror) Shard() Shard { return Shard{Count: 1} }
 

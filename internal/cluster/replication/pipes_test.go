@@ -156,9 +156,6 @@ func (e end) TryWrite(frame []byte) bool {
 	return len(out) < cap(out) && e.Write(frame) == nil
 }
 
-// Protocol implements Stream.
-func (e end) Protocol() model.Protocol { return model.NewestProtocol }
-
 // Shard implements Stream.
 func (e end) Shard() Shard { return e.shard }
 

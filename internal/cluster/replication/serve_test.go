@@ -43,10 +43,9 @@ func (s *slowStream) Read([]byte) ([]byte, error) {
 	return nil, io.EOF
 }
 
-func (s *slowStream) Write([]byte) error       { return nil }
-func (s *slowStream) TryWrite([]byte) bool     { return false }
-func (s *slowStream) Protocol() model.Protocol { return model.NewestProtocol }
-func (s *slowStream) Shard() Shard             { return s.shard }
+func (s *slowStream) Write([]byte) error   { return nil }
+func (s *slowStream) TryWrite([]byte) bool { return false }
+func (s *slowStream) Shard() Shard         { return s.shard }
 
 func (s *slowStream) Close() { s.close() }
 

@@ -28,8 +28,6 @@ type Stream interface {
 	// TryWrite sends a frame if that needs no waiting; it does not keep the frame. If it returns
 	// false, it has sent nothing.
 	TryWrite(frame []byte) bool
-	// Protocol is the version that both ends speak.
-	Protocol() model.Protocol
 	// Shard is the part of the partitions that both ends have agreed on.
 	Shard() Shard
 	// Close ends reading and writing.
@@ -206,9 +204,9 @@ func (s *Streams) Send(to model.NodeID, p *partition.Partition, m replica.Messag
 	}
 }
 
-// SendStartOver implements partition.Peers. The follower may have come back with an earlier release since it asked.
+// SendStartOver implements partition.Peers.
 func (s *Streams) SendStartOver(to model.NodeID, p *partition.Partition, m replica.Message, producers []byte) {
-	if f := s.leaderEndFor(to, p); f != nil && f.takesProducers {
+	if f := s.leaderEndFor(to, p); f != nil {
 		f.out.putStartOver(p, m, producers)
 	}
 }

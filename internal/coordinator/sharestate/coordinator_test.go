@@ -28,7 +28,7 @@ type world struct {
 	image, newest atomic.Pointer[meta.Image]
 }
 
-func (w *world) RequestSince(ctx context.Context, _ model.Protocol, _ model.NodeID, _ peer.Kind, body []byte) ([]byte, error) {
+func (w *world) Request(ctx context.Context, _ model.NodeID, _ peer.Kind, body []byte) ([]byte, error) {
 	return w.leader.Handle(ctx, body)
 }
 

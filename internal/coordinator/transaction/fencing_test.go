@@ -118,7 +118,7 @@ func TestADelayedInitEndsNothing(t *testing.T) {
 func TestRetriesOutliveTheCoordinator(t *testing.T) {
 	for _, epoch := range []model.ProducerEpoch{3, math.MaxInt16 - 1} {
 		d := newDriver(t)
-		d.metadata(&meta.VersionRecord{Version: meta.Version4})
+		d.metadata(&meta.VersionRecord{Version: meta.Newest})
 		p := d.initAt(epoch)
 		next := d.init(p).ok()
 		d.reload()

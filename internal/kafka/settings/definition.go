@@ -76,9 +76,6 @@ type Definition struct {
 	Name  string
 	Type  Type
 	Scope Scope
-	// Since is the first metadata.version under which the setting may be stored in the metadata. It is 0 for settings
-	// that are never stored: read-only broker settings and process settings.
-	Since Level
 	// Default is the value if nothing sets one. It is meaningless if Null is set.
 	Default string
 	// Null marks a setting whose default is Kafka's null: no value at all.
@@ -101,8 +98,6 @@ type Definition struct {
 	Least, Most string
 
 	rule rule
-	// earlier holds the narrower rules of earlier releases, oldest first, if the setting has gained values after Since.
-	earlier []earlierRule
 }
 
 // inScope sets the scope of every row of a table.

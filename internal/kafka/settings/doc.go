@@ -6,8 +6,7 @@
 // The package is pure: constant tables, and functions over maps from name to value. It has no goroutines or locks, and
 // reads no file, flag or environment variable (package config does).
 //
-// A setting that can be stored in the metadata has Since, the metadata.version that it needs. A new row gets the
-// newest version, and a row that gains values keeps its previous rule in earlier.
+// A new setting or value that can be stored in the metadata needs a new metadata.version (ADR 16).
 //
 // A setting in a table either takes effect, or its Doc begins with "Does nothing here". The latter are accepted
 // because tools set them routinely, and would fail if they were rejected. Kafka's remaining settings are in Unused,

@@ -8,43 +8,43 @@ import (
 
 // noEffectTable holds broker settings that Kafka can alter at run time and that have no effect in chronik, sorted by
 // name. They are stored and shown. Settings that would add protection, such as ssl.provider, do not belong here: they
-// are rejected. A new row needs no new metadata.version, since release 0.6 ignores stored names that it lacks (ADR 16).
+// are rejected. A new row needs no new metadata.version, since a release ignores stored names that it lacks (ADR 16).
 var noEffectTable = inScope(BrokerScope, []Definition{
-	{Name: "background.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "10", rule: atLeast(1),
+	{Name: "background.threads", Type: Int, Update: ClusterWide, Default: "10", rule: atLeast(1),
 		Doc: noEffectDoc(byScheduler)},
-	{Name: "follower.fetch.last.tiered.offset.enable", Type: Boolean, Update: ClusterWide, Since: 31, Default: "false",
+	{Name: "follower.fetch.last.tiered.offset.enable", Type: Boolean, Update: ClusterWide, Default: "false",
 		Doc: noEffectDoc(fromLocalStart)},
-	{Name: "group.consumer.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Since: 34, Default: "true", Doc: noEffectDoc(noOffload)},
-	{Name: "group.coordinator.cached.buffer.max.bytes", Type: Int, Update: ClusterWide, Since: 31, Default: "1048588",
+	{Name: "group.consumer.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Default: "true", Doc: noEffectDoc(noOffload)},
+	{Name: "group.coordinator.cached.buffer.max.bytes", Type: Int, Update: ClusterWide, Default: "1048588",
 		rule: atLeast(524288),
 		Doc:  noEffectDoc(noBuffers)},
-	{Name: "group.share.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Since: 34, Default: "true", Doc: noEffectDoc(noOffload)},
-	{Name: "group.streams.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Since: 34, Default: "true", Doc: noEffectDoc(noOffload)},
-	{Name: "log.cleaner.io.buffer.load.factor", Type: Double, Update: ClusterWide, Since: 31, Default: "0.9", rule: atLeast(0),
+	{Name: "group.share.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Default: "true", Doc: noEffectDoc(noOffload)},
+	{Name: "group.streams.assignor.offload.enable", Type: Boolean, Update: ClusterWide, Default: "true", Doc: noEffectDoc(noOffload)},
+	{Name: "log.cleaner.io.buffer.load.factor", Type: Double, Update: ClusterWide, Default: "0.9", rule: atLeast(0),
 		Doc: noEffectDoc(noBuffers)},
-	{Name: "log.cleaner.io.buffer.size", Type: Int, Update: ClusterWide, Since: 31, Default: "524288", rule: atLeast(0),
+	{Name: "log.cleaner.io.buffer.size", Type: Int, Update: ClusterWide, Default: "524288", rule: atLeast(0),
 		Doc: noEffectDoc(noBuffers)},
-	{Name: "log.cleaner.io.max.bytes.per.second", Type: Double, Update: ClusterWide, Since: 31,
+	{Name: "log.cleaner.io.max.bytes.per.second", Type: Double, Update: ClusterWide,
 		Default: "1.7976931348623157E308", rule: atLeast(0),
 		Doc: noEffectDoc("compaction is not throttled")},
-	{Name: "log.cleaner.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "1", rule: atLeast(0),
+	{Name: "log.cleaner.threads", Type: Int, Update: ClusterWide, Default: "1", rule: atLeast(0),
 		Doc: noEffectDoc(byScheduler)},
-	{Name: "metric.reporters", Type: List, Update: ClusterWide, Since: 34, Default: "org.apache.kafka.common.metrics.JmxReporter",
+	{Name: "metric.reporters", Type: List, Update: ClusterWide, Default: "org.apache.kafka.common.metrics.JmxReporter",
 		Doc: noEffectDoc(noJMX)},
-	{Name: "num.io.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "8", rule: atLeast(1),
+	{Name: "num.io.threads", Type: Int, Update: ClusterWide, Default: "8", rule: atLeast(1),
 		Doc: noEffectDoc(byScheduler)},
-	{Name: "num.network.threads", Type: Int, Update: ClusterWide, Since: 31, Default: "3", rule: atLeast(1), PerListener: true,
+	{Name: "num.network.threads", Type: Int, Update: ClusterWide, Default: "3", rule: atLeast(1), PerListener: true,
 		Doc: noEffectDoc(byScheduler)},
-	{Name: "num.recovery.threads.per.data.dir", Type: Int, Update: ClusterWide, Since: 31, Default: "2", rule: atLeast(1),
+	{Name: "num.recovery.threads.per.data.dir", Type: Int, Update: ClusterWide, Default: "2", rule: atLeast(1),
 		Doc: noEffectDoc(byScheduler)},
-	{Name: "num.replica.fetchers", Type: Int, Update: ClusterWide, Since: 31, Default: "1", rule: atLeast(1),
+	{Name: "num.replica.fetchers", Type: Int, Update: ClusterWide, Default: "1", rule: atLeast(1),
 		Doc: noEffectDoc("replicas are sent over streams, without fetchers")},
-	{Name: "remote.log.index.file.cache.total.size.bytes", Type: Long, Update: ClusterWide, Since: 31, Default: "1073741824",
+	{Name: "remote.log.index.file.cache.total.size.bytes", Type: Long, Update: ClusterWide, Default: "1073741824",
 		rule: atLeast(1),
 		Doc:  noEffectDoc(ownTiering)},
-	{Name: "remote.log.manager.expiration.thread.pool.size", Type: Int, Update: ClusterWide, Since: 31, Default: "10", rule: atLeast(1),
+	{Name: "remote.log.manager.expiration.thread.pool.size", Type: Int, Update: ClusterWide, Default: "10", rule: atLeast(1),
 		Doc: noEffectDoc(ownTiering)},
-	{Name: "remote.log.manager.follower.thread.pool.size", Type: Int, Update: ClusterWide, Since: 31, Default: "2", rule: atLeast(1),
+	{Name: "remote.log.manager.follower.thread.pool.size", Type: Int, Update: ClusterWide, Default: "2", rule: atLeast(1),
 		Doc: noEffectDoc(ownTiering)},
 	ofListeners("sasl.kerberos.kinit.cmd", String, "/usr/bin/kinit", rule{}, noTicket),
 	ofListeners("sasl.kerberos.min.time.before.relogin", Long, "60000", rule{}, noTicket),
@@ -55,7 +55,7 @@ var noEffectTable = inScope(BrokerScope, []Definition{
 	ofListeners("sasl.login.refresh.window.factor", Double, "0.8", rule{}, noLogin),
 	ofListeners("sasl.login.refresh.window.jitter", Double, "0.05", rule{}, noLogin),
 	ofListeners("sasl.mechanism.inter.broker.protocol", String, "GSSAPI", rule{}, noLogin),
-	{Name: "share.coordinator.cached.buffer.max.bytes", Type: Int, Update: ClusterWide, Since: 31, Default: "1048588",
+	{Name: "share.coordinator.cached.buffer.max.bytes", Type: Int, Update: ClusterWide, Default: "1048588",
 		rule: atLeast(524288),
 		Doc:  noEffectDoc(noBuffers)},
 	ofListeners("ssl.endpoint.identification.algorithm", String, "https", rule{}, noConnections),
@@ -84,7 +84,7 @@ func noEffectDoc(reason string) string { return "Does nothing here: " + reason +
 // ofListeners defines a setting of Kafka's TLS or SASL that has no effect. An empty value stands for no default.
 func ofListeners(name string, t Type, value string, r rule, reason string) Definition {
 	return Definition{
-		Name: name, Type: t, Update: PerBroker, PerListener: true, Since: 34, Default: value, Null: value == "", rule: r, Doc: noEffectDoc(reason),
+		Name: name, Type: t, Update: PerBroker, PerListener: true, Default: value, Null: value == "", rule: r, Doc: noEffectDoc(reason),
 	}
 }
 
@@ -96,7 +96,7 @@ func LookupNoEffect(name string) (*Definition, bool) {
 		return find(noEffectTable, name)
 	}
 	d := *of
-	d.Name, d.Since = name, 34
+	d.Name = name
 	return &d, true
 }
 

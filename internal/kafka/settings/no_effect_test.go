@@ -87,7 +87,7 @@ func TestWhatKafkaAltersIsAcceptedUnlessIgnoringItIsUnsafe(t *testing.T) {
 	for _, line := range names(t, "kafka-4.4-dynamic-settings.txt") {
 		name, want, _ := strings.Cut(line, "|")
 		d, known := BrokerScope.Lookup(name)
-		if accepted := known && d.Since != 0; accepted == slices.Contains(refused, name) {
+		if accepted := known && d.Update != ReadOnly; accepted == slices.Contains(refused, name) {
 			t.Errorf("%s: accepted is %t", name, accepted)
 		}
 		if d, noEffect := LookupNoEffect(name); noEffect {

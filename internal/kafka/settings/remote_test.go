@@ -46,9 +46,3 @@ func TestATieredTopicsSettingsMustAgree(t *testing.T) {
 	f("retention.ms=5 remote.copy.lag.ms=6", "remote.copy.lag.ms: 6 is above retention.ms")
 	f("local.retention.bytes=5 remote.copy.lag.bytes=-1", "")
 }
-
-func TestTieringATopicNeedsANewerVersionThanItsSetting(t *testing.T) {
-	if off, on := TopicScope.LevelOf("remote.storage.enable", "false"), TopicScope.LevelOf("remote.storage.enable", "True"); off != 31 || on != 32 {
-		t.Errorf("false needs %d, and true %d", off, on)
-	}
-}

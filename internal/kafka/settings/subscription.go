@@ -14,12 +14,12 @@ import (
 
 // subscriptionTable holds the settings of a subscription to clients' metrics (KIP-714), sorted by name.
 var subscriptionTable = inScope(SubscriptionScope, []Definition{
-	{Name: "interval.ms", Type: Int, Since: 32, Default: "300000", rule: between(100, 3_600_000),
+	{Name: "interval.ms", Type: Int, Default: "300000", rule: between(100, 3_600_000),
 		Doc: "How often the clients push their metrics. A client takes the shortest interval of its subscriptions, 5 minutes at most."},
-	{Name: "match", Type: List, Since: 32, rule: checked("SELECTOR=REGEX, ...", checkMatch),
+	{Name: "match", Type: List, rule: checked("SELECTOR=REGEX, ...", checkMatch),
 		Doc: "Which clients are meant: those that match every item; empty means all. The selectors are client_id, client_instance_id, " +
 			"client_software_name, client_software_version, client_source_address and client_source_port."},
-	{Name: "metrics", Type: List, Since: 32,
+	{Name: "metrics", Type: List,
 		Doc: "The prefixes of the names of the metrics that the clients push; * means all, and empty means none."},
 })
 

@@ -24,16 +24,10 @@ const (
 	incompleteFile = "incomplete-checkpoint"
 )
 
-// MarkDamaged marks a partition's replica as damaged, so that the next start sets it aside. It is for a controller that cannot mark
-// single replicas as lost. It may be called concurrently.
-func (d *Directory) MarkDamaged(partition string) error {
-	return d.changeDamaged(func(names []string) []string { return append(names, partition) })
-}
-
 // MarkIncomplete durably records that every replica of the node may lack its newest records. They count as lost until they
 // have caught up. It is called for the data directory, before the node registers or before it is unfenced.
 func (d *Directory) MarkIncomplete() error {
-	if err := d.MarkDamaged(allReplicas); err != nil {
+	if err := d.changeDamaged(func(names []string) []string { return append(names, allReplicas) }); err != nil {
 		return err
 	}
 	d.damagedMu.Lock()
@@ -101,7 +95,7 @@ func (d *Directory) changeDamaged(change func([]string) []string) error {
 	return nil
 }
 
-// SetDamagedAside sets aside the replicas that an earlier run has marked as damaged, and returns their names. It gives
+// SetDamagedAside sets aside the replicas that a release up to 0.7 has listed as damaged, and returns their names. It gives
 // the data directory a new id, so that all of the node's replicas count as Lost until they have caught up.
 //
 // The list is removed last, so a crash after any step repeats the whole.

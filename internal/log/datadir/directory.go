@@ -43,7 +43,7 @@ type Directory struct {
 	fresh bool
 	boot  string // the machine's boot id, or "" if unknown
 
-	damagedMu sync.Mutex // held by MarkDamaged
+	damagedMu sync.Mutex // held by changeDamaged
 
 	mu struct {
 		sync.Mutex

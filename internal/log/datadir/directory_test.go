@@ -160,7 +160,7 @@ func TestDamagedReplicasAreSetAside(t *testing.T) {
 		t.Fatalf("no replica is marked as damaged: %v, %v", dropped, err)
 	}
 	for _, name := range []string{"t-1", "gone-0"} {
-		require.NoError(t, d.Data.MarkDamaged(name))
+		require.NoError(t, d.Data.changeDamaged(func(names []string) []string { return append(names, name) }))
 	}
 	before := d.Data.ID()
 	if dropped, err := d.SetDamagedAside(); err != nil || len(dropped) != 2 || d.Data.ID() == before {

@@ -31,7 +31,7 @@ func (CreateACLs) Name() string { return "CreateACLs" }
 
 // Decide implements Command.
 func (c CreateACLs) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
-	if err := checkChanges(image, len(c.Bindings)); err != nil {
+	if err := checkChanges(len(c.Bindings)); err != nil {
 		return nil, nil, err
 	}
 	var records []meta.Record
@@ -68,7 +68,7 @@ func (DeleteACLs) Name() string { return "DeleteACLs" }
 
 // Decide implements Command.
 func (c DeleteACLs) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
-	if err := checkChanges(image, len(c.Filters)); err != nil {
+	if err := checkChanges(len(c.Filters)); err != nil {
 		return nil, nil, err
 	}
 	d := aclDeletion{matched: make([]MatchedACLs, len(c.Filters)), deleted: make(map[acl.Binding]bool)}

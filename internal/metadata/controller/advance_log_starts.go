@@ -1,8 +1,6 @@
 package controller
 
 import (
-	"slices"
-
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -31,23 +29,6 @@ type LogStartsAdvanced struct{}
 
 // Name implements Command.
 func (AdvanceLogStarts) Name() string { return "AdvanceLogStarts" }
-
-// since implements extendedCommand.
-func (c AdvanceLogStarts) since() model.Protocol {
-	if slices.ContainsFunc(c.Changes, func(change LogStartChange) bool { return change.Erases }) {
-		return model.Protocol6
-	}
-	return model.Protocol1
-}
-
-// before implements extendedCommand. An earlier release only moves the starts.
-func (c AdvanceLogStarts) before(model.Protocol) Command {
-	c.Changes = slices.Clone(c.Changes)
-	for i := range c.Changes {
-		c.Changes[i].Erases = false
-	}
-	return c
-}
 
 // Decide implements Command.
 func (c AdvanceLogStarts) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {

@@ -39,7 +39,4 @@ func TestALogStartOnlyGrows(t *testing.T) {
 	if start := c.image.Topics.ByID(id).StartOf(0); start != 9 {
 		t.Errorf("the undeleted partition starts at %d", start)
 	}
-	if _, err := c.image.After([]meta.Record{&meta.VersionRecord{Version: meta.Version3}}, c.image.Index+1); err == nil {
-		t.Error("a version was set that cannot hold the start")
-	}
 }

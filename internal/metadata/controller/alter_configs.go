@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -66,23 +65,6 @@ type AlteredResource struct {
 // Name implements Command.
 func (AlterConfigs) Name() string { return "AlterConfigs" }
 
-// since implements extendedCommand.
-func (c AlterConfigs) since() model.Protocol {
-	if slices.ContainsFunc(c.Resources, func(r AlterResource) bool { return r.Mirrored }) {
-		return model.Protocol5
-	}
-	return model.Protocol1
-}
-
-// before implements extendedCommand. An earlier release has no topic policies.
-func (c AlterConfigs) before(model.Protocol) Command {
-	c.Resources = slices.Clone(c.Resources)
-	for i := range c.Resources {
-		c.Resources[i].Mirrored = false
-	}
-	return c
-}
-
 // Decide implements Command.
 func (c AlterConfigs) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := AlterConfigsResult{Resources: make([]AlteredResource, len(c.Resources))}
@@ -118,9 +100,6 @@ func (c AlterConfigs) alter(image *meta.Image, r *AlterResource, room *configRoo
 	before := image.Configs.Of(resource)
 	after, err := c.After(r, before)
 	if err != nil {
-		return nil, err
-	}
-	if err := checkVersion(image.Version, scopeOf(resource.Type), after, before); err != nil {
 		return nil, err
 	}
 	if resource.Type == meta.TopicResource {
@@ -253,9 +232,9 @@ func checkResource(image *meta.Image, r meta.Resource) (meta.Resource, *wire.Err
 		}
 		r.Name = strconv.FormatInt(node, 10)
 	case meta.PrincipalGroupResource:
-		return r, cmp.Or(CheckGroupsAndPolicies(image.Version), refusal(kerr.InvalidRequest, extension.CheckGroupName(r.Name)))
+		return r, refusal(kerr.InvalidRequest, extension.CheckGroupName(r.Name))
 	case meta.TopicPolicyResource:
-		return r, cmp.Or(CheckGroupsAndPolicies(image.Version), refusal(kerr.InvalidRequest, topicpolicy.CheckPrefix(r.Name)))
+		return r, refusal(kerr.InvalidRequest, topicpolicy.CheckPrefix(r.Name))
 	case meta.SubscriptionResource:
 		return r, checkSubscriptionName(r.Name)
 	case meta.GroupResource:

@@ -40,7 +40,7 @@ func (AlterCredentials) Name() string { return "AlterCredentials" }
 
 // Decide implements Command.
 func (c AlterCredentials) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
-	if err := checkChanges(image, len(c.Changes)); err != nil {
+	if err := checkChanges(len(c.Changes)); err != nil {
 		return nil, nil, err
 	}
 	byUser := make(map[string]*wire.Error, len(c.Changes))

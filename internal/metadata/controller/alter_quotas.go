@@ -53,7 +53,7 @@ func (AlterQuotas) Name() string { return "AlterQuotas" }
 
 // Decide implements Command.
 func (c AlterQuotas) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
-	if err := checkChanges(image, len(c.Entries)); err != nil {
+	if err := checkChanges(len(c.Entries)); err != nil {
 		return nil, nil, err
 	}
 	errs := make([]*wire.Error, len(c.Entries))

@@ -3,7 +3,6 @@ package controller
 import (
 	"errors"
 	"maps"
-	"slices"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
@@ -12,7 +11,7 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// Every command that stores settings checks them with checkSettings and checkVersion. Both skip values that are
+// Every command that stores settings checks them with checkSettings, which skips values that are
 // already stored, so that a setting from another release never blocks changes to others.
 
 // valueBytesMax is Kafka's limit on the value of a setting.
@@ -71,18 +70,6 @@ func checkClusterWide(after, before map[string]string) *wire.Error {
 	maps.DeleteFunc(check, func(name, value string) bool { return isStored(before, name, value) })
 	if err := settings.ValidateClusterWide(check); err != nil {
 		return wire.Errorf(kerr.InvalidRequest, "%s", err)
-	}
-	return nil
-}
-
-// checkVersion rejects new values that the release of the version in force would reject, since nodes may still be
-// downgraded to it.
-func checkVersion(inForce meta.Version, scope settings.Scope, after, before map[string]string) *wire.Error {
-	for _, name := range slices.Sorted(maps.Keys(after)) {
-		needed, _ := meta.VersionOf(int16(scope.LevelOf(name, after[name])))
-		if needed > max(inForce, meta.Oldest) && !isStored(before, name, after[name]) {
-			return wire.Errorf(kerr.InvalidConfig, "%s: %s", name, &meta.VersionNeededError{Needed: needed, InForce: inForce})
-		}
 	}
 	return nil
 }

@@ -15,17 +15,14 @@ import (
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/platform/release"
 	"github.com/chronik/chronik/internal/security/quota"
+	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// clusterAt has node 0 and the topic "a" under a metadata version.
-func clusterAt(t *testing.T, v meta.Version) *cluster {
+// clusterWithTopic has node 0 and the topic "a".
+func clusterWithTopic(t *testing.T) *cluster {
 	t.Helper()
-	c := olderCluster(t, 1)
-	if v > c.image.Version {
-		c.store(&meta.VersionRecord{Version: v})
-	}
+	c := newCluster(t, 1)
 	c.create(topicOf("a", 1, 1))
 	return c
 }
@@ -40,7 +37,7 @@ func (c *cluster) store(records ...meta.Record) {
 	c.image = image
 }
 
-// resourcesOf returns a scope's name in testdata, and the resources of clusterAt that have settings of that scope.
+// resourcesOf returns a scope's name in testdata, and the resources of clusterWithTopic that have settings of that scope.
 func resourcesOf(scope settings.Scope) (string, []meta.Resource) {
 	switch scope {
 	case settings.TopicScope:
@@ -54,7 +51,7 @@ func resourcesOf(scope settings.Scope) (string, []meta.Resource) {
 	}
 }
 
-// accepts reports whether a setting can be stored. Every command that stores settings has to agree.
+// accepts reports whether a setting can be stored by every command that stores settings.
 func (c *cluster) accepts(t *testing.T, d *settings.Definition) bool {
 	t.Helper()
 	value := d.Default
@@ -86,13 +83,7 @@ func (c *cluster) accepts(t *testing.T, d *settings.Definition) bool {
 		topic.Configs = map[string]*string{d.Name: &value}
 		try(func() *wire.Error { return c.create(topic)[0].Err })
 	}
-	if cmp.Or(errs...) == nil {
-		return true
-	}
-	for _, err := range errs {
-		fails(t, err, kerr.InvalidConfig, fmt.Sprint("--feature metadata.version=", d.Since))
-	}
-	return false
+	return cmp.Or(errs...) == nil
 }
 
 func (c *cluster) acceptsQuota(key quota.Key) bool {
@@ -106,12 +97,7 @@ func (c *cluster) acceptsQuota(key quota.Key) bool {
 // storable has a line for each setting and quota that the cluster takes.
 func (c *cluster) storable(t *testing.T) (lines []string) {
 	t.Helper()
-	inForce := settings.Storable(settings.Level(c.image.Version.Level()))
-	for _, d := range settings.Storable(math.MaxInt16) {
-		if i := slices.IndexFunc(inForce,
-			func(then settings.Definition) bool { return then.Scope == d.Scope && then.Name == d.Name }); i >= 0 {
-			d = inForce[i]
-		}
+	for _, d := range settings.Storable() {
 		if scope, _ := resourcesOf(d.Scope); c.accepts(t, &d) {
 			lines = append(lines, strings.TrimSpace(fmt.Sprint(scope, " ", d.Name, " ", d.Type, " ", d.ValidText())))
 		}
@@ -124,49 +110,41 @@ func (c *cluster) storable(t *testing.T) (lines []string) {
 	return lines
 }
 
-// Goal: until the version is raised, nothing is stored that the release of that version would have to know.
+// Goal: nothing is stored that the previous release, which serves under the same version, would have to know.
 func TestAVersionTakesTheSettingsOfItsRelease(t *testing.T) {
-	for v := meta.Oldest; v <= meta.Newest; v++ {
-		if strings.HasPrefix(release.Version, v.Since()+".0") {
-			continue // this build is that release, which may still add settings
+	got, path := clusterWithTopic(t).storable(t), fmt.Sprintf("testdata/settings-%d.txt", meta.Required.Level())
+	file, err := os.ReadFile(path)
+	require.NoError(t, err)
+	want := strings.Split(strings.TrimSpace(string(file)), "\n")[1:]
+	for _, line := range got {
+		// A release ignores a stored name that it lacks, which is right for a setting without effect.
+		if _, noEffect := settings.LookupNoEffect(strings.Fields(line)[1]); !noEffect && !slices.Contains(want, line) {
+			t.Errorf("%s lacks %q: a new setting or value must be refused until a new metadata.version is in force", path, line)
 		}
-		got, path := clusterAt(t, v).storable(t), fmt.Sprintf("testdata/settings-%d.txt", v.Level())
-		file, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatalf("%v; check that the release of version %s has these, and write them there:\n%s", err, v, strings.Join(got, "\n"))
-		}
-		want := strings.Split(strings.TrimSpace(string(file)), "\n")[1:]
-		for _, line := range got {
-			// From 0.6 on, a release does with a name that it lacks what is right for such a setting. The upgrade suite shows that.
-			_, noEffect := settings.LookupNoEffect(strings.Fields(line)[1])
-			if !slices.Contains(want, line) && (!noEffect || v < meta.Version6) {
-				t.Errorf("%s lacks %q: a new setting needs a Since that is not released, and new values an earlier rule", path, line)
-			}
-		}
-		for _, line := range want {
-			if !slices.Contains(got, line) {
-				t.Errorf("version %s no longer takes %q", v, line)
-			}
+	}
+	for _, line := range want {
+		if !slices.Contains(got, line) {
+			t.Errorf("%q is refused", line)
 		}
 	}
 }
 
-func TestTheNewestVersionTakesEverySetting(t *testing.T) {
-	c := clusterAt(t, meta.Newest)
-	for _, d := range settings.Storable(math.MaxInt16) {
-		if _, known := meta.VersionOf(int16(d.Since)); !known || !c.accepts(t, &d) {
-			t.Errorf("%s exists since %d, which is no metadata.version of this build", d.Name, d.Since)
+func TestEveryStorableSettingIsTaken(t *testing.T) {
+	c := clusterWithTopic(t)
+	for _, d := range settings.Storable() {
+		if !c.accepts(t, &d) {
+			t.Errorf("%s is refused", d.Name)
 		}
 	}
 }
 
 // Goal: what another release has stored blocks no change of other settings, and can be removed.
 func TestStoredSettingsOfOtherReleasesBlockNothing(t *testing.T) {
-	f := func(v meta.Version, scope settings.Scope, name, value string, other ConfigOp) {
+	f := func(scope settings.Scope, name, value string, other ConfigOp) {
 		t.Helper()
 		_, resources := resourcesOf(scope)
 		for _, r := range resources {
-			c := clusterAt(t, v)
+			c := clusterWithTopic(t)
 			c.store(&meta.ConfigRecord{Resource: r, Name: name, Value: value})
 			if err := cmp.Or(c.alter(r, other), c.replace(r, other, set(name, value))); err != nil {
 				t.Errorf("beside %s of %v: %v", name, r, err)
@@ -181,16 +159,14 @@ func TestStoredSettingsOfOtherReleasesBlockNothing(t *testing.T) {
 		}
 	}
 	ofTopic, ofBroker, ofGroup := set("retention.ms", "5"), set("log.retention.ms", "5"), set("share.delivery.count.limit", "3")
-	f(meta.Version2, settings.BrokerScope, "delete.topic.grace.ms", "1", ofBroker)
-	f(meta.Version2, settings.TopicScope, "local.retention.ms", "1", ofTopic)
-	f(meta.Newest, settings.BrokerScope, "no.such", "1", ofBroker)
-	f(meta.Newest, settings.BrokerScope, "num.partitions", "1", ofBroker)
-	f(meta.Newest, settings.TopicScope, "compression.type", "brotli", ofTopic)
-	f(meta.Newest, settings.GroupScope, "no.such", "1", ofGroup)
+	f(settings.BrokerScope, "no.such", "1", ofBroker)
+	f(settings.BrokerScope, "num.partitions", "1", ofBroker)
+	f(settings.TopicScope, "compression.type", "brotli", ofTopic)
+	f(settings.GroupScope, "no.such", "1", ofGroup)
 }
 
 func TestWrongBrokerSettingsHaveKafkasCode(t *testing.T) {
-	c := clusterAt(t, meta.Newest)
+	c := clusterWithTopic(t)
 	_, resources := resourcesOf(settings.BrokerScope)
 	for _, r := range resources {
 		for _, name := range []string{"message.max.bytes", "num.io.threads", "node.id", "queued.max.requests"} {

@@ -10,7 +10,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 )
 
@@ -21,9 +20,7 @@ const CommandBytesMax = 16 << 20
 // these types and of their fields are therefore part of the protocol.
 //
 // A node rejects unknown types and fields, since a command without one of its fields would be a different command. So
-// whatever a protocol version adds is sent only to nodes that speak it: a new field has the tag omitzero, and its
-// command implements extendedCommand. A result sets a new field only if its command did. Invalid UTF-8 in strings is
-// replaced, as in Kafka.
+// a new command or field needs a new model.Protocol (ADR 16). Invalid UTF-8 in strings is replaced, as in Kafka.
 type envelope struct {
 	Type    string          `json:",omitempty"`
 	Body    json.RawMessage `json:",omitempty"`
@@ -38,67 +35,59 @@ var (
 // decoder decodes the body of one type.
 type decoder func(body []byte) (any, error)
 
-// commandTable and resultTable are keyed by the name of the type.
-type (
-	commandTable map[string]commandType
-	resultTable  map[string]decoder
-)
+// decoders is keyed by the name of the type.
+type decoders map[string]decoder
 
-type commandType struct {
-	since  model.Protocol
-	decode decoder
-}
+// commandTypes lists the commands that nodes send to each other. The commands of a mirror's jobs and loops are not among
+// them: those run only on the active controller.
+var commandTypes = decoders{
+	"AdvanceReassignments": decode[AdvanceReassignments],
+	"AllocateProducerIDs":  decode[AllocateProducerIDs],
+	"AlterConfigs":         decode[AlterConfigs],
+	"AlterISR":             decode[AlterISR],
+	"AlterReassignments":   decode[AlterReassignments],
+	"CreatePartitions":     decode[CreatePartitions],
+	"CreateTopics":         decode[CreateTopics],
+	"DeleteTopics":         decode[DeleteTopics],
+	"ElectLeaders":         decode[ElectLeaders],
+	"ElectUncleanly":       decode[ElectUncleanly],
+	"PreferLeaders":        decode[PreferLeaders],
+	"FenceBroker":          decode[FenceBroker],
+	"InitCluster":          decode[InitCluster],
+	"LeaveBroker":          decode[LeaveBroker],
+	"RegisterBroker":       decode[RegisterBroker],
+	"UpdateFeatures":       decode[UpdateFeatures],
+	"UnfenceBroker":        decode[UnfenceBroker],
+	"UnregisterBroker":     decode[UnregisterBroker],
 
-// commandTypes lists the commands that nodes send to each other, each with the protocol version that introduced it. The
-// commands of a mirror's jobs and loops are not among them: in every release, those run only on the active controller.
-var commandTypes = commandTable{
-	"AdvanceReassignments": {model.Protocol1, decode[AdvanceReassignments]},
-	"AllocateProducerIDs":  {model.Protocol1, decode[AllocateProducerIDs]},
-	"AlterConfigs":         {model.Protocol1, decode[AlterConfigs]},
-	"AlterISR":             {model.Protocol1, decode[AlterISR]},
-	"AlterReassignments":   {model.Protocol1, decode[AlterReassignments]},
-	"CreatePartitions":     {model.Protocol1, decode[CreatePartitions]},
-	"CreateTopics":         {model.Protocol1, decode[CreateTopics]},
-	"DeleteTopics":         {model.Protocol1, decode[DeleteTopics]},
-	"ElectLeaders":         {model.Protocol1, decode[ElectLeaders]},
-	"ElectUncleanly":       {model.Protocol2, decode[ElectUncleanly]},
-	"PreferLeaders":        {model.Protocol1, decode[PreferLeaders]},
-	"FenceBroker":          {model.Protocol1, decode[FenceBroker]},
-	"InitCluster":          {model.Protocol1, decode[InitCluster]},
-	"LeaveBroker":          {model.Protocol1, decode[LeaveBroker]},
-	"RegisterBroker":       {model.Protocol1, decode[RegisterBroker]},
-	"UpdateFeatures":       {model.Protocol2, decode[UpdateFeatures]},
-	"UnfenceBroker":        {model.Protocol1, decode[UnfenceBroker]},
-	"UnregisterBroker":     {model.Protocol1, decode[UnregisterBroker]},
+	"AlterCredentials":    decode[AlterCredentials],
+	"AlterQuotas":         decode[AlterQuotas],
+	"CreateACLs":          decode[CreateACLs],
+	"CreateToken":         decode[CreateToken],
+	"DeleteACLs":          decode[DeleteACLs],
+	"PurgeTopics":         decode[PurgeTopics],
+	"RemoveExpiredTokens": decode[RemoveExpiredTokens],
+	"SetTokenExpiry":      decode[SetTokenExpiry],
+	"UndeleteTopic":       decode[UndeleteTopic],
 
-	"AlterCredentials":    {model.Protocol3, decode[AlterCredentials]},
-	"AlterQuotas":         {model.Protocol3, decode[AlterQuotas]},
-	"CreateACLs":          {model.Protocol3, decode[CreateACLs]},
-	"CreateToken":         {model.Protocol3, decode[CreateToken]},
-	"DeleteACLs":          {model.Protocol3, decode[DeleteACLs]},
-	"PurgeTopics":         {model.Protocol3, decode[PurgeTopics]},
-	"RemoveExpiredTokens": {model.Protocol3, decode[RemoveExpiredTokens]},
-	"SetTokenExpiry":      {model.Protocol3, decode[SetTokenExpiry]},
-	"UndeleteTopic":       {model.Protocol3, decode[UndeleteTopic]},
+	"AddFirstUsers":      decode[AddFirstUsers],
+	"AdvanceLogStarts":   decode[AdvanceLogStarts],
+	"AdvanceLocalStarts": decode[AdvanceLocalStarts],
+	"BeginRestore":       decode[BeginRestore],
+	"ContinueRestore":    decode[ContinueRestore],
+	"CommitRemoteLogs":   decode[CommitRemoteLogs],
+	"UpdateBucket":       decode[UpdateBucket],
 
-	"AddFirstUsers":      {model.Protocol4, decode[AddFirstUsers]},
-	"AdvanceLogStarts":   {model.Protocol4, decode[AdvanceLogStarts]},
-	"AdvanceLocalStarts": {model.Protocol4, decode[AdvanceLocalStarts]},
-	"BeginRestore":       {model.Protocol4, decode[BeginRestore]},
-	"ContinueRestore":    {model.Protocol4, decode[ContinueRestore]},
-	"CommitRemoteLogs":   {model.Protocol4, decode[CommitRemoteLogs]},
-	"UpdateBucket":       {model.Protocol4, decode[UpdateBucket]},
+	"AlterMirroredLogs": decode[AlterMirroredLogs],
+	"RaiseProducerIDs":  decode[RaiseProducerIDs],
 
-	"AlterMirroredLogs": {model.Protocol4, decode[AlterMirroredLogs]},
-	"RaiseProducerIDs":  {model.Protocol4, decode[RaiseProducerIDs]},
-
-	"MarkReplicasLost":      {model.Protocol5, decode[MarkReplicasLost]},
-	"SkipBucketGenerations": {model.Protocol5, decode[SkipBucketGenerations]},
-	"YieldLeaders":          {model.Protocol5, decode[YieldLeaders]},
+	"MarkReplicasLost":      decode[MarkReplicasLost],
+	"SkipBucketGenerations": decode[SkipBucketGenerations],
+	"YieldLeaders":          decode[YieldLeaders],
 }
 
 // resultTypes lists all results of commands.
-var resultTypes = resultTable{
+var resultTypes = decoders{
 	"AlterConfigsResult":     decode[AlterConfigsResult],
 	"BrokerChanged":          decode[BrokerChanged],
 	"CreatePartitionsResult": decode[CreatePartitionsResult],
@@ -133,42 +122,14 @@ var resultTypes = resultTable{
 	"ReplicasMarkedLost": decode[ReplicasMarkedLost],
 }
 
-// extendedCommand is a command that gained fields in later protocol versions.
-type extendedCommand interface {
-	// since returns the first protocol version that has all fields that are set.
-	since() model.Protocol
-	// before returns the command without the fields that were added in the given version or later, for a node that
-	// does not know them. A command that makes no sense without those fields returns itself.
-	before(model.Protocol) Command
-}
-
-// sinceOf returns the first protocol version that can carry a command unchanged.
-func sinceOf(c Command) model.Protocol {
-	since := commandTypes[typeName(c)].since
-	if g, ok := c.(extendedCommand); ok {
-		since = max(since, g.since())
-	}
-	return since
-}
-
-// EncodeCommand encodes a command for a node that speaks a protocol version. since is the first version that can carry
-// the encoding. A command that the node does not know, or that is too large, is rejected with a *wire.Error.
-func EncodeCommand(c Command, speaks model.Protocol) (b []byte, since model.Protocol, err error) {
-	since = sinceOf(c)
-	if g, ok := c.(extendedCommand); ok && since > speaks {
-		c = g.before(speaks + 1)
-		since = sinceOf(c)
-	}
-	if since > speaks {
-		return nil, since, wire.Errorf(kerr.UnsupportedVersion,
-			"%s is not known to the node that is the active controller, which runs an earlier release: start a later one there", c.Name())
-	}
-	b, err = encodeEnvelope(commandTypes[typeName(c)].decode != nil, c)
+// EncodeCommand encodes a command for another node. One that is too large is rejected with a *wire.Error.
+func EncodeCommand(c Command) ([]byte, error) {
+	b, err := encodeEnvelope(commandTypes[typeName(c)] != nil, c)
 	if err == nil && len(b) > CommandBytesMax {
 		err = wire.Errorf(kerr.InvalidRequest,
 			"%s has %d bytes, and the controller takes %d: send several requests", c.Name(), len(b), CommandBytesMax)
 	}
-	return b, since, err
+	return b, err
 }
 
 // DecodeCommand decodes a command from another node. The result does not refer to b. A command of a later release is
@@ -181,7 +142,7 @@ func DecodeCommand(b []byte) (Command, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: %w", errCommand, err)
 	}
-	decode := commandTypes[t.Type].decode
+	decode := commandTypes[t.Type]
 	if decode == nil {
 		return nil, wire.Errorf(kerr.UnsupportedVersion,
 			"the node that is the active controller does not know the command %.100q: start a later release there", t.Type)

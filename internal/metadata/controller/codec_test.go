@@ -16,22 +16,12 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"pgregory.net/rapid"
 
-	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
-// commandDecoders is commandTypes without the versions.
-func commandDecoders() resultTable {
-	decoders := make(resultTable)
-	for name, known := range commandTypes {
-		decoders[name] = known.decode
-	}
-	return decoders
-}
-
 // zeroValues returns the zero value of each type in a table, by name.
-func zeroValues(t testing.TB, d resultTable) map[string]any {
+func zeroValues(t testing.TB, d decoders) map[string]any {
 	t.Helper()
 	values := make(map[string]any)
 	for name, decode := range d {
@@ -74,7 +64,7 @@ func TestEveryCommandCanBeSent(t *testing.T) {
 	if known := slices.Sorted(maps.Keys(commandTypes)); !slices.Equal(found, known) {
 		t.Errorf("commands are %v, and those that can be sent %v", found, known)
 	}
-	for name, v := range zeroValues(t, commandDecoders()) {
+	for name, v := range zeroValues(t, commandTypes) {
 		if c := v.(Command); c.Name() != name {
 			t.Errorf("%T is called %s", v, c.Name())
 		}
@@ -83,7 +73,7 @@ func TestEveryCommandCanBeSent(t *testing.T) {
 
 // Encoding preserves every field, and the difference between nil and empty lists.
 func TestCommandsAndResultsRoundTrip(t *testing.T) {
-	commands, results := zeroValues(t, commandDecoders()), zeroValues(t, resultTypes)
+	commands, results := zeroValues(t, commandTypes), zeroValues(t, resultTypes)
 	rapid.Check(t, func(t *rapid.T) {
 		name := rapid.SampledFrom(slices.Sorted(maps.Keys(commands))).Draw(t, "command")
 		command := filled(t, reflect.TypeOf(commands[name])).(Command)
@@ -98,7 +88,7 @@ func checkCommandSurvives(t reporter, command Command) {
 	if slices.Contains(neverSent, command.Name()) {
 		return
 	}
-	b, _, err := EncodeCommand(command, model.NewestProtocol)
+	b, err := EncodeCommand(command)
 	if err != nil {
 		t.Fatalf("%s: %v", command.Name(), err)
 	}
@@ -199,7 +189,7 @@ func TestARefusalRoundTrips(t *testing.T) {
 type unknownCommand struct{ InitCluster }
 
 func TestWhatIsNotKnownIsRefused(t *testing.T) {
-	if _, _, err := EncodeCommand(unknownCommand{}, model.NewestProtocol); err == nil {
+	if _, err := EncodeCommand(unknownCommand{}); err == nil {
 		t.Error("a command that is in no table was encoded")
 	}
 	for _, result := range []any{nil, 5, InitCluster{}} {
@@ -226,8 +216,7 @@ func TestWhatIsNotKnownIsRefused(t *testing.T) {
 
 func TestACommandThatIsTooLargeIsRefused(t *testing.T) {
 	value := strings.Repeat("v", CommandBytesMax)
-	_, _, err := EncodeCommand(AlterConfigs{Resources: []AlterResource{{Ops: []ConfigOp{{Name: "n", Value: &value}}}}},
-		model.NewestProtocol)
+	_, err := EncodeCommand(AlterConfigs{Resources: []AlterResource{{Ops: []ConfigOp{{Name: "n", Value: &value}}}}})
 	if e, ok := errors.AsType[*wire.Error](err); !ok || e.Code != wire.CodeOf(kerr.InvalidRequest) {
 		t.Fatal(err)
 	}
@@ -238,8 +227,8 @@ func TestACommandThatIsTooLargeIsRefused(t *testing.T) {
 
 // What can be decoded is encoded as the same.
 func FuzzDecodeCommand(f *testing.F) {
-	for _, v := range zeroValues(f, commandDecoders()) {
-		b, _, err := EncodeCommand(v.(Command), model.NewestProtocol)
+	for _, v := range zeroValues(f, commandTypes) {
+		b, err := EncodeCommand(v.(Command))
 		require.NoError(f, err)
 		f.Add(b)
 	}

@@ -59,7 +59,7 @@ func (c CreateTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	d := topicCreation{
 		image: image, env: env,
 		placer:    newPlacer(image, env),
-		creator:   creatorOf(c.User, image.Version),
+		creator:   c.User,
 		taken:     make(map[string]string, len(c.Topics)),
 		room:      newPartitionsMax,
 		repeats:   repeated(c.Topics, func(t CreateTopic) string { return t.Name }),
@@ -113,7 +113,7 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	out := CreatedTopic{Name: t.Name}
 	var partitions []meta.Partition
 	out.Err = d.checkName(t.Name)
-	configs, invalid := topicConfigs(t.Configs, d.image.Version)
+	configs, invalid := topicConfigs(t.Configs)
 	if out.Err == nil {
 		layers := d.image.TopicLayers(new(meta.Topic), model.NoNode, nil)
 		layers.Topic = configs
@@ -125,7 +125,7 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	if out.Err == nil {
 		out.Err = checkTopicSettingsSize(partitions, nil, out.Configs)
 	}
-	if out.Err == nil && t.Name == meta.SchemasTopic && d.image.Version.HasSchemas() {
+	if out.Err == nil && t.Name == meta.SchemasTopic {
 		out.Err = checkSchemasTopic(len(partitions), out.Configs)
 	}
 	if out.Err == nil {
@@ -134,7 +134,7 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	if out.Err == nil && len(partitions) > d.room {
 		out.Err = tooManyPartitions()
 	}
-	if out.Err == nil && !isInternal(t.Name, d.image.Version) && t.Name != AuditTopic { // a full cluster needs those too
+	if out.Err == nil && !isInternal(t.Name) && t.Name != AuditTopic { // a full cluster needs those too
 		out.Err = d.placer.limit.take(d.creator, partitions, false)
 		if out.Err == nil {
 			out.Err = d.settings.take(d.creator, int64(meta.SettingsBytes(meta.Resource{Type: meta.TopicResource, Name: t.Name}, out.Configs)))
@@ -150,7 +150,7 @@ func (d *topicCreation) create(t *CreateTopic) (CreatedTopic, []meta.Record) {
 	out.ID = d.env.NewID()
 	out.Partitions = int32(len(partitions))
 	out.ReplicationFactor = int16(len(partitions[0].Replicas))
-	return out, topicRecords(&out, partitions, d.creator, d.image.Version)
+	return out, topicRecords(&out, partitions, d.creator)
 }
 
 func tooManyPartitions() *wire.Error {
@@ -279,7 +279,7 @@ func tooManyReplicas(n int) *wire.Error {
 }
 
 // topicConfigs checks the settings that a topic is created with.
-func topicConfigs(given map[string]*string, inForce meta.Version) (map[string]string, *wire.Error) {
+func topicConfigs(given map[string]*string) (map[string]string, *wire.Error) {
 	values := make(map[string]string, len(given))
 	for _, name := range slices.Sorted(maps.Keys(given)) {
 		value := given[name]
@@ -294,15 +294,12 @@ func topicConfigs(given map[string]*string, inForce meta.Version) (map[string]st
 	if err := checkSettings(settings.TopicScope, values, nil); err != nil {
 		return nil, err
 	}
-	if err := checkVersion(inForce, settings.TopicScope, values, nil); err != nil {
-		return nil, err
-	}
 	return values, nil
 }
 
-func topicRecords(t *CreatedTopic, partitions []meta.Partition, creator string, v meta.Version) []meta.Record {
+func topicRecords(t *CreatedTopic, partitions []meta.Partition, creator string) []meta.Record {
 	records := make([]meta.Record, 0, 1+len(partitions)+len(t.Configs))
-	records = append(records, &meta.TopicRecord{ID: t.ID, Name: t.Name, Internal: isInternal(t.Name, v), Creator: creator})
+	records = append(records, &meta.TopicRecord{ID: t.ID, Name: t.Name, Internal: isInternal(t.Name), Creator: creator})
 	for i, p := range partitions {
 		records = append(records, &meta.PartitionRecord{Topic: t.ID, Index: model.Partition(i), Partition: p})
 	}

@@ -56,9 +56,9 @@ func (c DeleteTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	return records, result, nil
 }
 
-// deletion returns the record that deletes a topic: a soft deletion if the metadata version and the grace period allow it.
+// deletion returns the record that deletes a topic: a soft deletion if the grace period allows it.
 func deletion(image *meta.Image, env Env, id model.TopicID) meta.Record {
-	if env.Grace != nil && image.Version.HasSoftDelete() {
+	if env.Grace != nil {
 		if now, grace := model.TimestampOf(env.Now), model.Timestamp(env.Grace(image).Milliseconds()); grace > 0 {
 			return &meta.SoftDeleteTopicRecord{ID: id, Deleted: now, Until: now + grace}
 		}

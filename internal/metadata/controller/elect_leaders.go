@@ -26,7 +26,7 @@ type Election struct {
 	Unclean, Demanded, UncleanByDefault bool `json:",omitzero"`
 	// Doubtful marks a clean election that depends on an unconfirmed answer; see elections.go.
 	Doubtful bool `json:",omitzero"`
-	// LogEnd is the log end offset of a leader that is elected uncleanly. An earlier release leaves it out.
+	// LogEnd is the log end offset of a leader that is elected uncleanly.
 	LogEnd *model.Offset `json:",omitzero"`
 }
 
@@ -52,11 +52,10 @@ func (c ElectLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		if e.Unclean {
 			record.ISR, record.SetLost = []model.NodeID{e.Leader}, true
 			t := image.Topics.ByID(e.Topic)
-			records = append(records, remoteLogWithoutRefill(image, t, e.Partition, record.ISR)...)
 			records = append(records, lowerPromotedEnd(t, e.Partition, e.LogEnd)...)
 		}
 		records = append(records, record)
-		if (e.Unclean || e.Doubtful) && image.Version.RecordsUncleanElections() {
+		if e.Unclean || e.Doubtful {
 			records = append(records, &meta.UncleanElectionRecord{
 				Topic: e.Topic, Index: e.Partition, Epoch: p.LeaderEpoch + 1, Doubtful: !e.Unclean,
 			})
@@ -78,24 +77,4 @@ func (e *Election) isValid(image *meta.Image, p *meta.Partition, controller mode
 	return p.Leader == model.NoNode && p.LeaderEpoch == e.LeaderEpoch &&
 		slices.Contains(candidates, e.Leader) && (e.Unclean || mayLead(image, p, e.Leader)) &&
 		image.Brokers.ByID(e.Leader).Epoch == e.BrokerEpoch
-}
-
-// since implements extendedCommand.
-func (c ElectLeaders) since() model.Protocol {
-	if slices.ContainsFunc(c.Elections, func(e Election) bool { return e.Doubtful || e.LogEnd != nil }) {
-		return model.Protocol5
-	}
-	if slices.ContainsFunc(c.Elections, func(e Election) bool { return e.Unclean || e.Demanded || e.UncleanByDefault }) {
-		return model.Protocol2
-	}
-	return model.Protocol1
-}
-
-// before implements extendedCommand. An earlier release records no doubt. An unclean election cannot be expressed without its fields.
-func (c ElectLeaders) before(model.Protocol) Command {
-	c.Elections = slices.Clone(c.Elections)
-	for i := range c.Elections {
-		c.Elections[i].Doubtful, c.Elections[i].LogEnd = false, nil
-	}
-	return c
 }

@@ -115,7 +115,7 @@ type AnswerItem struct {
 	// Unconfirmed is set if the replica has not caught up with a leader since its node crashed (rules 5 and 6).
 	Unconfirmed bool `json:",omitzero"`
 	// Acknowledged is the offset below which records may have been acknowledged without a commit, when the replica led in LedEpoch.
-	// Only the former leader sets them, and none of an earlier release (rules 11 to 13).
+	// Only the former leader sets them (rules 11 to 13).
 	LedEpoch     model.LeaderEpoch `json:",omitzero"`
 	Acknowledged model.Offset      `json:",omitzero"`
 }
@@ -287,7 +287,7 @@ func (s *Supervisor) advanceElections(now time.Time, elections []*election) {
 		decided = append(decided, Election{
 			Topic: e.topic.ID, Partition: e.partition, LeaderEpoch: e.epoch, Leader: winner.node, BrokerEpoch: winner.epoch,
 			Unclean: uncleanly, Demanded: e.unclean.demanded, UncleanByDefault: s.local.UncleanByDefault,
-			Doubtful: !uncleanly && s.image.Version.RecordsUncleanElections() && len(s.missingAfterCrash(e)) > 0, LogEnd: logEnd,
+			Doubtful: !uncleanly && len(s.missingAfterCrash(e)) > 0, LogEnd: logEnd,
 		})
 	}
 	if len(decided) > 0 {

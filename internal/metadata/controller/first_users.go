@@ -24,7 +24,7 @@ func (c AddFirstUsers) Decide(image *meta.Image, env Env) ([]meta.Record, any, e
 	if HasHadUsers(image) {
 		return nil, FirstUsersAdded{}, nil
 	}
-	if err := checkChanges(image, len(c.Credentials)); err != nil {
+	if err := checkChanges(len(c.Credentials)); err != nil {
 		return nil, nil, err
 	}
 	var records []meta.Record

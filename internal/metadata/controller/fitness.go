@@ -51,7 +51,7 @@ func (g Grade) String() string {
 const UnfitReplicasMax = 1000
 
 // Fitness is a broker's report of what its replicas cannot do. It is empty while the broker is well. The health of the disks and the
-// applied index belong to it too, but earlier releases know them as fields of the Heartbeat.
+// applied index belong to it too, but are fields of the Heartbeat.
 type Fitness struct {
 	// Grade applies to all of the broker's replicas, and Replicas lists those that are worse.
 	Grade    Grade          `json:",omitzero"`

@@ -29,38 +29,6 @@ func TestGroupSettingsAreAlteredAndKeptInSnapshots(t *testing.T) {
 	}
 }
 
-func TestGroupSettingsNeedTheirVersion(t *testing.T) {
-	c, g := olderCluster(t, 1), meta.Resource{Type: meta.GroupResource, Name: "g"}
-	fails(t, c.alter(g, set("share.delivery.count.limit", "3")), kerr.InvalidConfig, "--feature metadata.version=31")
-	if err := c.replace(g); err != nil {
-		t.Errorf("setting nothing: %v", err)
-	}
-}
-
-func TestTheTopicOfShareStateIsInternalFromItsVersionOn(t *testing.T) {
-	for want, c := range map[bool]*cluster{false: olderCluster(t, 1), true: newCluster(t, 1)} {
-		c.create(topicOf("__share_group_state", 1, 1))
-		if got := c.image.Topics.ByName("__share_group_state").Internal; got != want {
-			t.Errorf("version %s: internal is %t", c.image.Version, got)
-		}
-	}
-}
-
-func TestTheFeaturesOfGroupsFollowTheMetadataVersion(t *testing.T) {
-	for name, level := range map[string]int16{"group.version": 1, "share.version": 2, "streams.version": 1} {
-		update := func(c *cluster, level int16, how UpgradeType) error {
-			_, _, err := UpdateFeatures{Updates: []FeatureUpdate{{Feature: name, Level: level, Type: how}}}.Decide(c.image, c.env())
-			return err
-		}
-		fails(t, update(olderCluster(t, 1), level, Upgrade), kerr.InvalidUpdateVersion,
-			"raise that with kafka-features upgrade --feature metadata.version=31")
-		fails(t, update(newCluster(t, 1), 0, SafeDowngrade), kerr.InvalidUpdateVersion, "is not changed by itself")
-		if err := update(newCluster(t, 1), level, Upgrade); err != nil {
-			t.Error(err)
-		}
-	}
-}
-
 func TestTheSettingsOfAllGroupsAreBounded(t *testing.T) {
 	const name = "share.delivery.count.limit"
 	full, g := meta.Resource{Type: meta.GroupResource, Name: "full"}, meta.Resource{Type: meta.GroupResource, Name: "g"}

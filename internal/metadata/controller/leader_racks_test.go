@@ -148,5 +148,4 @@ func TestWhereLeaderRacksCannotBeSet(t *testing.T) {
 	fails(t, try(c, meta.Resource{Type: meta.BrokerResource, Name: "0"}, "a"), kerr.InvalidRequest, "name no broker")
 	fails(t, try(c, wholeCluster(), "a,,b"), kerr.InvalidRequest, "missing")
 	succeeds(t, try(c, wholeCluster(), "a rack that is yet to come"))
-	fails(t, try(clusterAt(t, meta.Version5), wholeCluster(), "a"), kerr.InvalidConfig, "metadata.version 34")
 }

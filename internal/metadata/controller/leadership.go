@@ -53,7 +53,7 @@ func hasSuccessor(image *meta.Image, p *meta.Partition, node model.NodeID) bool 
 	})
 }
 
-// hasTransferableLeaderships reports whether TransferableLeaderships yields anything, without sorting the topics.
+// hasTransferableLeaderships reports whether transferableLeaderships yields anything, without sorting the topics.
 func hasTransferableLeaderships(image *meta.Image, node model.NodeID) bool {
 	for t := range image.Topics.All() {
 		for i := range t.Partitions {
@@ -65,8 +65,8 @@ func hasTransferableLeaderships(image *meta.Image, node model.NodeID) bool {
 	return false
 }
 
-// TransferableLeaderships yields, in order, the partitions that a node leads and that another broker could lead.
-func TransferableLeaderships(image *meta.Image, node model.NodeID) func(yield func(*meta.Topic, model.Partition) bool) {
+// transferableLeaderships yields, in order, the partitions that a node leads and that another broker could lead.
+func transferableLeaderships(image *meta.Image, node model.NodeID) func(yield func(*meta.Topic, model.Partition) bool) {
 	return func(yield func(*meta.Topic, model.Partition) bool) {
 		for _, t := range image.Topics.Sorted() {
 			for i := range t.Partitions {

@@ -26,7 +26,7 @@ func (c LeaveBroker) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error
 	if !b.Leaving {
 		records = append(records, &meta.BrokerChangeRecord{ID: c.Node, Epoch: c.Epoch, Fenced: b.Fenced, Leaving: true})
 	}
-	for t, i := range TransferableLeaderships(image, c.Node) {
+	for t, i := range transferableLeaderships(image, c.Node) {
 		records = append(records, &meta.PartitionChangeRecord{Topic: t.ID, Index: i, Elect: true, Leader: model.NoNode})
 	}
 	return records, BrokerChanged{}, nil

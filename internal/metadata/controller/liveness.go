@@ -58,11 +58,11 @@ type Heartbeat struct {
 	Leave bool
 	// First is set if the broker holds no lease, and serves nothing until it gets an answer.
 	First bool
-	// Disk is the health of the broker's worst disk; nil from release 0.4.
+	// Disk is the health of the broker's worst disk. It may be nil.
 	Disk *health.Report `json:",omitempty"`
 	// Yielding repeats the Yield of the last answer, which may have come from another controller.
 	Yielding bool `json:",omitzero"`
-	// Fitness is the broker's report; nil from older brokers.
+	// Fitness is the broker's report. It may be nil.
 	Fitness *Fitness `json:",omitempty"`
 }
 
@@ -86,7 +86,7 @@ type HeartbeatAnswer struct {
 	Compare bool `json:",omitzero"`
 	// CheckPeers asks the broker to find out which others it reaches, because some broker has missed messages.
 	CheckPeers bool `json:",omitzero"`
-	// Verdict answers Heartbeat.Fitness; nil from older controllers, which ignore that.
+	// Verdict answers Heartbeat.Fitness; nil if that is.
 	Verdict *Verdict `json:",omitempty"`
 }
 

@@ -81,7 +81,7 @@ func (l *LostReplica) change(image *meta.Image, p *meta.Partition, reporter mode
 		return nil // the next leader begins a new epoch anyway
 	case !p.Trusts(node):
 		return record
-	case p.ReplicaCount() == 1, l.IfReplaceable && !Replaceable(image, p, node):
+	case p.ReplicaCount() == 1, l.IfReplaceable && !replaceable(image, p, node):
 		return nil
 	}
 	record.SetLost, record.Lost = true, withLost(p, node)
@@ -91,8 +91,8 @@ func (l *LostReplica) change(image *meta.Image, p *meta.Partition, reporter mode
 	return record
 }
 
-// Replaceable reports whether a partition has a leader other than node, or can elect one cleanly without it.
-func Replaceable(image *meta.Image, p *meta.Partition, node model.NodeID) bool {
+// replaceable reports whether a partition has a leader other than node, or can elect one cleanly without it.
+func replaceable(image *meta.Image, p *meta.Partition, node model.NodeID) bool {
 	if p.Leader != node && p.Leader != model.NoNode && !p.Trusts(node) {
 		return true
 	}

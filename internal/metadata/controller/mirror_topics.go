@@ -44,7 +44,7 @@ func (c ChangeMirrorState) Decide(image *meta.Image, env Env) ([]meta.Record, an
 		from := m.StateOf(t)
 		to, allowed := from.After(c.Event)
 		switch {
-		case t == nil || isInternal(t.Name, image.Version):
+		case t == nil || isInternal(t.Name):
 			return nil, nil, wire.Errorf(kerr.UnknownTopicID, "the topic with the id %s has been deleted, or is internal", item.ID)
 		case from == meta.StateOutside && !mayJoin(image.StateOf(t), c.Event):
 			return nil, nil, wire.Errorf(kerr.InvalidRequest, "topic %q belongs to mirror %q", t.Name, t.Mirror.Name)
@@ -169,7 +169,7 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		switch {
 		case d.repeats[t.Name] || duplicateID:
 			result.Errors[i] = wire.Errorf(kerr.InvalidRequest, "the name or the id of topic %q occurs twice", t.Name)
-		case isInternal(t.Name, image.Version):
+		case isInternal(t.Name):
 			result.Errors[i] = wire.Errorf(kerr.InvalidTopicException, "%s is internal, and is not mirrored", t.Name)
 		case image.Topics.ByName(t.Name) == nil:
 			of, result.Errors[i] = d.createMirrored(c.Mirror, t)
@@ -201,7 +201,7 @@ func (d *topicCreation) createMirrored(mirror string, t *MirrorTopic) ([]meta.Re
 	}
 	records = append(records, &meta.TopicMirrorRecord{
 		Topic: created.ID, Mirror: mirror, Phase: model.MirrorFollowing, SourceID: t.ID, Since: model.TimestampOf(d.env.Now),
-	}, d.image.NewCopyIndex(mirror, created.ID, d.env.Index))
+	}, &meta.CopyIndexRecord{Topic: created.ID, CopyIndex: d.env.Index})
 	return appendFloors(records, created.ID, 0, int(created.Partitions), t.SourceEpoch), nil
 }
 

@@ -76,28 +76,6 @@ type MirroredLogChange struct {
 // Name implements Command.
 func (AlterMirroredLogs) Name() string { return "AlterMirroredLogs" }
 
-func (c AlterMirroredLogs) since() model.Protocol {
-	if slices.ContainsFunc(c.Changes, func(change MirroredLogChange) bool { return change.Remote != nil || change.Erased > 0 }) {
-		return model.Protocol6
-	}
-	if slices.ContainsFunc(c.Changes, func(change MirroredLogChange) bool { return change.Anew || change.IfHalted }) {
-		return model.Protocol5
-	}
-	return model.Protocol4
-}
-
-// before implements extendedCommand. An earlier release carries out the cut alone, or refuses it for a remote log.
-func (c AlterMirroredLogs) before(p model.Protocol) Command {
-	c.Changes = slices.Clone(c.Changes)
-	for i := range c.Changes {
-		c.Changes[i].Remote, c.Changes[i].Erased = nil, 0
-		if p <= model.Protocol5 {
-			c.Changes[i].Anew, c.Changes[i].IfHalted = false, false
-		}
-	}
-	return c
-}
-
 // Decide implements Command.
 func (c AlterMirroredLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
 	result := TopicsMirrored{Errors: make([]*wire.Error, len(c.Changes))}

@@ -43,23 +43,18 @@ func TestAPermissionForAHaltThatIsOverIsVoid(t *testing.T) {
 }
 
 func TestEachCopyOfATopicHasAHigherIncarnation(t *testing.T) {
-	for _, version := range []meta.Version{meta.Version4, meta.Version5} {
-		c := softDeletingCluster(t)
-		older := *c.image
-		older.Version = version
-		c.image = &older
-		must[MirrorChanged](c, CreateMirror{Mirror: "m"})
-		var last uint64
-		for _, id := range []model.TopicID{{1}, {1}, {2}} {
-			must[TopicsMirrored](c, MirrorTopics{Mirror: "m", Topics: []MirrorTopic{{Name: "t", ID: id, Partitions: 1, ReplicationFactor: 1}}})
-			copyIndex, notes := c.image.CopyIndexOf(c.image.Topics.ByID(id)), c.image.Mirrors.ByName("m").RawNotes
-			if copyIndex <= last || len(notes) != int(meta.Version5-version) {
-				t.Errorf("version %d: incarnation %d after %d, with the notes %v", version, copyIndex, last, notes)
-			}
-			last = copyIndex
-			var err error
-			c.image, _, err = c.image.Apply([]meta.Record{&meta.RemoveTopicRecord{ID: id}}, c.image.Index+1)
-			require.NoError(t, err)
+	c := softDeletingCluster(t)
+	must[MirrorChanged](c, CreateMirror{Mirror: "m"})
+	var last uint64
+	for _, id := range []model.TopicID{{1}, {1}, {2}} {
+		must[TopicsMirrored](c, MirrorTopics{Mirror: "m", Topics: []MirrorTopic{{Name: "t", ID: id, Partitions: 1, ReplicationFactor: 1}}})
+		copyIndex, notes := c.image.CopyIndexOf(c.image.Topics.ByID(id)), c.image.Mirrors.ByName("m").RawNotes
+		if copyIndex <= last || len(notes) > 0 {
+			t.Errorf("incarnation %d after %d, with the notes %v", copyIndex, last, notes)
 		}
+		last = copyIndex
+		var err error
+		c.image, _, err = c.image.Apply([]meta.Record{&meta.RemoveTopicRecord{ID: id}}, c.image.Index+1)
+		require.NoError(t, err)
 	}
 }

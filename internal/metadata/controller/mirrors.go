@@ -57,9 +57,6 @@ func (CreateMirror) Name() string { return "CreateMirror" }
 // Decide implements Command.
 func (c CreateMirror) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	switch {
-	case !image.Version.HasMirrors():
-		return nil, nil, wire.Errorf(kerr.UnsupportedVersion,
-			"mirrors need metadata.version %d: upgrade all nodes, and then raise it", meta.Version4.Level())
 	case image.Bucket.Restoring():
 		return nil, nil, errRestoring()
 	case !mirrorName.MatchString(c.Mirror):

@@ -3,7 +3,6 @@ package controller
 import (
 	"bytes"
 	"slices"
-	"strings"
 	"testing"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -81,12 +80,5 @@ func TestAMirroredTopicFromItsCreationToItsPromotion(t *testing.T) {
 	must[MirrorChanged](c, DeleteMirror{Mirror: "m"})
 	if topic().ReadOnly() || topic().MirroredOf(0).End != 40 || c.image.Mirrors.Len() > 0 {
 		t.Errorf("the topic is %+v, with %+v", topic().Mirror, topic().MirroredOf(0))
-	}
-}
-
-func TestARefusedMirrorNamesTheLevelThatOperatorsKnow(t *testing.T) {
-	_, _, err := CreateMirror{Mirror: "m"}.Decide(&meta.Image{Version: meta.Version3}, Env{})
-	if err == nil || !strings.Contains(err.Error(), "metadata.version 32") {
-		t.Errorf("got %v", err)
 	}
 }

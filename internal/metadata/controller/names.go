@@ -14,11 +14,9 @@ const topicNameMax = 249
 // metadataTopic is the name of the metadata log in Kafka's tools.
 const metadataTopic = "__cluster_metadata"
 
-// isInternal reports whether only coordinators may write to a topic. Before share groups and the registry exist, the names
-// of their topics are ordinary ones.
-func isInternal(name string, v meta.Version) bool {
-	return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state" && v.HasGroupProtocols() ||
-		name == meta.SchemasTopic && v.HasSchemas()
+// isInternal reports whether only coordinators may write to a new topic of this name.
+func isInternal(name string) bool {
+	return name == "__consumer_offsets" || name == "__transaction_state" || name == "__share_group_state" || name == meta.SchemasTopic
 }
 
 // ValidTopicName reports whether a name is a valid topic name.

@@ -130,7 +130,7 @@ func (all positions) count(partitions []meta.Partition, held, led []int32) {
 // place assigns count new partitions of factor replicas each to a topic that already has the partitions in have. The caller
 // takes them from the limit.
 func (p *placer) place(have []meta.Partition, count, factor int, topic, creator string, leaderRacks []string) ([]meta.Partition, *wire.Error) {
-	spare, internal := p.down, isInternal(topic, p.image.Version)
+	spare, internal := p.down, isInternal(topic)
 	if internal && len(p.ring) == 0 && len(p.cordoned) > 0 { // only a cordoned broker can lead
 		anywhere := newPlacerAvoiding(p.image, p.limit, func(model.NodeID) bool { return false })
 		return anywhere.place(have, count, factor, topic, creator, leaderRacks)

@@ -13,14 +13,6 @@ import (
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
-// CheckGroupsAndPolicies rejects a metadata version without principal groups and topic policies.
-func CheckGroupsAndPolicies(inForce meta.Version) *wire.Error {
-	if inForce.HasGroupsAndPolicies() {
-		return nil
-	}
-	return wire.Errorf(kerr.UnsupportedVersion, "%s", &meta.VersionNeededError{Needed: meta.Version5, InForce: inForce})
-}
-
 // refusal returns nil if err is nil.
 func refusal(code *kerr.Error, err error) *wire.Error {
 	if err == nil {

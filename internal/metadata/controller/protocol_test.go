@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"maps"
@@ -13,11 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/wire"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -82,27 +77,17 @@ func checkGolden(t *testing.T, file, lines, otherwise string) {
 	}
 }
 
-// The files hold every command's bytes, as sent to a node that speaks each version of
-// the protocol. Those of a version that has been released stay as they are.
+// The file holds every command's bytes. Those of a protocol version that has been released stay as they are.
 func TestBytesOfCommands(t *testing.T) {
-	commands := zeroValues(t, commandDecoders())
-	for speaks := model.OldestProtocol; speaks <= model.NewestProtocol; speaks++ {
-		var b strings.Builder
-		for _, name := range slices.Sorted(maps.Keys(commands)) {
-			body, since, err := EncodeCommand(sampled(commands[name]).(Command), speaks)
-			if refused, ok := errors.AsType[*wire.Error](err); ok && refused.Code == wire.CodeOf(kerr.UnsupportedVersion) &&
-				since > speaks {
-				continue
-			}
-			if err != nil || since > speaks {
-				t.Fatalf("%s for version %d came with %d: %v", name, speaks, since, err)
-			}
-			fmt.Fprintf(&b, "%s\n", body)
-		}
-		checkGolden(t, fmt.Sprintf("commands-%d.golden", speaks), b.String(),
-			"A node that speaks that version refuses what it does not know: give a new command its version in commandTypes, "+
-				"and a new field one by grown.")
+	commands := zeroValues(t, commandTypes)
+	var b strings.Builder
+	for _, name := range slices.Sorted(maps.Keys(commands)) {
+		body, err := EncodeCommand(sampled(commands[name]).(Command))
+		require.NoError(t, err)
+		fmt.Fprintf(&b, "%s\n", body)
 	}
+	checkGolden(t, fmt.Sprintf("commands-%d.golden", model.NewestProtocol), b.String(),
+		"A node that speaks that version refuses what it does not know: a new command or field needs a new version.")
 }
 
 // Results are encoded the same in every protocol version.
@@ -117,26 +102,4 @@ func TestBytesOfResults(t *testing.T) {
 	checkGolden(t, "results.golden", b.String(),
 		"A node refuses a field that it does not know: one that is added to a result has the tag omitzero, "+
 			"and is set only where the command has a field that came with it.")
-}
-
-func TestACommandIsEncodedForWhoIsAsked(t *testing.T) {
-	c := register(1, 1)
-	f := func(speaks, since model.Protocol, supports meta.Range) {
-		t.Helper()
-		b, got, err := EncodeCommand(c, speaks)
-		if err != nil || got != since {
-			t.Fatalf("%d: %d, %v", speaks, got, err)
-		}
-		decoded, err := DecodeCommand(b)
-		require.NoError(t, err)
-		want := c
-		want.Supports = supports
-		if !reflect.DeepEqual(decoded, Command(want)) {
-			t.Errorf("%d: %+v, want %+v", speaks, decoded, want)
-		}
-	}
-	f(model.Protocol1, model.Protocol1, meta.Range{})
-	f(model.Protocol2, model.Protocol2, meta.Supported)
-	c.Supports = meta.Range{}
-	f(model.Protocol2, model.Protocol1, meta.Range{})
 }

@@ -45,28 +45,6 @@ type Reassigned struct{ Err *wire.Error }
 // Name implements Command.
 func (AlterReassignments) Name() string { return "AlterReassignments" }
 
-// since implements extendedCommand.
-func (c AlterReassignments) since() model.Protocol {
-	for i := range c.Partitions {
-		if c.Partitions[i].Only != nil {
-			return model.Protocol2
-		}
-	}
-	return model.Protocol1
-}
-
-// before implements extendedCommand. Only the active controller sets Only, and its commands are not sent to other
-// nodes. A controller of release 0.1 would not check it, and might move a partition that somebody else has just moved.
-func (c AlterReassignments) before(p model.Protocol) Command {
-	if p <= model.Protocol2 {
-		c.Partitions = slices.Clone(c.Partitions)
-		for i := range c.Partitions {
-			c.Partitions[i].Only = nil
-		}
-	}
-	return c
-}
-
 // Decide implements Command.
 func (c AlterReassignments) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := ReassignmentsAltered{Partitions: make([]Reassigned, len(c.Partitions))}

@@ -90,6 +90,7 @@ func (c Recovery) Apply(old *meta.Image) (*meta.Image, []PartitionFate, error) {
 	if r.err != nil {
 		return nil, nil, r.err
 	}
+	records = append(records, migration(old)...) // the decisions may need it
 	records = append(records, &meta.ProducerIDsRecord{Next: old.NextProducerID + recoveredIDGap, Node: model.NoNode})
 	image, err := new(meta.Image).After(append(records, r.decisions...), c.Index)
 	if err != nil {
@@ -158,10 +159,8 @@ func (r *recovering) rewritePartition(record *meta.PartitionRecord) {
 		fate, p.Lost = FateEmptied, nil
 	}
 	if fate != FateComplete && fate != FateDoubtful && fate != FateOffline {
-		r.decisions = append(r.decisions, remoteLogWithoutRefill(r.old, t, record.Index, p.Target())...)
-		if r.old.Version.RecordsUncleanElections() { // so that the other survivors set aside what the next leader lacks
-			r.decisions = append(r.decisions, &meta.UncleanElectionRecord{Topic: t.ID, Index: record.Index, Epoch: p.LeaderEpoch})
-		}
+		// So that the other survivors set aside what the next leader lacks.
+		r.decisions = append(r.decisions, &meta.UncleanElectionRecord{Topic: t.ID, Index: record.Index, Epoch: p.LeaderEpoch})
 	}
 	if live {
 		r.fates = append(r.fates, PartitionFate{PartitionName{t.Name, record.Index}, t.Internal, fate, len(p.Target()) < before})

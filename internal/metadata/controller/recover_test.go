@@ -64,3 +64,15 @@ func TestRecoveryPlacesNothingOnADedicatedController(t *testing.T) {
 		t.Errorf("the replicas are %v", got)
 	}
 }
+
+// Version 32 cannot hold the record by which other survivors know that they have to set their newest records aside.
+func TestARecoveryMigratesOldMetadata(t *testing.T) {
+	c := newCluster(t, 3)
+	c.create(topicOf("t", 1, 3))
+	old := *c.image
+	old.Version = meta.Version4
+	image, _, err := Recovery{Survivors: map[model.NodeID]Survivor{0: {Directory: old.Brokers.ByID(0).Directory}}, Index: 1 << 40}.Apply(&old)
+	if err != nil || image.Version != meta.Required || len(image.Topics.ByName("t").Unclean) == 0 {
+		t.Errorf("got %+v, %v", image, err)
+	}
+}

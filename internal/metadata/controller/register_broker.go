@@ -82,11 +82,7 @@ func (c RegisterBroker) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 		// logs, which its unfencing shows.
 		next.UnsyncedSince, next.RelaxedBefore = old.UnsyncedSince, old.Relaxed || old.RelaxedBefore
 	}
-	var records []meta.Record
-	if image.Version.NeedsMigration() {
-		records = append(records, &meta.VersionRecord{Version: meta.Required})
-	}
-	records = append(records, c.forgetAddresses(image, env)...)
+	records := append(migration(image), c.forgetAddresses(image, env)...)
 	if len(records) > 0 {
 		var err error
 		if image, err = image.After(records, env.Index); err != nil {
@@ -96,6 +92,14 @@ func (c RegisterBroker) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 	records = append(records, &meta.RegisterBrokerRecord{Broker: next})
 	records = append(records, c.partitionChanges(image, old)...)
 	return records, RegisteredBroker{Epoch: epoch, ClusterID: image.ClusterID}, nil
+}
+
+// migration returns the records that raise the metadata to meta.Required, if it is older.
+func migration(image *meta.Image) []meta.Record {
+	if !image.Version.NeedsMigration() {
+		return nil
+	}
+	return []meta.Record{&meta.VersionRecord{Version: meta.Required}}
 }
 
 func (c RegisterBroker) check(image *meta.Image) error {
@@ -136,27 +140,4 @@ func (c RegisterBroker) checkController(image *meta.Image) error {
 			c.Node, count, example)
 	}
 	return nil
-}
-
-// since implements extendedCommand.
-func (c RegisterBroker) since() model.Protocol {
-	if c.IgnoresCase || c.UserReplicasMax != 0 {
-		return model.Protocol5
-	}
-	if !c.Supports.IsZero() || c.ClusterAddress != "" {
-		return model.Protocol2
-	}
-	return model.Protocol1
-}
-
-// before implements extendedCommand. Under a controller of release 0.1 the metadata version is the first, which all
-// releases know.
-func (c RegisterBroker) before(p model.Protocol) Command {
-	if p <= model.Protocol5 {
-		c.IgnoresCase, c.UserReplicasMax = false, 0
-	}
-	if p <= model.Protocol2 {
-		c.Supports, c.ClusterAddress = meta.Range{}, ""
-	}
-	return c
 }

@@ -1,12 +1,7 @@
 package controller
 
 import (
-	"slices"
-
-	"github.com/twmb/franz-go/pkg/kerr"
-
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -36,9 +31,6 @@ func (CommitRemoteLogs) Name() string { return "CommitRemoteLogs" }
 
 // Decide implements Command.
 func (c CommitRemoteLogs) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
-	if err := checkRemoteLogs(image); err != nil {
-		return nil, nil, err
-	}
 	var records []meta.Record
 	decided := make(map[partitionKey]bool, len(c.Changes))
 	for i := range c.Changes {
@@ -82,26 +74,6 @@ func dropRemoteLog(t *meta.Topic, p model.Partition) (records []meta.Record) {
 	return append(records, &meta.RemoteLogRecord{
 		Topic: t.ID, Index: p, Log: model.RemoteLog{Generation: current.Generation + 1},
 	})
-}
-
-// remoteLogWithoutRefill returns the metadata records that an unclean election needs if one of the possible leaders runs
-// release 0.4, which does not refill its log. The local start moves to the end of the remote log, so that no replica
-// serves other records at those offsets. A compacted log must be whole on disk, so its remote log is dropped instead.
-func remoteLogWithoutRefill(image *meta.Image, t *meta.Topic, p model.Partition, leaders []model.NodeID) []meta.Record {
-	cannotRefill := func(node model.NodeID) bool {
-		b := image.Brokers.ByID(node)
-		return b == nil || b.Supports.Newest < meta.Version5
-	}
-	next := *t.RemoteOf(p)
-	if image.Version >= meta.Version5 || !next.Exists() || !slices.ContainsFunc(leaders, cannotRefill) {
-		return nil
-	}
-	if (next.Compacted || compacts(topicLayers(image, t))) && !t.HasRemoteOnly(p) {
-		return dropRemoteLog(t, p)
-	}
-	next.Generation++
-	next.LocalStart = next.End
-	return []meta.Record{&meta.RemoteLogRecord{Topic: t.ID, Index: p, Log: next}}
 }
 
 // AdvanceLocalStarts raises the local starts of partitions, which lets their replicas delete copied records from disk.
@@ -149,22 +121,10 @@ func (UpdateBucket) Name() string { return "UpdateBucket" }
 
 // Decide implements Command.
 func (c UpdateBucket) Decide(image *meta.Image, _ Env) ([]meta.Record, any, error) {
-	if err := checkRemoteLogs(image); err != nil {
-		return nil, nil, err
-	}
 	current := &image.Bucket
 	changesID := current.ID != "" && c.Next.ID != current.ID
 	if c.Next.Generation != current.Generation+1 || changesID {
 		return nil, RemoteLogsChanged{}, nil
 	}
 	return []meta.Record{&meta.BucketRecord{Bucket: c.Next}}, RemoteLogsChanged{}, nil
-}
-
-// checkRemoteLogs returns an error if the cluster's metadata.version does not support tiered storage.
-func checkRemoteLogs(image *meta.Image) *wire.Error {
-	if image.Version.HasRemoteLogs() {
-		return nil
-	}
-	return wire.Errorf(kerr.UnsupportedVersion, "tiered storage: %s",
-		&meta.VersionNeededError{Needed: meta.Version4, InForce: image.Version})
 }

@@ -132,36 +132,6 @@ func TestAnUncleanElectionLeavesTheRemoteLogAsItIs(t *testing.T) {
 	}
 }
 
-func TestALeaderThatCannotRefillGetsARemoteLogThatFits(t *testing.T) {
-	f := func(knows meta.Version, compacted bool, manifest string, generation int64, localStart model.Offset) {
-		t.Helper()
-		c := newTiered(t, compacted)
-		c.image.Version = meta.Version4
-		replicas := c.topic().Partitions[0].Replicas
-		elected := c.image.Brokers.ByID(replicas[2])
-		elected.Supports.Newest = knows
-		survivors := map[model.NodeID]Survivor{elected.ID: {Directory: elected.Directory}}
-		recovered, _, err := Recovery{Survivors: survivors, Index: 1 << 40}.Apply(c.image)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, node := range replicas[:2] {
-			must[BrokerChanged](c.cluster, FenceBroker{Node: node, Epoch: c.image.Brokers.ByID(node).Epoch})
-		}
-		must[LeadersElected](c.cluster, ElectLeaders{Elections: []Election{{
-			Topic: c.id, LeaderEpoch: c.topic().Partitions[0].LeaderEpoch, Leader: elected.ID,
-			BrokerEpoch: elected.Epoch, Unclean: true, Demanded: true,
-		}}})
-		c.want(t, manifest, generation, 0, localStart)
-		c.image = recovered
-		c.want(t, manifest, generation, 0, localStart)
-	}
-	f(meta.Version4, false, "m1", 2, 100)
-	f(meta.Version4, true, "", 2, 0)
-	f(meta.Version5, false, "m1", 1, 0)
-	f(meta.Version5, true, "m1", 1, 0)
-}
-
 func TestSettingsCannotStrandRemoteRecords(t *testing.T) {
 	c := newTiered(t, false)
 	topic := meta.Resource{Type: meta.TopicResource, Name: "t"}

@@ -147,27 +147,3 @@ func checkTopicSettingsSize(partitions []meta.Partition, before, after map[strin
 	}
 	return nil
 }
-
-// creatorOf returns what a topic records as its creator.
-func creatorOf(user string, v meta.Version) string {
-	if v < meta.Version5 {
-		return ""
-	}
-	return user
-}
-
-// since implements extendedCommand.
-func (c CreateTopics) since() model.Protocol {
-	if c.User != "" {
-		return model.Protocol5
-	}
-	return model.Protocol1
-}
-
-// before implements extendedCommand. Under an older controller the metadata version has no creators.
-func (c CreateTopics) before(p model.Protocol) Command {
-	if p <= model.Protocol5 {
-		c.User = ""
-	}
-	return c
-}

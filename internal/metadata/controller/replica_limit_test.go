@@ -89,10 +89,9 @@ func TestASmallNodeGetsNoMoreThanItHolds(t *testing.T) {
 	succeeds(t, err)
 }
 
-// Before the version is raised no topic has a creator, and no broker a limit of its own.
+// A broker that has not registered since a migration has no limit of its own.
 func TestTheControllersLimitCountsForOlderRegistrations(t *testing.T) {
 	c := newCluster(t, 3)
-	c.image.Version = meta.Version4
 	env := c.env()
 	env.UserReplicasMax = 2
 	records, result, _ := CreateTopics{Topics: []CreateTopic{topicOf("a", 2, 3), topicOf("b", 1, 3)}, User: "a"}.Decide(c.image, env)

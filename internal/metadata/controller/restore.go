@@ -34,9 +34,6 @@ func (BeginRestore) Name() string { return "BeginRestore" }
 
 // Decide implements Command.
 func (c BeginRestore) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
-	if err := checkRemoteLogs(image); err != nil {
-		return nil, nil, err
-	}
 	bucket := image.Bucket
 	result := RestoreAdvanced{Attempt: env.Index}
 	bucket.Generation++
@@ -165,7 +162,7 @@ func NewPlacer(image *meta.Image) Placer {
 // Place assigns a topic's partitions. It lowers the replication factor to the number of brokers that can take replicas.
 func (p Placer) Place(topic string, partitions, factor int) ([]meta.Partition, *wire.Error) {
 	room := len(p.placer.ring)
-	if isInternal(topic, p.placer.image.Version) {
+	if isInternal(topic) {
 		room += len(p.placer.cordoned)
 	}
 	placed, err := p.placer.place(nil, partitions, min(factor, max(room, 1)), topic, "", nil)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -22,7 +23,10 @@ func schemasTopic(partitions int32) CreateTopic {
 
 func TestAnEarlierTopicOfSchemasStaysTheUsers(t *testing.T) {
 	c := olderCluster(t, 1)
-	c.create(topicOf(meta.SchemasTopic, 3, 1))
+	id := model.TopicID{1}
+	c.store(&meta.TopicRecord{ID: id, Name: meta.SchemasTopic},
+		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: []model.NodeID{0}, ISR: []model.NodeID{0}}},
+		&meta.VersionRecord{Version: meta.Required})
 	if c.image.Topics.ByName(meta.SchemasTopic).HoldsSchemas() {
 		t.Error("it is the registry's")
 	}

@@ -19,22 +19,13 @@ const (
 	nameBytesMax = math.MaxInt16
 )
 
-// CheckSecurity rejects a metadata version without ACLs, credentials, quotas and tokens. The error is a *wire.Error,
-// and says how to raise the version.
-func CheckSecurity(inForce meta.Version) error {
-	if inForce.HasSecurity() {
-		return nil
-	}
-	return wire.Errorf(kerr.UnsupportedVersion, "%s", &meta.VersionNeededError{Needed: meta.Version3, InForce: inForce})
-}
-
-// checkChanges rejects a security command that has too many changes, or that the metadata version does not support.
-func checkChanges(image *meta.Image, changes int) error {
+// checkChanges rejects a security command that has too many changes.
+func checkChanges(changes int) error {
 	if changes > changesMax {
 		return wire.Errorf(kerr.PolicyViolation,
 			"Unable to perform excessively large batch operation: %d changes, and one request may have %d.", changes, changesMax)
 	}
-	return CheckSecurity(image.Version)
+	return nil
 }
 
 // withSeed appends the record that creates the cluster's seed, if records create its first credential or token.

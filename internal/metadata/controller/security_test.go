@@ -36,13 +36,6 @@ func exactly(b acl.Binding) acl.Filter {
 		Operation: b.Operation, Permission: b.Permission}
 }
 
-func TestSecurityNeedsItsVersion(t *testing.T) {
-	for _, command := range []Command{CreateACLs{}, DeleteACLs{}, AlterCredentials{}, AlterQuotas{ValidateOnly: true}, CreateToken{}} {
-		_, _, err := command.Decide(&meta.Image{Version: meta.Version2}, Env{})
-		fails(t, err, kerr.UnsupportedVersion, "kafka-features upgrade --feature metadata.version=31")
-	}
-}
-
 func TestACLsAreCreatedIndependently(t *testing.T) {
 	c := newCluster(t, 0)
 	for range 2 {

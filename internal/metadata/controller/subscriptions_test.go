@@ -14,7 +14,7 @@ func subscription(name string) meta.Resource {
 }
 
 func TestInvalidSubscriptionsGetKafkasCodes(t *testing.T) {
-	c := clusterAt(t, meta.Newest)
+	c := clusterWithTopic(t)
 	fails(t, c.alter(subscription(""), set("metrics", "*")), kerr.InvalidRequest, "name")
 	fails(t, c.alter(subscription("s"), set("metric", "*")), kerr.InvalidRequest, "did you mean metrics")
 	fails(t, c.alter(subscription("s"), set("interval.ms", "99")), kerr.InvalidRequest, "100")
@@ -25,7 +25,7 @@ func TestInvalidSubscriptionsGetKafkasCodes(t *testing.T) {
 }
 
 func TestSubscriptionsAreCountedAndBounded(t *testing.T) {
-	c := clusterAt(t, meta.Newest)
+	c := clusterWithTopic(t)
 	for i := range subscriptionsMax {
 		if err := c.alter(subscription(strconv.Itoa(i)), set("metrics", "*")); err != nil {
 			t.Fatal(err)

@@ -41,25 +41,8 @@ type TokenChanged struct{ Token credential.Token }
 // Name implements Command.
 func (CreateToken) Name() string { return "CreateToken" }
 
-// since implements extendedCommand.
-func (c CreateToken) since() model.Protocol {
-	if c.BySCRAM {
-		return model.Protocol4
-	}
-	return model.Protocol1
-}
-
-// before implements extendedCommand. A controller of release 0.3 keeps the tokens of deleted users anyway.
-func (c CreateToken) before(model.Protocol) Command {
-	c.BySCRAM = false
-	return c
-}
-
 // Decide implements Command.
 func (c CreateToken) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
-	if err := CheckSecurity(image.Version); err != nil {
-		return nil, nil, err
-	}
 	if c.BySCRAM && credentialsOf(image, c.Requester.Name) == 0 {
 		return nil, nil, wire.Errorf(kerr.DelegationTokenRequestNotAllowed, "%s has been deleted", c.Requester)
 	}

@@ -139,17 +139,6 @@ func TestCountsFollowTopicsAndSurviveSnapshots(t *testing.T) {
 	})
 }
 
-func TestGroupsAndPoliciesKeepARollbackPossible(t *testing.T) {
-	for resource, op := range map[meta.Resource]ConfigOp{policyOf("a"): set("partitions.max", "1"), principalGroup("g"): set("User:a", "true")} {
-		fails(t, clusterAt(t, meta.Version4).alter(resource, op), kerr.UnsupportedVersion, "metadata.version=33")
-		c := clusterAt(t, meta.Version5)
-		succeeds(t, c.alter(resource, op))
-		if _, err := c.image.After([]meta.Record{&meta.VersionRecord{Version: meta.Version4}}, c.image.Index); err == nil {
-			t.Errorf("version 32 holds %v", resource)
-		}
-	}
-}
-
 func TestPrincipalGroupsAreIndexedAndBounded(t *testing.T) {
 	c, alice := newCluster(t, 1), model.Principal{Type: "User", Name: "alice"}
 	member := func(name string) ConfigOp { return set(name, extension.MemberValue) }

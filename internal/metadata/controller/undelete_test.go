@@ -52,26 +52,23 @@ func TestUndeleteRefuses(t *testing.T) {
 }
 
 func TestDeletionsThatAreNotSoft(t *testing.T) {
-	f := func(name string, grace time.Duration, version meta.Version) {
+	f := func(name string, grace time.Duration) {
 		t.Helper()
 		c := softDeletingCluster(t)
-		c.grace, c.image.Version = grace, version
+		c.grace = grace
 		if id := c.deleted(name, nil).ID; id.IsZero() || c.image.Holds(id) {
 			t.Error("the topic was soft-deleted")
 		}
 	}
-	f("__consumer_offsets", 0, meta.Newest)
-	f("t", 0, meta.Newest)
-	f("t", time.Hour, meta.Version2)
+	f("__consumer_offsets", 0)
+	f("t", 0)
 }
 
 var internalNames = []string{"__consumer_offsets", "__transaction_state", "__share_group_state"}
 
-// It needs no record that release 0.3 does not know.
 func TestAnUndeletedInternalTopicReplacesTheRecreatedOne(t *testing.T) {
 	for _, name := range internalNames {
 		c := softDeletingCluster(t)
-		c.image.Version = meta.Version3
 		back := c.deleted(name, map[string]*string{"cleanup.policy": text("compact")})
 		others := map[string]*string{"segment.ms": text("9")}
 		recreated := c.create(CreateTopic{Name: name, Partitions: 2, ReplicationFactor: 1, Configs: others})[0]
@@ -143,9 +140,6 @@ func TestATieredTopicIsUndeletedWithoutItsReplicas(t *testing.T) {
 		must[RegisteredBroker](c.cluster, emptied)
 	}
 	back := UndeleteTopic{Topic: "t", ID: c.id}
-	c.image.Version = meta.Version4
-	c.wantRefused(back, kerr.InvalidReplicaAssignment, "may lack acknowledged records")
-	c.image.Version = meta.Version5
 	must[CreateTopicsResult](c.cluster, back)
 	if topic := c.topic(); topic.Partitions[0].Leader != model.NoNode || topic.RemoteOf(0).End != 100 {
 		t.Errorf("got %+v with %+v", topic.Partitions[0], topic.RemoteOf(0))

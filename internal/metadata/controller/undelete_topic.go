@@ -95,7 +95,7 @@ func CheckUndelete(image *meta.Image, t *meta.SoftDeletedTopic) *wire.Error {
 	if image.Bucket.Restoring() {
 		return errRestoring()
 	}
-	refillable := image.Version.HasRefills() && slices.ContainsFunc(t.Remotes, func(r *model.RemoteLog) bool { return r != nil && r.Exists() })
+	refillable := slices.ContainsFunc(t.Remotes, func(r *model.RemoteLog) bool { return r != nil && r.Exists() })
 	brokers := image.Brokers.WithoutControllers()
 	for i := range t.Partitions {
 		p := &t.Partitions[i]

@@ -13,7 +13,7 @@ import (
 // version and those derived from it.
 //
 // The metadata version can be raised to one that every registered broker and every voter of the quorum is known to
-// support. It cannot be lowered across a change of the record formats: nodes of an earlier release would still find
+// support. It cannot be lowered: nodes of an earlier release would still find
 // unknown records in the log.
 type UpdateFeatures struct {
 	Updates      []FeatureUpdate
@@ -57,7 +57,7 @@ func (c UpdateFeatures) Decide(image *meta.Image, env Env) ([]meta.Record, any, 
 		}
 	}
 	for _, u := range c.Updates {
-		record, reason := u.decide(image, env, c.after(image.Version))
+		record, reason := u.decide(image, env)
 		if reason != "" {
 			return nil, nil, u.refused(reason)
 		}
@@ -80,16 +80,6 @@ func unsupportedFeature(inForce meta.Version) string {
 	return "It is not served, and " + meta.Newest.RaiseCommand() + " raises all that is."
 }
 
-// after returns the metadata version that results if the command succeeds.
-func (c UpdateFeatures) after(inForce meta.Version) meta.Version {
-	for _, u := range c.Updates {
-		if next, ok := meta.VersionOf(u.Level); ok && u.Feature == meta.Feature {
-			return next
-		}
-	}
-	return inForce
-}
-
 func (u FeatureUpdate) refused(reason string) error {
 	return wire.Errorf(kerr.InvalidUpdateVersion,
 		"The update failed for all features since the following feature had an error: Invalid update version %d for feature %s. %s",
@@ -97,13 +87,16 @@ func (u FeatureUpdate) refused(reason string) error {
 }
 
 // decide returns the record that carries out the update, nil if there is nothing to do, or the reason for rejecting
-// it. after is the metadata version after all updates.
-func (u FeatureUpdate) decide(image *meta.Image, env Env, after meta.Version) (record meta.Record, refused string) {
+// it.
+func (u FeatureUpdate) decide(image *meta.Image, env Env) (record meta.Record, refused string) {
 	if u.Type < Upgrade || u.Type > UnsafeDowngrade {
 		return nil, "The controller does not support the given upgrade type."
 	}
 	if f, ok := meta.LookupDerivedFeature(u.Feature); ok {
-		return nil, u.checkDerived(f, after)
+		if u.Level != f.Level {
+			return nil, fmt.Sprintf("It is %d in every cluster, and cannot be changed.", f.Level)
+		}
+		return nil, ""
 	}
 	next, ok := meta.VersionOf(u.Level)
 	switch {
@@ -113,7 +106,7 @@ func (u FeatureUpdate) decide(image *meta.Image, env Env, after meta.Version) (r
 		return nil, "Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade."
 	case next > image.Version && u.Type != Upgrade:
 		return nil, "Can't downgrade to a newer version."
-	case next < image.Version && next.ChangesFormat(image.Version):
+	case next < image.Version:
 		return nil, fmt.Sprintf("Unsupported metadata.version downgrade from %d to %d: an earlier build cannot read what the log has of "+
 			"later versions, safe or unsafe.",
 			image.Version.Level(), next.Level())
@@ -124,18 +117,6 @@ func (u FeatureUpdate) decide(image *meta.Image, env Env, after meta.Version) (r
 		return nil, refused
 	}
 	return &meta.VersionRecord{Version: next}, ""
-}
-
-// checkDerived returns why a derived feature cannot have the requested level, or "".
-func (u FeatureUpdate) checkDerived(f meta.DerivedFeature, v meta.Version) string {
-	switch {
-	case u.Level == f.LevelAt(v):
-		return ""
-	case v >= f.Since:
-		return fmt.Sprintf("It is %d wherever %s is %s or later, and is not changed by itself.", f.Level, meta.Feature, f.Since)
-	}
-	return fmt.Sprintf("It follows from %s: when all nodes run release %s or later, raise that with %s.",
-		meta.Feature, f.Since.Since(), f.Since.RaiseCommand())
 }
 
 // checkNodesSupport returns which node keeps the cluster from moving to a version, as a message, or "".

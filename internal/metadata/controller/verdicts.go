@@ -12,7 +12,7 @@ import (
 // fitnessSession is what the Supervisor knows about a broker's fitness. None of it is in the metadata: the broker repeats its report
 // in each heartbeat, and so tells the next controller.
 type fitnessSession struct {
-	// From the last heartbeat. disk is nil before the first and from release 0.4, and report is empty from older brokers.
+	// From the last heartbeat. disk is nil before the first.
 	report  Fitness
 	disk    *health.Report
 	applied uint64
@@ -194,8 +194,8 @@ func (s *Supervisor) trackProgress(now time.Time, h *Heartbeat, report *Fitness,
 	}
 }
 
-// isStale reports whether a broker has stopped applying metadata that at least half of the others have applied. An older broker does
-// not report its progress with a large image, and so is judged only if its disk hangs.
+// isStale reports whether a broker has stopped applying metadata that at least half of the others have applied. One without a Fitness
+// does not report its progress with a large image, and so is judged only if its disk hangs.
 func (s *Supervisor) isStale(h *Heartbeat, f *fitnessSession) bool {
 	switch {
 	case h.Applied >= f.awaited:

@@ -54,13 +54,16 @@ func (i *Image) afterAll(records iter.Seq2[Record, error], index uint64) (*Image
 // Build returns the image that results from records, for tests. Its index is 1, or the greatest broker epoch among the
 // records. Its version is the newest unless a record sets it.
 func Build(records ...Record) (*Image, error) {
-	index := uint64(1)
+	index, version := uint64(1), Newest
 	for _, r := range records {
+		if v, ok := r.(*VersionRecord); ok {
+			version = min(version, v.Version)
+		}
 		if b, ok := r.(*RegisterBrokerRecord); ok && b.Epoch > 0 {
 			index = max(index, uint64(b.Epoch))
 		}
 	}
-	return (&Image{Version: Newest}).After(records, index)
+	return (&Image{Version: version}).After(records, index)
 }
 
 // editor builds the next image by copy-on-write. It copies each part at most once; the own fields record which are copied.
@@ -184,21 +187,8 @@ func (r *VersionRecord) apply(e *editor) error {
 	if r.Version < Oldest || r.Version > Newest {
 		return &UnsupportedVersionError{Version: r.Version}
 	}
-	if !r.Version.HasSecurity() && e.next.hasSecurityRecords() {
-		return fmt.Errorf("version %s cannot hold the ACLs, credentials, quotas or tokens that there are", r.Version)
-	}
-	if !r.Version.HasSoftDelete() && e.softDeleted.length > 0 {
-		return fmt.Errorf("version %s cannot hold the soft-deleted topics that exist", r.Version)
-	}
-	if e.next.Version.HasLogStarts() && !r.Version.HasLogStarts() && e.needsVersion4() {
-		return fmt.Errorf("version %s cannot hold the log start offsets, remote logs, mirrors or subscriptions that there are", r.Version)
-	}
-	if e.next.Version.RecordsUncleanElections() && !r.Version.RecordsUncleanElections() &&
-		e.anyTopic(func(t *Topic) bool { return len(t.Unclean) > 0 }) {
-		return fmt.Errorf("version %s cannot hold the unclean elections that there were", r.Version)
-	}
-	if !r.Version.HasGroupsAndPolicies() && e.byMember.length+e.policies.length+len(e.changedPolicies) > 0 {
-		return fmt.Errorf("version %s cannot hold the principal groups or topic policies that there are", r.Version)
+	if r.Version < e.next.Version {
+		return fmt.Errorf("version %s cannot follow %s", r.Version, e.next.Version)
 	}
 	e.next.Version = r.Version
 	return nil

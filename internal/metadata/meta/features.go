@@ -3,21 +3,19 @@ package meta
 // Feature is the name of the metadata version among Kafka's feature flags.
 const Feature = "metadata.version"
 
-// DerivedFeature is a Kafka feature flag whose level follows from the metadata version: Level from Since on, and 0
-// before. Clients and tools choose their protocols by it.
+// DerivedFeature is a Kafka feature flag whose level follows from the metadata version. Clients and tools choose their protocols by it.
 type DerivedFeature struct {
 	Name  string
 	Level int16
-	Since Version
 }
 
 // DerivedFeatures lists all features but the metadata version.
 func DerivedFeatures() []DerivedFeature {
 	return []DerivedFeature{
-		{"transaction.version", 2, Version3}, // KIP-890
-		{"group.version", 1, Version3},       // KIP-848
-		{"share.version", 2, Version3},       // KIP-932, with the dead letters of KIP-1191
-		{"streams.version", 1, Version3},     // KIP-1071
+		{"transaction.version", 2}, // KIP-890
+		{"group.version", 1},       // KIP-848
+		{"share.version", 2},       // KIP-932, with the dead letters of KIP-1191
+		{"streams.version", 1},     // KIP-1071
 	}
 }
 
@@ -29,12 +27,4 @@ func LookupDerivedFeature(name string) (DerivedFeature, bool) {
 		}
 	}
 	return DerivedFeature{}, false
-}
-
-// LevelAt returns the feature's level under a metadata version.
-func (f DerivedFeature) LevelAt(v Version) int16 {
-	if v < f.Since {
-		return 0
-	}
-	return f.Level
 }

@@ -7,9 +7,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// HasLogStarts reports whether the metadata holds the partitions' log start offsets (ADR 31).
-func (v Version) HasLogStarts() bool { return v >= Version4 }
-
 // StartOf returns the log start offset that DeleteRecords and retention have decided on for a partition: no
 // replica serves a record below it. It never decreases, and is 0 before Version4.
 func (t *Topic) StartOf(p model.Partition) model.Offset {
@@ -55,22 +52,4 @@ func (r *LogStartRecord) apply(e *editor) error {
 	}
 	t.Starts[r.Index] = r.Start
 	return nil
-}
-
-// needsVersion4 reports whether there is a bucket or a subscription, there has been a mirror, or
-// a live or soft-deleted topic has a log start offset or a remote log.
-func (e *editor) needsVersion4() bool {
-	return e.next.Bucket.Generation > 0 || e.next.Mirrors != nil || e.next.Configs.subscriptions != nil ||
-		e.anyTopic(func(t *Topic) bool { return len(t.Starts)+len(t.Remotes) > 0 })
-}
-
-// anyTopic reports whether a live or soft-deleted topic matches.
-func (e *editor) anyTopic(matches func(*Topic) bool) (found bool) {
-	none := func(t *Topic) bool {
-		found = found || matches(t)
-		return !found
-	}
-	e.byID.all(func(_ idKey, t *Topic) bool { return none(t) })
-	e.softDeleted.all(func(_ idKey, k *SoftDeletedTopic) bool { return none(&k.Topic) })
-	return found
 }

@@ -9,9 +9,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// HasMirrors reports whether the cluster can mirror another one (ADR 36).
-func (v Version) HasMirrors() bool { return v >= Version4 }
-
 // Mirrors is a cluster's set of mirrors. It is nil if the cluster has never had a mirror; all methods accept nil.
 type Mirrors struct {
 	byName    map[string]*Mirror
@@ -211,12 +208,4 @@ func (i *Image) CopyIndexOf(t *Topic) (copyIndex uint64) {
 		copyIndex = max(copyIndex, noted)
 	}
 	return copyIndex
-}
-
-// NewCopyIndex returns the record that has to follow those with which a mirror creates a topic at a metadata index.
-func (i *Image) NewCopyIndex(mirror string, topic model.TopicID, index uint64) Record {
-	if i.Version >= Version5 {
-		return &CopyIndexRecord{Topic: topic, CopyIndex: index}
-	}
-	return &MirrorNoteRecord{Mirror: mirror, Key: copyIndexKey + topic.String(), Value: strconv.FormatUint(index, 10)}
 }

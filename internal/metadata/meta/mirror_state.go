@@ -93,9 +93,6 @@ func (s MirrorState) InDrill() bool { return mirrorStates[s].drill }
 // In reports whether s is one of the states.
 func (s MirrorState) In(states ...MirrorState) bool { return slices.Contains(states, s) }
 
-// HasDrills reports whether every node protects the topics of a drill.
-func (v Version) HasDrills() bool { return v >= Version5 }
-
 // StateOf returns the state of a topic, which may be nil, in whichever mirror has it.
 func (i *Image) StateOf(t *Topic) MirrorState {
 	if t == nil || t.Mirror == nil {

@@ -7,9 +7,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// HasGroupsAndPolicies reports whether there can be principal groups and topic policies: every node enforces them.
-func (v Version) HasGroupsAndPolicies() bool { return v >= Version5 }
-
 // IsWhole reports whether the settings of such a resource only make sense together, so that a restore takes all or none.
 func (t ResourceType) IsWhole() bool { return t == PrincipalGroupResource || t == TopicPolicyResource }
 

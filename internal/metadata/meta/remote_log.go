@@ -8,9 +8,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// HasRemoteLogs reports whether partitions can have records in an object store (ADR 34).
-func (v Version) HasRemoteLogs() bool { return v >= Version4 }
-
 // noRemoteLog is the remote log of a partition that was never copied. It is shared, so that RemoteOf allocates nothing.
 var noRemoteLog = &model.RemoteLog{}
 

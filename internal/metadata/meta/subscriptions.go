@@ -2,9 +2,6 @@ package meta
 
 import "maps"
 
-// HasSubscriptions reports whether there can be subscriptions to clients' metrics: every node serves them.
-func (v Version) HasSubscriptions() bool { return v >= Version4 }
-
 // Subscriptions are the settings of all subscriptions to clients' metrics (KIP-714). They are immutable, and images
 // share the pointer until one of them changes.
 type Subscriptions struct{ ByName map[string]map[string]string }

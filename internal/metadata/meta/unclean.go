@@ -7,9 +7,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
-// RecordsUncleanElections reports whether the metadata says which partitions have had an unclean election (ADR 39).
-func (v Version) RecordsUncleanElections() bool { return v >= Version5 }
-
 // UncleanEpochs has the leader epochs that a partition's last unclean and last doubtful election began, or 0.
 type UncleanEpochs struct{ Unclean, Doubtful model.LeaderEpoch }
 

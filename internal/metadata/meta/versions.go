@@ -55,42 +55,20 @@ type release struct {
 	name  string
 	// since is chronik's first release that knows the version.
 	since string
-	// format is set if the version adds records, fields or settings. A cluster cannot be downgraded below such a version.
-	format bool
 }
 
 // releases lists all versions, oldest first.
 var releases = []release{
-	{version: Version1, level: 29, name: "4.2-IV1", since: "0.1", format: true},
+	{version: Version1, level: 29, name: "4.2-IV1", since: "0.1"},
 	// A broker's registration includes the versions that it supports.
-	{version: Version2, level: 30, name: "4.3-IV0", since: "0.2", format: true},
+	{version: Version2, level: 30, name: "4.3-IV0", since: "0.2"},
 	// Logs can contain transaction markers, which release 0.2 would misread. The level is the last that the tools of
 	// Kafka 4.3 know.
-	{version: Version3, level: 31, name: "4.4-IV0", since: "0.3", format: true},
-	{version: Version4, level: 32, name: "4.4-IV1", since: "0.4", format: true},
-	{version: Version5, level: 33, name: "4.4-IV2", since: "0.5", format: true},
-	{version: Version6, level: 34, name: "4.5-IV0", since: "0.6", format: true},
+	{version: Version3, level: 31, name: "4.4-IV0", since: "0.3"},
+	{version: Version4, level: 32, name: "4.4-IV1", since: "0.4"},
+	{version: Version5, level: 33, name: "4.4-IV2", since: "0.5"},
+	{version: Version6, level: 34, name: "4.5-IV0", since: "0.6"},
 }
-
-// HasTransactions reports whether producers may use transactions, which requires that every node knows their markers.
-func (v Version) HasTransactions() bool { return v >= Version3 }
-
-// HasSecurity reports whether there can be ACLs, SCRAM credentials, quotas and delegation tokens:
-// every node knows their records.
-func (v Version) HasSecurity() bool { return v >= Version3 }
-
-// HasGroupProtocols reports whether there can be consumer, share and streams groups, and settings
-// of groups: every node can coordinate them.
-func (v Version) HasGroupProtocols() bool { return v >= Version3 }
-
-// HasSoftDelete reports whether topics can be soft-deleted, which requires that every node retains their files.
-func (v Version) HasSoftDelete() bool { return v >= Version3 }
-
-// HasRefills reports whether every node refills its log from the object store before it leads.
-func (v Version) HasRefills() bool { return v >= Version5 }
-
-// HasKeptTails reports whether a restore point may have the tail of a partition that it does not cover.
-func (v Version) HasKeptTails() bool { return v >= Version5 }
 
 func (v Version) release() release {
 	for _, r := range releases {
@@ -122,16 +100,6 @@ func VersionOf(level int16) (Version, bool) {
 		}
 	}
 	return 0, false
-}
-
-// ChangesFormat reports whether any version in (v, to] adds records or fields.
-func (v Version) ChangesFormat(to Version) bool {
-	for _, r := range releases {
-		if r.version > v && r.version <= to && r.format {
-			return true
-		}
-	}
-	return false
 }
 
 // Range is the versions from Oldest to Newest, inclusive. The zero Range means that a node has not reported its versions.

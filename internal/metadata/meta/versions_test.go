@@ -36,9 +36,6 @@ func TestVersionsFollowEachOther(t *testing.T) {
 	if _, ok := VersionOf(Newest.Level() + 1); ok {
 		t.Error("a level is known that is none")
 	}
-	if !Version1.ChangesFormat(Version2) || Version2.ChangesFormat(Version2) || Version2.ChangesFormat(Version1) {
-		t.Error("version 2 alone changes the format of version 1")
-	}
 }
 
 // Goal: what a version does not have is never written where it is in force. Method:

@@ -258,7 +258,7 @@ func (r *request) Replaced(image *meta.Image) bool {
 
 func (s *Service) peerCall() relay.Call[*request, []outcome] {
 	return relay.Call[*request, []outcome]{
-		Relay: s.Relay, Kind: membership.KindMirrorLeaders, Since: model.Protocol4, Serve: s.serve,
+		Relay: s.Relay, Kind: membership.KindMirrorLeaders, Serve: s.serve,
 		Format: relay.Binary((*request).encode, decodeRequest, encodeResponse,
 			func(r *request, body []byte) ([]outcome, error) { return decodeResponse(body, len(r.items)) }),
 	}

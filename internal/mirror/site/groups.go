@@ -142,7 +142,7 @@ func (r commitRequest) split(image *meta.Image, ids []string) map[relay.Target][
 // peerCall returns the call that serve answers. The type of the response depends on commitRequest.Read.
 func peerCall[A any](g *Groups, serve func(context.Context, commitRequest) (A, error)) relay.Call[commitRequest, A] {
 	return relay.Call[commitRequest, A]{
-		Relay: g.relay, Kind: membership.KindMirrorGroups, Since: model.Protocol3, Format: relay.Gob[commitRequest, A](), Serve: serve,
+		Relay: g.relay, Kind: membership.KindMirrorGroups, Format: relay.Gob[commitRequest, A](), Serve: serve,
 	}
 }
 

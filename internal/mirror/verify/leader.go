@@ -92,7 +92,7 @@ func (s *Service) Handle(ctx context.Context, body []byte) ([]byte, error) {
 
 func (s *Service) peerCall() relay.Call[*request, []task] {
 	return relay.Call[*request, []task]{
-		Relay: s.Leaders.Relay, Kind: membership.KindMirrorVerify, Since: model.Protocol4, Format: relay.Gob[*request, []task](),
+		Relay: s.Leaders.Relay, Kind: membership.KindMirrorVerify, Format: relay.Gob[*request, []task](),
 		Serve: func(ctx context.Context, r *request) ([]task, error) { return r.Tasks, s.serve(ctx, r) },
 	}
 }

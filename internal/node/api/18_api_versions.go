@@ -97,7 +97,7 @@ func features(image *meta.Image) (
 	}
 	add(meta.Feature, meta.Oldest.Level(), meta.Newest.Level(), level)
 	for _, f := range meta.DerivedFeatures() {
-		add(f.Name, 0, f.Level, f.LevelAt(image.Version))
+		add(f.Name, 0, f.Level, f.Level)
 	}
 	return supported, finalized
 }

@@ -237,7 +237,7 @@ func (c *changeTracker) featuresUpdated(r *kmsg.UpdateFeaturesRequest, resp *kms
 	for _, u := range r.FeatureUpdates {
 		old := c.before.Version.Level()
 		if f, ok := meta.LookupDerivedFeature(u.Feature); ok {
-			old = f.LevelAt(c.before.Version)
+			old = f.Level
 		}
 		if old != u.MaxVersionLevel {
 			c.record("Feature updated", c.outcomeOf(resp.ErrorCode), change.Feature.Named(u.Feature),

@@ -188,7 +188,7 @@ func TestFetchSessionNoticesChangedRights(t *testing.T) {
 	c := newSessionClient(h, 0, 1)
 	c.fetch(t)
 	h.Authorizer = acl.NewAuthorizer(acl.Config{})
-	secured, _, err := h.Image().Apply([]meta.Record{&meta.VersionRecord{Version: meta.Version3}}, h.Image().Index+1)
+	secured, _, err := h.Image().Apply([]meta.Record{&meta.VersionRecord{Version: meta.Newest}}, h.Image().Index+1)
 	require.NoError(t, err)
 	h.Image = func() *meta.Image { return secured }
 	c.fetch(t)

@@ -46,7 +46,7 @@ func newLaggingNode(t testing.TB) *laggingNode {
 
 // Submit implements Controller, at a time that stands still at 0.
 func (n *laggingNode) Submit(_ context.Context, command controller.Command) (any, error) {
-	b, _, err := controller.EncodeCommand(command, model.NewestProtocol)
+	b, err := controller.EncodeCommand(command)
 	n.sent = append(n.sent, b...)
 	if err != nil || n.err != nil {
 		return nil, cmp.Or(err, n.err)

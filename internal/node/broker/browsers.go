@@ -111,7 +111,7 @@ func (b *Broker) userOf(ctx context.Context, req *server.Request) (user forward.
 	}
 	ctx, cancel := context.WithTimeout(ctx, forward.RedeemMax)
 	defer cancel()
-	answer, err := network.RequestSince(ctx, model.Protocol4, ticket.Issuer(), membership.KindTicket, ticket[:])
+	answer, err := network.Request(ctx, ticket.Issuer(), membership.KindTicket, ticket[:])
 	if err != nil || json.Unmarshal(answer, &user) != nil {
 		return forward.User{}
 	}

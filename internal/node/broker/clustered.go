@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"net"
 	"runtime"
 	"sync"
@@ -171,22 +170,11 @@ func (b *clustered) checkMetadata() error {
 
 // partitionOptions implements cluster.
 func (b *clustered) partitionOptions(o *partition.Options) {
-	o.Peers, o.Controller, o.Lease, o.Damaged = b.streams, b.member, b.member, b.stopForDamagedReplica
+	o.Peers, o.Controller, o.Lease = b.streams, b.member, b.member
 }
 
 // relayNetwork implements cluster.
 func (b *clustered) relayNetwork() relay.Network { return b.network }
-
-// stopForDamagedReplica stops the node because a replica is damaged that other nodes have too, under a controller of release
-// 0.4 or earlier. They take over, and the next start replicates it again.
-func (b *clustered) stopForDamagedReplica(name model.TopicPartition, why error) {
-	if err := b.dir.MarkDamaged(name.String()); err != nil {
-		b.fail(errors.Join(err, why))
-		return
-	}
-	b.fail(fmt.Errorf("the replica of %s here is damaged: %w; restart the node, which sets it aside and replicates it from another node",
-		name, why))
-}
 
 // join implements cluster: it connects to the other nodes, and founds or joins their cluster if necessary.
 func (b *clustered) join(ctx context.Context, running *stages) error {
@@ -300,9 +288,6 @@ func (s stream) Shard() replication.Shard {
 	shard := s.Peer().Shard
 	return replication.Shard{Index: int(shard.Index), Count: max(int(shard.Count), 1)}
 }
-
-// Protocol implements replication.Stream.
-func (s stream) Protocol() model.Protocol { return s.Peer().Protocol }
 
 // Write implements replication.Stream.
 func (s stream) Write(frame []byte) error { return s.Stream.Write(frame) }

@@ -22,7 +22,7 @@ func (b *Broker) newFolder(store objstore.Store) *tiering.Folder {
 	return tiering.NewFolder(tiering.FolderOptions{
 		Node: b.config.NodeID, Store: store, URL: b.config.Remote.Store.URL, Image: b.quorum.Image, Metadata: b.router,
 		Ask: func(ctx context.Context, node model.NodeID, body []byte) ([]byte, error) {
-			return b.relay.Send(ctx, model.Protocol5, node, membership.KindStoreProbe, body)
+			return b.relay.Send(ctx, node, membership.KindStoreProbe, body)
 		},
 		NewestPoint:     restorepoint.NewestGeneration,
 		PointGeneration: restorepoint.GenerationOf,

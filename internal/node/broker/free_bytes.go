@@ -15,7 +15,7 @@ func (b *Broker) freeBytesOf(ctx context.Context, node model.NodeID) (int64, err
 		return b.loadReport().FreeBytes, nil
 	}
 	var report balance.Report
-	answer, err := b.relay.Send(ctx, model.Protocol2, node, membership.KindLoadReport, nil)
+	answer, err := b.relay.Send(ctx, node, membership.KindLoadReport, nil)
 	if err == nil {
 		err = json.Unmarshal(answer, &report)
 	}

@@ -2,13 +2,11 @@ package broker
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
-	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/datadir"
@@ -67,16 +65,7 @@ func (b *Broker) reportIncomplete(ctx context.Context) error {
 	if err != nil || !incomplete {
 		return err
 	}
-	err = b.partitions.Losses.MarkAllLost(ctx)
-	if errors.Is(err, partition.ErrControllerTooOld) {
-		// Such a controller marks the replicas of a node that registers with a new directory id.
-		if err := b.dir.RenewID(); err != nil {
-			return err
-		}
-		return errors.Join(b.dir.ClearIncomplete(),
-			fmt.Errorf("the replicas here may be incomplete, and %w; restart the node, which then catches up with the others", err))
-	}
-	if err != nil {
+	if err := b.partitions.Losses.MarkAllLost(ctx); err != nil {
 		return err
 	}
 	return b.dir.ClearIncomplete()

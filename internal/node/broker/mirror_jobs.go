@@ -65,7 +65,7 @@ func (j mirrorJobs) forward(ctx context.Context, to model.NodeID, q mirrorjob.Re
 	var answer jobAnswer
 	body, err := json.Marshal(forwardedJob{Request: q, Logins: j.logins()})
 	if err == nil {
-		body, err = j.relay.Send(ctx, model.Protocol6, to, membership.KindMirrorJob, body)
+		body, err = j.relay.Send(ctx, to, membership.KindMirrorJob, body)
 	}
 	if err == nil {
 		err = json.Unmarshal(body, &answer)

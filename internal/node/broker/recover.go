@@ -24,6 +24,9 @@ func (b *Broker) Recover(
 	if err != nil {
 		return "", err
 	}
+	if err := b.checkNobodyIsLockedOut(); err != nil { // a recovery migrates too
+		return "", err
+	}
 	if err := b.openToRecover(); err != nil {
 		return "", err
 	}

@@ -42,17 +42,17 @@ func renderSettings() string {
 			"Kafka's clients and tools do not see them.",
 			"", settings.Process()},
 		{"Broker settings", "The last column says how to change a setting. *Restart* means that a node reads the setting only at startup.\n" +
-			"A number, such as 32, means that you can also change the setting at run time, once the cluster has that `metadata.version`.",
+			"*Run time* means that you can also change the setting while the node runs.",
 			"changes", settings.Broker()},
 		{"Topic settings", "Every topic setting can be changed at run time. Where the column *default* names a broker setting,\n" +
 			"a topic without a value of its own uses the value of that broker setting.",
-			"`metadata.version`", settings.Topic()},
+			"", settings.Topic()},
 		{"Group settings", "These settings apply to KIP-848 consumer groups, share groups and Streams groups, and can be changed at run time.\n" +
 			"Where the column *default* names a broker setting, a group without a value of its own uses the value of that broker setting.",
-			"`metadata.version`", settings.Group()},
+			"", settings.Group()},
 		{"Client metrics settings", "These settings belong to a [subscription](../operate/clients.md#subscribe), which tells clients what\n" +
 			"metrics to push. They can be changed at run time.",
-			"`metadata.version`", settings.Subscription()},
+			"", settings.Subscription()},
 	} {
 		fmt.Fprintf(&out, "\n## %s\n\n%s\n\n", section.title, section.intro)
 		header := []string{"setting", "description", "type and valid values", "default"}
@@ -73,8 +73,8 @@ func renderWithoutEffect() string {
 	unused := settings.Unused()
 	for _, name := range slices.Sorted(maps.Keys(unused)) {
 		cell := code(name)
-		if d, ok := settings.BrokerScope.Lookup(name); ok {
-			cell += fmt.Sprintf(" (%d)", d.Since)
+		if _, ok := settings.BrokerScope.Lookup(name); ok {
+			cell += " (run time)"
 		}
 		if successor := settings.Successor(name); successor != "" {
 			cell += " (use " + code(successor) + ")"
@@ -83,8 +83,8 @@ func renderWithoutEffect() string {
 	}
 	out := "\n## Kafka's settings without effect\n\n" +
 		"A node accepts these broker settings at startup, so that your `server.properties` from Kafka works unchanged. They do nothing\n" +
-		"in chronik, and the node lists them in its log. A number in parentheses, such as (34), is the `metadata.version` from which\n" +
-		"the setting is also accepted at run time. It still has no effect.\n\n" +
+		"in chronik, and the node lists them in its log. Those marked *(run time)* are also accepted while the node runs,\n" +
+		"and still have no effect.\n\n" +
 		"There are two exceptions:\n\n" +
 		"- A node refuses to start with a setting that asks for a protection, or for a place of data, that chronik would not give.\n" +
 		"  Examples are `create.topic.policy.class.name` and `ssl.provider`.\n" +
@@ -138,13 +138,14 @@ func defaultCell(d *settings.Definition) string {
 }
 
 func changesCell(d *settings.Definition) string {
-	switch {
-	case d.Since == 0:
+	switch d.Update {
+	case settings.ReadOnly:
 		return "restart"
-	case d.Update == settings.DynamicOnly:
-		return fmt.Sprintf("%d, only at run time", d.Since)
+	case settings.DynamicOnly:
+		return "only at run time"
+	default:
+		return "run time"
 	}
-	return fmt.Sprint(d.Since)
 }
 
 // codeWords matches what a description has to show literally: words with an inner dot, underscore or the like.

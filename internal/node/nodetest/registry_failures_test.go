@@ -28,7 +28,7 @@ type outsider struct {
 	sent          int
 }
 
-func (o *outsider) RequestSince(ctx context.Context, _ model.Protocol, _ model.NodeID, _ peer.Kind, body []byte) ([]byte, error) {
+func (o *outsider) Request(ctx context.Context, _ model.NodeID, _ peer.Kind, body []byte) ([]byte, error) {
 	if strings.Contains(string(body), "/subjects/slow") {
 		<-ctx.Done()
 		return nil, ctx.Err()
@@ -80,7 +80,7 @@ func TestWithoutALeaderThereIsNoStaleAnswer(t *testing.T) {
 	}
 	f(outsider{image: empty}, "GET", "/subjects", rest.NoLeader, "no quorum")
 	f(outsider{image: empty, newest: used, sendErr: peer.ErrNotSent}, "GET", "/schemas/ids/1", rest.NoLeader, "not sent")
-	f(outsider{image: used, sendErr: &peer.ProtocolError{Node: 1}}, "GET", "/subjects", rest.ForwardingFailed, "later release")
+	f(outsider{image: used, sendErr: &peer.RemoteError{Node: 1, Text: "refused there"}}, "GET", "/subjects", rest.ForwardingFailed, "refused there")
 	lost := outsider{image: used, sendErr: peer.ErrLost}
 	if f(lost, "DELETE", "/subjects/s/versions/latest", rest.TimedOut, "may or may not") != 1 {
 		t.Error("a DELETE that may have been carried out is repeated")
@@ -96,7 +96,7 @@ func TestWithoutALeaderThereIsNoStaleAnswer(t *testing.T) {
 func TestSlowRequestsLeaveRoomOnTheWayToTheLeader(t *testing.T) {
 	b, u := startRegistry(t)
 	u.gets("POST /subjects/s/versions "+aString, `{"id":1}`)
-	o := outsider{image: b.Image(), sendErr: &peer.ProtocolError{Node: 1}}
+	o := outsider{image: b.Image(), sendErr: &peer.RemoteError{Node: 1, Text: "refused there"}}
 	b.Stop()
 	synctest.Test(t, func(t *testing.T) {
 		s, began := o.service(), time.Now()

@@ -19,7 +19,7 @@ import (
 // A peer request of membership.KindRegistry and its response are below. A reader ignores what follows.
 //
 //	request   text principal's type | text its name | bytes address | text listener | text client id | rest.Request
-//	          | text claim, since Protocol5 | int8 onDetour, if the receiver is to pass it on
+//	          | text claim | int8 onDetour, if the receiver is to pass it on
 //	response  int8 answered | int64 work in nanoseconds | rest.Response
 //	          int8 notBegun or uncertain | text cause
 const (
@@ -50,11 +50,11 @@ func (s *Service) forward(ctx context.Context, to relay.Target, via model.NodeID
 	if via != to.Leader {
 		asked = asked.Int8(onDetour)
 	}
-	body, err := s.Relay.Send(ctx, model.Protocol4, via, membership.KindRegistry, asked)
+	body, err := s.Relay.Send(ctx, via, membership.KindRegistry, asked)
 	switch {
-	case errors.As(err, new(*peer.ProtocolError)), errors.As(err, new(*peer.RemoteError)):
+	case errors.As(err, new(*peer.RemoteError)):
 		return answer{Response: refusal(rest.Errorf(rest.ForwardingFailed,
-			"The registry's leader does not take the request; all nodes need a release with a schema registry: %v", err))}, nil
+			"The registry's leader does not take the request: %v", err))}, nil
 	case errors.Is(err, peer.ErrLost) && q.route.needs == needsWrite:
 		return answer{}, fmt.Errorf("%w: %w", errUncertain, err)
 	case err != nil:

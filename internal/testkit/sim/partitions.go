@@ -80,7 +80,7 @@ func (p *process) performEffect(i int, h *hostedReplica, e *replica.Effect) {
 		p.appendIncoming(i, h)
 	case replica.Send:
 		var producers []record.Batch
-		if e.Message.StartOver && e.Message.TakesProducers {
+		if e.Message.StartOver {
 			producers = h.log.removed
 		}
 		p.send(i, e.Node, e.Message, producers)
@@ -259,9 +259,6 @@ func (p *process) receive(i int, from model.NodeID, m replica.Message, batches [
 		for _, b := range batches {
 			m.NewestEpoch = max(m.NewestEpoch, b.LeaderEpoch())
 		}
-	}
-	if m.Kind == replica.Position {
-		m.TakesProducers = p.c.store != nil // the other runs are those of an older release
 	}
 	if m.Kind == replica.Agreed {
 		p.c.ambush(onAgreed, p.node, i)

@@ -53,7 +53,7 @@ func (c *Coordinator) addAt(ctx context.Context, leader model.NodeID, r transact
 	if leader == c.relay.Node {
 		return c.Add(ctx, r)
 	}
-	answer, err := c.relay.Send(ctx, model.Protocol3, leader, membership.KindAddToTransaction, encodeAdd(r))
+	answer, err := c.relay.Send(ctx, leader, membership.KindAddToTransaction, encodeAdd(r))
 	if err != nil {
 		c.logger.Debug("a transaction's coordinator does not answer", "node", leader, "error", err)
 		return producers.TxnID{}, kerr.CoordinatorNotAvailable

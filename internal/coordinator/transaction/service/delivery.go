@@ -161,7 +161,7 @@ func (c *Coordinator) sendTo(
 		done = c.writeMarkers(ctx, request)
 	case leader != model.NoNode:
 		defer relay.CancelWhenReplaced(ctx, cancel, c.relay, partitions).Stop()
-		answer, err := c.relay.Send(ctx, model.Protocol4, leader, membership.KindMarkersByID, encodeMarkers(request))
+		answer, err := c.relay.Send(ctx, leader, membership.KindMarkersByID, encodeMarkers(request))
 		if err == nil {
 			done, err = decodeMarkersResponse(answer)
 		}

@@ -92,7 +92,7 @@ func TestUnknownStateTopicIsNotFinal(t *testing.T) {
 // recordingNetwork records the last request to another node.
 type recordingNetwork struct{ asked []byte }
 
-func (w *recordingNetwork) RequestSince(_ context.Context, _ model.Protocol, _ model.NodeID, _ peer.Kind, body []byte) ([]byte, error) {
+func (w *recordingNetwork) Request(_ context.Context, _ model.NodeID, _ peer.Kind, body []byte) ([]byte, error) {
 	w.asked = body
 	return encodeAddResponse(addResponse{}), nil
 }
@@ -116,7 +116,7 @@ func TestIDsReachOtherNodesAsTheyAre(t *testing.T) {
 // silentNetwork never answers.
 type silentNetwork struct{}
 
-func (silentNetwork) RequestSince(ctx context.Context, _ model.Protocol, _ model.NodeID, _ peer.Kind, _ []byte) ([]byte, error) {
+func (silentNetwork) Request(ctx context.Context, _ model.NodeID, _ peer.Kind, _ []byte) ([]byte, error) {
 	<-ctx.Done()
 	return nil, ctx.Err()
 }

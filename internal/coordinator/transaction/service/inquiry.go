@@ -58,7 +58,7 @@ func (c *Coordinator) inquireAt(ctx context.Context, leader model.NodeID, q inqu
 	if leader == c.relay.Node {
 		return c.inquireLocally(ctx, q)
 	}
-	answer, err := c.relay.Send(ctx, model.Protocol5, leader, membership.KindInquiry, encodeInquiry(q))
+	answer, err := c.relay.Send(ctx, leader, membership.KindInquiry, encodeInquiry(q))
 	if err != nil {
 		return transaction.Empty, err
 	}

@@ -121,7 +121,7 @@ func sendRequest(ctx context.Context, o *Options, node model.NodeID, r request) 
 	r.Voters = o.Voters
 	body, err := json.Marshal(r)
 	if err == nil {
-		body, err = o.Network.RequestSince(ctx, model.Protocol4, node, membership.KindAdoption, body)
+		body, err = o.Network.Request(ctx, node, membership.KindAdoption, body)
 	}
 	if err == nil {
 		err = json.Unmarshal(body, &s)
