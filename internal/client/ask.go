@@ -81,7 +81,7 @@ func Locate(conn net.Conn, topic string) (leader string, err error) {
 	r := kmsg.NewPtrMetadataRequest()
 	r.Version, r.AllowAutoTopicCreation = 9, true
 	t := kmsg.NewMetadataRequestTopic()
-	t.Topic = kmsg.StringPtr(topic)
+	t.Topic = new(topic)
 	r.Topics = append(r.Topics, t)
 	resp, err := Ask[*kmsg.MetadataResponse](conn, r)
 	if err != nil {

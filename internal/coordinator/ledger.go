@@ -201,7 +201,7 @@ func (l *Ledger) loaded(b record.Batch, r record.Record) {
 	if l == nil {
 		return
 	}
-	p := posting{key: maphash.Bytes(l.seed, r.Key), entry: entry{bytes: l.bytesOf(Record{Key: r.Key, Value: r.Value})}}
+	p := posting{key: maphash.Bytes(l.seed, r.Key), bytes: l.bytesOf(Record{Key: r.Key, Value: r.Value})}
 	for _, h := range r.Headers {
 		if h.Key == ownerHeader && len(h.Value) == len(l.encoded) {
 			p.owner = owner(binary.BigEndian.Uint32(h.Value))

@@ -36,12 +36,12 @@ import (
 
 // suite is a named list of checks.
 type suite struct {
-	name      string
-	install   func(context.Context, *toolchain.Tools) error
-	run       func(*harness.Suite)
-	runAlone  func(*harness.Suite) // more checks of a oneNode suite, run while no other suite uses the node; may be nil
-	stage     stage
-	nightly   bool // left out with -ci, because what it covers rarely changes
+	name     string
+	install  func(context.Context, *toolchain.Tools) error
+	run      func(*harness.Suite)
+	runAlone func(*harness.Suite) // more checks of a oneNode suite, run while no other suite uses the node; may be nil
+	stage    stage
+	nightly  bool // left out with -ci, because what it covers rarely changes
 }
 
 // stage is when a suite runs, and against what.

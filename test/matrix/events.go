@@ -109,7 +109,7 @@ func (e event) arguments(c *client) []string {
 
 func rollingRestart(t *trial) {
 	t.begin()
-	t.send(load{terms: terms{handover: true}})
+	t.send(load{handover: true})
 	for _, id := range t.IDs() {
 		t.stop(id)
 		t.awaitDeposed(id)
@@ -154,7 +154,7 @@ func killedLeader(t *trial) {
 
 func moves(t *trial) {
 	t.begin()
-	t.send(load{terms: terms{handover: true}})
+	t.send(load{handover: true})
 	for _, replicas := range [][][]int32{{{3, 2}, {1, 3}}, {{1, 3}, {2, 1}}, {{2, 1}, {3, 2}}} {
 		t.move(replicas...)
 		t.flow("after a move")
@@ -212,7 +212,7 @@ func compaction(t *trial) {
 
 func retention(t *trial) {
 	t.commit(func(string, int32) int64 { return 1 })
-	t.send(load{terms: terms{expendable: true}})
+	t.send(load{expendable: true})
 	t.flow("at the start")
 	t.configure("retention.ms", "1000")
 	t.await(func(context.Context) (err error) {
@@ -312,7 +312,7 @@ func possibleLoss(t *trial) {
 	t.stop(3)
 	t.NoError(os.CopyFS(data+".old", os.DirFS(data)))
 	t.start(3)
-	t.send(load{terms: terms{expendable: true}})
+	t.send(load{expendable: true})
 	t.flow("after the copy")
 	t.pass(2 * time.Second)
 	t.drain()
@@ -330,7 +330,7 @@ func restore(t *trial) {
 	t.begin()
 	t.drain()
 	saved := time.Now()
-	t.send(load{terms: terms{expendable: true}})
+	t.send(load{expendable: true})
 	t.await(func(context.Context) error {
 		var points []struct{ Time time.Time }
 		t.NoError(json.Unmarshal([]byte(t.chronik("cluster", "restore", "--from", t.bucketURL(), "--list", "--format", "json")), &points))
@@ -396,7 +396,7 @@ func earlyAtMirror(t *trial) {
 
 	t.startClients()
 	t.consume()
-	t.send(load{terms: terms{forbidden: true}})
+	t.send(load{forbidden: true})
 	t.pass(500 * time.Millisecond)
 	t.drain()
 	t.await(func(ctx context.Context) error {

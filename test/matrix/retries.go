@@ -56,7 +56,7 @@ func compactedRetry(t *trial) {
 	t.network.block(func(_, to int) bool { return to == clients })
 	retried := map[*client]int{}
 	t.each(func(c *client) {
-		retried[c], c.load = len(c.sends), load{partitions: []int{0}, overwrite: true, terms: terms{once: true}}
+		retried[c], c.load = len(c.sends), load{partitions: []int{0}, overwrite: true, once: true}
 		c.sendNext()
 		c.load = load{}
 	})

@@ -48,7 +48,7 @@ func kafkaSettings() []string {
 func (t *trial) newSite(settings ...string) *site {
 	nodes, err := cluster.Bare()
 	t.NoError(err)
-	s := &site{Site: sites.Site{Cluster: nodes}, network: newNetwork(t.event.encrypts)}
+	s := &site{Cluster: nodes, network: newNetwork(t.event.encrypts)}
 	t.sites = append(t.sites, s)
 	specs, err := cluster.NewSpecs(cluster.Size, nodes.Dir)
 	t.NoError(err)

@@ -60,7 +60,7 @@ func (o *options) try(ctx context.Context, set setup, subjects []subject) (resul
 		defer t.close()
 		for _, s := range subjects {
 			t.clients = append(t.clients, &client{subject: s, logPath: filepath.Join(t.dir, s.id()+".log"),
-				history: history{deliveries: map[record]int{}}, transactional: e.transactions, stop: func() {}})
+				deliveries: map[record]int{}, transactional: e.transactions, stop: func() {}})
 		}
 		t.site = t.newSite(e.settings(t)...)
 		t.createTopics()

@@ -77,13 +77,13 @@ func TestKafkaMustFailAtLeastAsBadly(t *testing.T) {
 			t.Errorf("%v, and on Kafka %v: counts against chronik: %v", c.ours, c.kafkas, got)
 		}
 	}
-	if !(cell{result: result{Faults: of(crashed, 0)}}).countsAgainst() {
+	if !(cell{Faults: of(crashed, 0)}).countsAgainst() {
 		t.Error("a fault is excused without a run on Kafka")
 	}
 }
 
 func TestAProgramsLinesBecomeItsHistory(t *testing.T) {
-	c := &client{history: history{sends: make([]send, 3), deliveries: map[record]int{}}}
+	c := &client{sends: make([]send, 3), deliveries: map[record]int{}}
 	c.sends[1].handover = true
 	for _, line := range []string{"acked 0", "failed 1 no leader", "record 1 7 0", "error retrying", "fatal fenced"} {
 		c.take(line, nil)

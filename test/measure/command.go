@@ -189,14 +189,15 @@ func heading(ctx context.Context, args []string) string {
 
 // shellLine returns the command that runs this program with the given arguments.
 func shellLine(args []string) string {
-	line := "go run ./test measure"
+	var line strings.Builder
+	line.WriteString("go run ./test measure")
 	for _, arg := range args {
 		if arg == "" || strings.ContainsAny(arg, " |*$()[]") {
 			arg = "'" + arg + "'"
 		}
-		line += " " + arg
+		line.WriteString(" " + arg)
 	}
-	return line
+	return line.String()
 }
 
 // listFlag declares a flag whose value is names separated by commas. An empty value gives nil.

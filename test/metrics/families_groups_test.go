@@ -8,7 +8,6 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/share"
-	"github.com/chronik/chronik/internal/coordinator/share/inflight"
 	"github.com/chronik/chronik/internal/kafka/history"
 	"github.com/chronik/chronik/internal/node/metrics/metricstest"
 )
@@ -39,10 +38,8 @@ func TestEachCountOfShareGroupsHasItsSeries(t *testing.T) {
 	s := metricstest.Sources(t)
 	s.Shares = func() share.Stats {
 		return share.Stats{Sessions: 1, Partitions: 2, Locked: 3, DeadLetters: 4, DeadLettersDropped: 5, Writes: 7, WriteFailures: 6,
-			Counts: inflight.Counts{
-				Delivered: 100, Redelivered: 8, Accepted: 9, Released: 10, Rejected: 11, Renewed: 12, Expired: 13, Exhausted: 14,
-				Deleted: 15,
-			}}
+			Delivered: 100, Redelivered: 8, Accepted: 9, Released: 10, Rejected: 11, Renewed: 12, Expired: 13, Exhausted: 14,
+			Deleted: 15}
 	}
 	parse(t, metricstest.New(t, s)).has(t, map[string]series{
 		"kafka_server_sharesessioncache_sharesessionscount":               {"": 1},

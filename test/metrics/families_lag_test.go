@@ -12,10 +12,10 @@ func TestLagThatIsNotKnownHasNoSeries(t *testing.T) {
 	s := metricstest.Sources(t)
 	s.Groups = func() group.Stats {
 		return group.Stats{Lags: []group.LagSummary{
-			{Summary: group.Summary{ID: "a", Members: 2}, Lag: insight.Lag{metricstest.Lagging("t", 0, 1, 7), metricstest.Lagging("t", 1, 2, 3)}},
-			{Summary: group.Summary{ID: "b"}, Lag: insight.Lag{{Topic: "t", Offset: 5}, metricstest.Lagging("u", 0, 4, 1)}},
-			{Summary: group.Summary{ID: "c", Type: group.Share}},
-			{Summary: group.Summary{ID: "\xff"}, Lag: insight.Lag{}},
+			{ID: "a", Members: 2, Lag: insight.Lag{metricstest.Lagging("t", 0, 1, 7), metricstest.Lagging("t", 1, 2, 3)}},
+			{ID: "b", Lag: insight.Lag{{Topic: "t", Offset: 5}, metricstest.Lagging("u", 0, 4, 1)}},
+			{ID: "c", Type: group.Share},
+			{ID: "\xff", Lag: insight.Lag{}},
 		}}
 	}
 	got := parse(t, metricstest.New(t, s))
@@ -36,7 +36,7 @@ func TestLagThatIsNotKnownHasNoSeries(t *testing.T) {
 func TestTheCausesOfLagHaveSeries(t *testing.T) {
 	s, lag := metricstest.Sources(t), metricstest.LagWithCauses()
 	s.Groups = func() group.Stats {
-		return group.Stats{Lags: []group.LagSummary{{Summary: group.Summary{ID: "a"}, Lag: lag}, {Summary: group.Summary{ID: "b"}}}}
+		return group.Stats{Lags: []group.LagSummary{{ID: "a", Lag: lag}, {ID: "b"}}}
 	}
 	parse(t, metricstest.New(t, s)).expect(t, map[string]series{
 		"chronik_group_lag_records":                {"group=a,type=classic": 1001},

@@ -115,16 +115,16 @@ func link(c *cobra.Command, folder string) string {
 }
 
 func commandTable(commands []*cobra.Command, folder string) string {
-	var rows string
+	var rows strings.Builder
 	for _, c := range commands {
-		rows += fmt.Sprintf("| %s | %s |\n", link(c, folder), inline(c.Short))
+		fmt.Fprintf(&rows, "| %s | %s |\n", link(c, folder), inline(c.Short))
 	}
-	return table("Command", rows)
+	return table("Command", rows.String())
 }
 
 // flagTable lists the wanted flags in the words of the help, which has pflag's rules for placeholders and defaults.
 func flagTable(wanted func(*pflag.Flag) bool, sets ...*pflag.FlagSet) string {
-	var rows string
+	var rows strings.Builder
 	for _, set := range sets {
 		set.VisitAll(func(f *pflag.Flag) {
 			if f.Hidden || !wanted(f) {
@@ -134,10 +134,10 @@ func flagTable(wanted func(*pflag.Flag) bool, sets ...*pflag.FlagSet) string {
 			alone.AddFlag(new(*f))
 			flaghelp.Simplify(alone)
 			name, meaning, _ := strings.Cut(strings.TrimSpace(alone.FlagUsages()), "   ")
-			rows += fmt.Sprintf("| `%s` | %s |\n", strings.ReplaceAll(name, "|", `\|`), inline(strings.Join(strings.Fields(meaning), " ")))
+			fmt.Fprintf(&rows, "| `%s` | %s |\n", strings.ReplaceAll(name, "|", `\|`), inline(strings.Join(strings.Fields(meaning), " ")))
 		})
 	}
-	return table("Flag", rows)
+	return table("Flag", rows.String())
 }
 
 func table(subject, rows string) string {

@@ -166,7 +166,7 @@ func TestARefillGivesUpOnlyWhatIsLostAndOnlyWhenAllowed(t *testing.T) {
 			n.start()
 			awaitAlarm(t, n.Node, "waits to get")
 			_, err := n.Client().Admin.AlterBrokerConfigs(t.Context(),
-				[]kadm.AlterConfig{{Name: "remote.log.refill.timeout.ms", Value: kadm.StringPtr("0")}})
+				[]kadm.AlterConfig{{Name: "remote.log.refill.timeout.ms", Value: new("0")}})
 			require.NoError(t, err)
 			wantRecords(t, n.Node, n.store, want)
 		})

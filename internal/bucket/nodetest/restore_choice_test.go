@@ -24,7 +24,7 @@ func (c *cluster) writePoint(folder string, at model.Timestamp, topic string, pa
 	}
 	for n := range model.Partition(partitions) {
 		one := []model.NodeID{1}
-		records = append(records, &meta.PartitionRecord{Topic: id, Index: n, Partition: meta.Partition{Replicas: one, ISR: one, Leader: 1}})
+		records = append(records, &meta.PartitionRecord{Topic: id, Index: n, Replicas: one, ISR: one, Leader: 1})
 	}
 	image, err := new(meta.Image).After(records, 1)
 	require.NoError(c.t, err)

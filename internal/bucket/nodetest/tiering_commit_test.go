@@ -64,7 +64,7 @@ func startBare(t *testing.T, partitions model.Partition) *bareNode {
 		&meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicResource, Name: tieredTopic}, Name: "remote.storage.enable", Value: "true"},
 	}
 	for p := range partitions {
-		records = append(records, &meta.PartitionRecord{Topic: id, Index: p, Partition: meta.Partition{Replicas: self, ISR: self, Leader: 1}})
+		records = append(records, &meta.PartitionRecord{Topic: id, Index: p, Replicas: self, ISR: self, Leader: 1})
 	}
 	require.NoError(t, n.applyLocked(records))
 	ctx, cancel := context.WithCancel(t.Context())

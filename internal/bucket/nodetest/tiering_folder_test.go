@@ -238,7 +238,7 @@ func TestAllNodesMustSeeTheSameStore(t *testing.T) { synctest.Test(t, testAllNod
 func testAllNodesMustSeeTheSameStore(t *testing.T) {
 	store := memstore.New()
 	h := newHistory(t, store)
-	h.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 1}})
+	h.apply(&meta.RegisterBrokerRecord{ID: 2, Epoch: 1})
 	var handle func(context.Context, []byte) ([]byte, error)
 	h.options.Ask = func(ctx context.Context, _ model.NodeID, body []byte) ([]byte, error) { return handle(ctx, body) }
 	h.restart()
@@ -269,7 +269,7 @@ func TestOnlyAMinorityOfTheNodesMayLackTheStore(t *testing.T) {
 			nodes := make(map[model.NodeID]*tiering.Folder)
 			for i, kind := range strings.Fields(others) {
 				id := model.NodeID(2 + i)
-				h.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+				h.apply(&meta.RegisterBrokerRecord{ID: id, Epoch: 1})
 				if stores[kind] != nil {
 					nodes[id] = startHistory(t, stores[kind], h.image.Load()).Folder
 				}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
@@ -74,20 +75,21 @@ func (v *survey) notes() (notes []string) {
 
 // commandFor returns the command that restores exactly one point, with the other choices of a request.
 func commandFor(r bucketjob.Restore, name point.Name) string {
-	command := printable.Command("chronik cluster restore --from %s --folder=%s --at %s", r.From, name.Folder, formatTime(name.Time))
+	var command strings.Builder
+	command.WriteString(printable.Command("chronik cluster restore --from %s --folder=%s --at %s", r.From, name.Folder, formatTime(name.Time)))
 	if r.WithoutUsers {
-		command += " --without-users"
+		command.WriteString(" --without-users")
 	}
 	for _, topic := range r.WithoutTopics {
-		command += printable.Command(" --without-topic %s", topic)
+		command.WriteString(printable.Command(" --without-topic %s", topic))
 	}
 	if r.KeepExpired {
-		command += " --keep-expired"
+		command.WriteString(" --keep-expired")
 	}
 	if r.ReadAll {
-		command += " --read-all"
+		command.WriteString(" --read-all")
 	}
-	return command
+	return command.String()
 }
 
 const bringBack = "Bring what is lost back from the store's versions or a copy of the bucket, or let an unfinished copy finish, " +

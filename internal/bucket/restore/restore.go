@@ -256,7 +256,7 @@ func (s *Service) prepare(
 func (s *Service) startPlan(
 	ctx context.Context, progress *jobs.Tracker, store objstore.Store, r bucketjob.Restore, bucket *meta.Bucket,
 ) (p *plan, notes []string, err error) {
-	p = &plan{chain: chain{sources: bucket.Sources}}
+	p = &plan{sources: bucket.Sources}
 	if len(p.sources) > 0 { // an interrupted restore has committed metadata, and must be resumed with the same point
 		if _, err = checkSamePoint(ctx, store, r, bucket); err == nil {
 			p.point, err = point.Read(ctx, store, bucket.Restore.Point.Key)

@@ -15,11 +15,11 @@ func TestAPointFromBeforeACopyHasNoTailForIt(t *testing.T) {
 	image, _, err := new(meta.Image).Apply([]meta.Record{
 		&meta.VersionRecord{Version: meta.Newest},
 		&meta.TopicRecord{ID: id, Name: "t"},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: only, ISR: only, Leader: 1}},
+		&meta.PartitionRecord{Topic: id, Replicas: only, ISR: only, Leader: 1},
 	}, 1)
 	require.NoError(t, err)
 	p := &point.Point{
-		Name: point.Name{Time: 100}, Image: image,
+		Time: 100, Image: image,
 		Partitions: map[model.TopicID][]point.Partition{id: {{Cut: 15, Runs: []point.Run{{End: 15}}}}},
 	}
 	f := func(mirror *meta.TopicMirror, want model.Offset) {

@@ -68,9 +68,9 @@ func newSweepFixture(t *testing.T, owned bool) *sweepFixture {
 	}
 	one := []model.NodeID{1}
 	horizon, err := new(meta.Image).After([]meta.Record{
-		&meta.VersionRecord{Version: meta.Version4}, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1}}, &meta.TopicRecord{ID: topic, Name: "t"},
-		&meta.PartitionRecord{Topic: topic, Partition: meta.Partition{Replicas: one, ISR: one, Leader: 1}}, &meta.RemoteLogRecord{Topic: topic, Log: log},
-		&meta.BucketRecord{Bucket: meta.Bucket{ID: "own", Generation: 7, Sources: []meta.BucketSource{{ID: "source", Owned: owned}}}},
+		&meta.VersionRecord{Version: meta.Version4}, &meta.RegisterBrokerRecord{ID: 1}, &meta.TopicRecord{ID: topic, Name: "t"},
+		&meta.PartitionRecord{Topic: topic, Replicas: one, ISR: one, Leader: 1}, &meta.RemoteLogRecord{Topic: topic, Log: log},
+		&meta.BucketRecord{ID: "own", Generation: 7, Sources: []meta.BucketSource{{ID: "source", Owned: owned}}},
 	}, 10)
 	require.NoError(t, err)
 	f.sweep = sweep{

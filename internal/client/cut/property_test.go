@@ -137,7 +137,7 @@ func (w *world) step() {
 
 func (w *world) write(p *writer) {
 	p.writes--
-	e, in := entry{Batch: Batch{Producer: p.id, Epoch: p.epoch}, txn: p.txn}, w.anyTopic(len(w.names)-2)
+	e, in := entry{Producer: p.id, Epoch: p.epoch, txn: p.txn}, w.anyTopic(len(w.names)-2)
 	if p.writes == 0 && w.random.IntN(3) > 0 {
 		// A consumer may stop inside a batch.
 		value := GroupOffset{max(0, w.stable(p.key.TopicPartition)-model.Offset(w.random.IntN(2))), fmt.Sprint(len(w.all))}

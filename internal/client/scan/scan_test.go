@@ -62,7 +62,7 @@ func TestOnlyEmptyFetchesBelowTheWatermarkEndARange(t *testing.T) {
 	type answer = kmsg.FetchResponseTopicPartition
 	f := func(outcome fetch, a answer, want string) {
 		t.Helper()
-		outcome.cursors, outcome.answers = []*cursor{{Range: Range{To: 9}}}, map[address]*answer{{}: &a}
+		outcome.cursors, outcome.answers = []*cursor{{To: 9}}, map[address]*answer{{}: &a}
 		var got string
 		for range emptyFetchesMax {
 			s := readState{Reader: &Reader{RetryTimeout: time.Hour}, queues: map[int32][]*cursor{}}

@@ -51,7 +51,7 @@ func (s *readState) needsStore(f *fetch, c *cursor, answer *kmsg.FetchResponseTo
 func (s *readState) awaitStore(c *cursor, failed bool) error {
 	w := &c.store
 	if w.since.IsZero() || failed && !w.Failed {
-		*w = storeWait{StoreError: StoreError{Failed: failed}, since: time.Now()}
+		*w = storeWait{Failed: failed, since: time.Now()}
 	}
 	if w.Failed && c.To != Endless && time.Since(w.since) > s.RetryTimeout {
 		return c.failure(w.StoreError)

@@ -14,7 +14,7 @@ import (
 func TestAReadSaysThatItWaitsForTheStore(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		var told []error
-		cursors := []*cursor{{Range: Range{To: 9}}}
+		cursors := []*cursor{{To: 9}}
 		s := readState{Reader: &Reader{RetryTimeout: time.Second}, queues: map[int32][]*cursor{},
 			visitor: Visitor{Stalled: func(err error) { told = append(told, err) }}}
 		answer := func(code int16) error {

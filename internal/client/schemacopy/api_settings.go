@@ -53,10 +53,10 @@ func (a *apiRead) readScope(ctx context.Context, scope string) error {
 	}
 	var entries []stored.Entry
 	if !reflect.DeepEqual(config, stored.Config{}) {
-		entries = append(entries, stored.Entry{Key: stored.Key{Kind: stored.KindConfig, Subject: scope}, Config: &config})
+		entries = append(entries, stored.Entry{Kind: stored.KindConfig, Subject: scope, Config: &config})
 	}
 	if mode.Mode != "" {
-		entries = append(entries, stored.Entry{Key: stored.Key{Kind: stored.KindMode, Subject: scope}, Mode: mode.Mode})
+		entries = append(entries, stored.Entry{Kind: stored.KindMode, Subject: scope, Mode: mode.Mode})
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()

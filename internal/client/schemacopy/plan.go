@@ -105,7 +105,7 @@ var registryMode = stored.Key{Kind: stored.KindMode}
 // Compare returns what brings the source's entries into the target. Both are in the order of an export.
 func Compare(source, target []stored.Entry, purpose Purpose) *Plan {
 	p := planner{
-		Plan: Plan{purpose: purpose}, had: make(map[stored.Key]stored.Entry, len(target)), users: map[contextID][]stored.Key{},
+		purpose: purpose, had: make(map[stored.Key]stored.Entry, len(target)), users: map[contextID][]stored.Key{},
 		ours: map[contextID]*rest.Schema{}, added: map[contextID]*rest.Schema{}, failed: map[stored.Key]Problem{},
 	}
 	for _, e := range target {

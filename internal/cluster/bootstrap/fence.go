@@ -187,11 +187,12 @@ func (n *Node) answerCheck(h peer.Hello, term uint64) *peer.Rejection {
 // encodeNotice returns the object <folder>/recovered, which reaches old nodes that share only the object store with the cluster. It is
 // text: a checksum of the rest, the era, and the ids of the members' data directories, which include those of the survivors.
 func encodeNotice(image *meta.Image) []byte {
-	text := fmt.Sprintln(quorum.EraOf(image.Index))
+	var text strings.Builder
+	text.WriteString(fmt.Sprintln(quorum.EraOf(image.Index)))
 	for _, b := range image.Brokers.Sorted() {
-		text += fmt.Sprintln(b.Directory)
+		text.WriteString(fmt.Sprintln(b.Directory))
 	}
-	return []byte(checksumOf(text) + "\n" + text)
+	return []byte(checksumOf(text.String()) + "\n" + text.String())
 }
 
 // decodeNotice returns era 0 for a notice that is empty or damaged.

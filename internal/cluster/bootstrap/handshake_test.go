@@ -16,7 +16,7 @@ func TestWhichPeersAreAccepted(t *testing.T) {
 	dir := model.DirectoryID{1}
 	registered := func(node model.NodeID, directory model.DirectoryID) meta.Brokers {
 		image, _, err := new(meta.Image).Apply([]meta.Record{
-			&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: node, Epoch: 1, Directory: directory}},
+			&meta.RegisterBrokerRecord{ID: node, Epoch: 1, Directory: directory},
 		}, 1)
 		require.NoError(t, err)
 		return image.Brokers

@@ -13,7 +13,7 @@ func TestAReplacedVoterIsNoNewCluster(t *testing.T) {
 	voters := []model.NodeID{1, 2, 3}
 	records := []meta.Record{}
 	for _, v := range voters {
-		records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: v, Epoch: 1, Directory: model.DirectoryID{byte(v)}}})
+		records = append(records, &meta.RegisterBrokerRecord{ID: v, Epoch: 1, Directory: model.DirectoryID{byte(v)}})
 	}
 	image, err := new(meta.Image).After(records, 1)
 	require.NoError(t, err)

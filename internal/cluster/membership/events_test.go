@@ -37,14 +37,14 @@ func newLogFixture(t *testing.T) *logFixture {
 	records := []meta.Record{&meta.ClusterRecord{ID: "c"}, &meta.TopicRecord{ID: model.TopicID{1}, Name: "many"}}
 	for id := model.NodeID(1); id <= 3; id++ {
 		records = append(records, &meta.RegisterBrokerRecord{
-			Broker: meta.Broker{ID: id, Epoch: 1,
-				Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: 1, Protocol: "PLAINTEXT"}}},
+			ID: id, Epoch: 1,
+			Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "h", Port: 1, Protocol: "PLAINTEXT"}},
 		})
 	}
 	for i := range 100 {
 		all := []model.NodeID{1, 2, 3}
 		records = append(records, &meta.PartitionRecord{
-			Topic: model.TopicID{1}, Index: model.Partition(i), Partition: meta.Partition{Replicas: all, ISR: all, Leader: 1},
+			Topic: model.TopicID{1}, Index: model.Partition(i), Replicas: all, ISR: all, Leader: 1,
 		})
 	}
 	r.wantLog(records)
@@ -117,7 +117,7 @@ func TestLowRedundancyIsLoggedOnceAndWhenItGrows(t *testing.T) {
 	single := func(topic byte, name string) []meta.Record {
 		return []meta.Record{&meta.TopicRecord{ID: model.TopicID{topic}, Name: name},
 			&meta.PartitionRecord{
-				Topic: model.TopicID{topic}, Partition: meta.Partition{Replicas: []model.NodeID{2}, ISR: []model.NodeID{2}, Leader: 2},
+				Topic: model.TopicID{topic}, Replicas: []model.NodeID{2}, ISR: []model.NodeID{2}, Leader: 2,
 			}}
 	}
 	says := func(want string) {

@@ -35,7 +35,7 @@ func TestAnOutageIsGeneralIfMostBrokersHaveNoLease(t *testing.T) {
 	} {
 		var records []meta.Record
 		for i := range len(others) + 1 {
-			records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: model.NodeID(i + 1), Epoch: 1}})
+			records = append(records, &meta.RegisterBrokerRecord{ID: model.NodeID(i + 1), Epoch: 1})
 		}
 		image, err := new(meta.Image).After(records, 1)
 		require.NoError(t, err)

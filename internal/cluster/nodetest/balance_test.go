@@ -13,7 +13,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/rebalance"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -169,7 +168,7 @@ func TestTheCommandIsInterrupted(t *testing.T) {
 		t.Errorf("replicas %v, at a rate at which each takes hours", replicas)
 	}
 	out := new(strings.Builder)
-	if err := rebalance.EndThrottle(brokertest.Context(t), rebalance.Options{Options: client.Options{Servers: []string{c.Nodes[0].Addr}},
+	if err := rebalance.EndThrottle(brokertest.Context(t), rebalance.Options{Servers: []string{c.Nodes[0].Addr},
 		Out: out}); err != nil || !strings.HasPrefix(out.String(), "Replication is throttled no more on 3 brokers") {
 		t.Fatal(err, out)
 	}
@@ -214,11 +213,11 @@ func TestTheCommandIsInterruptedDuringARequest(t *testing.T) {
 	interruptedAt := func(key kmsg.Key) (string, error) {
 		ctx, interrupt := context.WithCancel(brokertest.Context(t))
 		defer interrupt()
-		o := rebalance.Options{BytesPerSecond: 10}
-		o.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
-			conn, err := new(net.Dialer).DialContext(ctx, network, address)
-			return interruptingConn{conn, key, interrupt}, err
-		}
+		o := rebalance.Options{BytesPerSecond: 10,
+			Dial: func(ctx context.Context, network, address string) (net.Conn, error) {
+				conn, err := new(net.Dialer).DialContext(ctx, network, address)
+				return interruptingConn{conn, key, interrupt}, err
+			}}
 		return runBalance(ctx, c, o)
 	}
 	out, err := interruptedAt(kmsg.IncrementalAlterConfigs)

@@ -42,9 +42,8 @@ func writeOldData(t *testing.T, fs vfs.FS, dir string, v meta.Version, node mode
 	require.NoError(t, dirs.Joined(cluster))
 	records := []meta.Record{&meta.VersionRecord{Version: v}, &meta.ClusterRecord{ID: cluster}}
 	for _, id := range append(voters, 9) {
-		records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{
-			ID: id, Epoch: 1, Fenced: true, Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "gone", Port: 9092, Protocol: "PLAINTEXT"}},
-		}})
+		records = append(records, &meta.RegisterBrokerRecord{
+			ID: id, Epoch: 1, Fenced: true, Endpoints: []meta.Endpoint{{Listener: "PLAINTEXT", Host: "gone", Port: 9092, Protocol: "PLAINTEXT"}}})
 	}
 	image, err := new(meta.Image).After(records, quorum.BeginningIndex)
 	require.NoError(t, err)

@@ -36,7 +36,7 @@ func (n *node) topic(name string, id byte, partitions int) {
 	records := []meta.Record{&meta.TopicRecord{ID: model.UUID{id}, Name: name}}
 	for i := range partitions {
 		records = append(records, &meta.PartitionRecord{Topic: model.UUID{id}, Index: model.Partition(i),
-			Partition: meta.Partition{Replicas: []model.NodeID{self}, ISR: []model.NodeID{self}, Leader: self}})
+			Replicas: []model.NodeID{self}, ISR: []model.NodeID{self}, Leader: self})
 	}
 	n.apply(records...)
 }

@@ -77,7 +77,7 @@ func (n *node) create(replicas ...model.NodeID) *Partition {
 	n.t.Helper()
 	n.apply(
 		&meta.TopicRecord{ID: topicID, Name: "t"},
-		&meta.PartitionRecord{Topic: topicID, Partition: meta.Partition{Replicas: replicas, ISR: replicas, Leader: replicas[0]}},
+		&meta.PartitionRecord{Topic: topicID, Replicas: replicas, ISR: replicas, Leader: replicas[0]},
 	)
 	return n.partition()
 }

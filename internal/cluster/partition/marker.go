@@ -6,7 +6,6 @@ import (
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/log/producers"
-	"github.com/chronik/chronik/internal/log/storage"
 )
 
 // Marker ends a producer's transaction in a partition.
@@ -48,7 +47,7 @@ func (p *Partition) AppendMarker(m Marker, now model.Timestamp) (Pending, error)
 		write: w, ending: producers.MarkerInfo{Txn: m.Txn, Raised: m.Raised, Seen: m.Seen},
 	})
 	if errors.Is(err, errLateMarker) {
-		return Pending{Appended: storage.Appended{BaseOffset: model.NoOffset, Duplicate: true}, partition: p}, nil
+		return Pending{BaseOffset: model.NoOffset, Duplicate: true, partition: p}, nil
 	}
 	return pending, err
 }

@@ -23,7 +23,7 @@ func copyRecords(image *meta.Image, copyIndex bool) []meta.Record {
 	only := []model.NodeID{self}
 	records := []meta.Record{
 		&meta.TopicRecord{ID: topicID, Name: "t"},
-		&meta.PartitionRecord{Topic: topicID, Partition: meta.Partition{Replicas: only, ISR: only, Leader: self}},
+		&meta.PartitionRecord{Topic: topicID, Replicas: only, ISR: only, Leader: self},
 		&meta.TopicMirrorRecord{Topic: topicID, Mirror: "m", Phase: model.MirrorFollowing, Since: model.Timestamp(image.Index)},
 		mirroredLog(model.MirroredLog{Floor: controller.EpochJump}),
 	}

@@ -100,7 +100,7 @@ type State struct {
 func newPartition(s *Set, name model.TopicPartition, topic model.TopicID) *Partition {
 	p := &Partition{name: name, topic: topic, set: s}
 	p.Streams.p, p.catchUps.p = p, p
-	p.setState(&State{Partition: meta.Partition{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch}, Features: noFeatures()})
+	p.setState(&State{Leader: model.NoNode, LeaderEpoch: model.NoLeaderEpoch, Features: noFeatures()})
 	return p
 }
 

@@ -42,7 +42,7 @@ func TestAppendIsAcknowledgedAndVisibleOnlyOnceSynced(t *testing.T) {
 func TestAnOnlyReplicaShowsWhatItHasAcknowledged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := newNode(t, vfs.NewMem())
-		n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: self, Epoch: 1}})
+		n.apply(&meta.RegisterBrokerRecord{ID: self, Epoch: 1})
 		p := n.create(self)
 		go n.disk.Run(t.Context()) // it syncs the record, but the new leader's epoch is not saved yet
 		pending := n.append(p, AcksLeader, "v")
@@ -145,7 +145,7 @@ func TestHighWatermarkWaitsForTheQuorum(t *testing.T) {
 	n := newNode(t, vfs.NewMem())
 	n.startDisk()
 	for _, id := range []model.NodeID{self, 2} { // acks=1 would wait for a follower that is down to leave the ISR
-		n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+		n.apply(&meta.RegisterBrokerRecord{ID: id, Epoch: 1})
 	}
 	p := n.create(self, 2)
 	n.produce(p, AcksLeader, "v")

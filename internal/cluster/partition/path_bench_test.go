@@ -36,7 +36,7 @@ func benchmarkPartition(b *testing.B, replicas ...model.NodeID) (*node, *Partiti
 	n.set.options.Logger, n.set.logger = slog.New(slog.DiscardHandler), slog.New(slog.DiscardHandler)
 	n.startDisk()
 	for id := range model.NodeID(3) {
-		n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+		n.apply(&meta.RegisterBrokerRecord{ID: id, Epoch: 1})
 	}
 	p := n.create(replicas...)
 	b.Cleanup(func() { _ = n.set.Close() })

@@ -14,7 +14,7 @@ func TestABrokersChangeReachesOnlyThePartitionsThatItConcerns(t *testing.T) {
 	s := &host{node: 1, table: table{byID: map[partitionID]*Partition{{id, 0}: {}, {id, 1}: {}, {id, 3}: {}, {id, 4}: {}}}}
 	records := []meta.Record{&meta.TopicRecord{ID: id, Name: "t"}}
 	for node := range model.NodeID(4) {
-		records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: node, Epoch: 1}})
+		records = append(records, &meta.RegisterBrokerRecord{ID: node, Epoch: 1})
 	}
 	for i, replicas := range [][]model.NodeID{
 		0: {1, 2}, // shared with the changed broker
@@ -25,7 +25,7 @@ func TestABrokersChangeReachesOnlyThePartitionsThatItConcerns(t *testing.T) {
 		5: {1, 3}, // not open
 	} {
 		records = append(records, &meta.PartitionRecord{
-			Topic: id, Index: model.Partition(i), Partition: meta.Partition{Replicas: replicas, ISR: replicas, Leader: replicas[0]},
+			Topic: id, Index: model.Partition(i), Replicas: replicas, ISR: replicas, Leader: replicas[0],
 		})
 	}
 	image, err := meta.Build(records...)

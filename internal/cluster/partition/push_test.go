@@ -66,11 +66,11 @@ func (p ackPeers) PushToLeader(model.NodeID) { p.events <- "push" }
 func TestAcknowledgementsShareAPush(t *testing.T) {
 	n, peers := newNode(t, vfs.NewMem()), ackPeers{newFakePeers(), make(chan string, 100)}
 	n.set.options.Peers = peers
-	n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: self, Epoch: 1}}, &meta.TopicRecord{ID: topicID, Name: "t"},
+	n.apply(&meta.RegisterBrokerRecord{ID: self, Epoch: 1}, &meta.TopicRecord{ID: topicID, Name: "t"},
 		topicSetting("flush.ms", "100000"))
 	for i := range model.Partition(3) {
 		replicas := []model.NodeID{2, self}
-		n.apply(&meta.PartitionRecord{Topic: topicID, Index: i, Partition: meta.Partition{Replicas: replicas, ISR: replicas, Leader: 2}})
+		n.apply(&meta.PartitionRecord{Topic: topicID, Index: i, Replicas: replicas, ISR: replicas, Leader: 2})
 		p, m := n.set.Find(topicID, i), replica.Message{Kind: replica.Agreed, Stream: peers.await(t, replica.Position).Stream}
 		p.Streams.Receive(2, m, nil)
 		m.Kind = replica.Data

@@ -58,7 +58,7 @@ func withFakePeers(t *testing.T) (*node, *fakePeers) {
 	n.set.options.Peers = p
 	n.startDisk()
 	for id := range model.NodeID(4) { // those that are not there would be taken out of sync
-		n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+		n.apply(&meta.RegisterBrokerRecord{ID: id, Epoch: 1})
 	}
 	return n, p
 }
@@ -297,7 +297,7 @@ func TestCorruptBatchesAreNotRead(t *testing.T) {
 	n := newNode(t, mem)
 	n.startDisk()
 	for _, id := range []model.NodeID{self, 2} { // acks=1 would wait for a follower that is down to leave the ISR
-		n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+		n.apply(&meta.RegisterBrokerRecord{ID: id, Epoch: 1})
 	}
 	p := n.create(self, 2)
 	n.produce(p, AcksLeader, "a")

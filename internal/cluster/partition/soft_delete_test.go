@@ -163,7 +163,7 @@ func TestAMirrorsNewCopyDoesNotInheritAnOldLog(t *testing.T) {
 	n.startDisk()
 	only := []model.NodeID{self}
 	n.apply(&meta.TopicRecord{ID: topicID, Name: "t"},
-		&meta.PartitionRecord{Topic: topicID, Partition: meta.Partition{Replicas: only, ISR: only, Leader: self}},
+		&meta.PartitionRecord{Topic: topicID, Replicas: only, ISR: only, Leader: self},
 		phase(model.MirrorFollowing))
 	if end := n.partition().log().EndOffset(); end != 0 {
 		t.Errorf("the new copy ends at %d", end)

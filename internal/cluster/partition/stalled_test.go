@@ -26,10 +26,10 @@ func withLaggingFollower(t *testing.T, name string, scenario func(*laggingFollow
 		synctest.Test(t, func(t *testing.T) {
 			n := newNode(t, vfs.NewMem())
 			n.startDisk()
-			n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1, Epoch: 1}},
-				&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 1}})
+			n.apply(&meta.RegisterBrokerRecord{ID: 1, Epoch: 1},
+				&meta.RegisterBrokerRecord{ID: 2, Epoch: 1})
 			n.apply(&meta.TopicRecord{ID: topicID, Name: "t"}, &meta.PartitionRecord{
-				Topic: topicID, Partition: meta.Partition{Replicas: []model.NodeID{self, 2}, ISR: []model.NodeID{self}, Leader: self},
+				Topic: topicID, Replicas: []model.NodeID{self, 2}, ISR: []model.NodeID{self}, Leader: self,
 			})
 			l := &laggingFollower{node: n, p: n.partition(), stream: replica.Stream{BrokerEpoch: 1}}
 			for range 100 {
@@ -138,9 +138,9 @@ func TestFollowersThatAreNotStalled(t *testing.T) {
 	})
 	withLaggingFollower(t, "down, and just back", func(l *laggingFollower) {
 		l.after(60, true)
-		l.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 2, Fenced: true}})
+		l.apply(&meta.RegisterBrokerRecord{ID: 2, Epoch: 2, Fenced: true})
 		l.after(3600, false)
-		l.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 3}})
+		l.apply(&meta.RegisterBrokerRecord{ID: 2, Epoch: 3})
 		l.after(29, false)
 	})
 }

@@ -229,7 +229,7 @@ func (r Repairable) ReadStored(ctx context.Context, want storage.Range, bytesMax
 	remote := r.State().Remote
 	want.To = min(want.To, endOfEpochAt(remote, want.From))
 	for {
-		result := ReadResult{Offsets: Offsets{LocalStart: want.To}}
+		result := ReadResult{LocalStart: want.To}
 		_, err := r.readRemote(&Read{From: want.From, MaxBytes: bytesMax, MinOneBatch: true}, want.To, &result)
 		if !errors.Is(err, ErrRemotePending) {
 			piece := storage.PieceOf(result.Batches, want)

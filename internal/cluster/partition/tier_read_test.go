@@ -137,7 +137,7 @@ func TestDeletedRecordsNeverCountAsRemote(t *testing.T) {
 	copied := n.uploadBatches(2, stamped(0, 0, "a", "b"))
 	copied.Log.LocalStart = 0
 	n.apply(copied)
-	to := &transition{placement: placement{start: 1}}
+	to := &transition{start: 1}
 	to.Remote = p.State().Remote
 	err := followStart(p, to)
 	if o := p.Offsets(); err != nil || o.Start != 1 || o.LocalStart != 1 {

@@ -64,7 +64,7 @@ func TestFollowersGetTheBytesOfTheLog(t *testing.T) {
 func TestRecentBatchesAreSentFromMemory(t *testing.T) {
 	mem := vfs.NewMem()
 	n := newNode(t, mem)
-	n.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 1}})
+	n.apply(&meta.RegisterBrokerRecord{ID: 2, Epoch: 1})
 	p := n.create(self, 2)
 	follow(p, 1)
 	n.append(p, AcksNone, "first")

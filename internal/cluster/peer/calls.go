@@ -100,7 +100,7 @@ func (l *link) abandon(c *call, cause error) ([]byte, error) {
 	c.abandoned = true
 	if c.sent {
 		// The slots stay taken until the answer comes, since the other node counts the request until then.
-		l.putLocked(outgoing{header: header{typ: frameCancel, id: c.id}})
+		l.putLocked(outgoing{typ: frameCancel, id: c.id})
 		return nil, lost(cause)
 	}
 	i := slices.IndexFunc(l.mu.queue, func(f outgoing) bool { return f.call == c })

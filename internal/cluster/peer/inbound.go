@@ -187,7 +187,7 @@ func (in *inbound) write(ctx context.Context) error {
 				if !beat.needed() {
 					continue
 				}
-				batch = append(batch, outgoing{header: header{typ: frameHeartbeat}})
+				batch = append(batch, outgoing{typ: frameHeartbeat})
 			case <-ctx.Done():
 				return nil
 			}

@@ -152,7 +152,7 @@ func (l *link) write(ctx context.Context, conn net.Conn, ended chan error) error
 				if !beat.needed() {
 					continue
 				}
-				batch = append(batch, outgoing{header: header{typ: frameHeartbeat}})
+				batch = append(batch, outgoing{typ: frameHeartbeat})
 			case err := <-ended:
 				ended <- err
 				return nil

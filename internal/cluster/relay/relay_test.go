@@ -27,7 +27,7 @@ func ledBy(t *testing.T, leader model.NodeID) *meta.Image {
 	t.Helper()
 	id, nodes := model.TopicID{1}, []model.NodeID{leader}
 	image, err := meta.Build(&meta.VersionRecord{Version: meta.Version3}, &meta.TopicRecord{ID: id, Name: "t"},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: nodes, ISR: nodes, Leader: leader}})
+		&meta.PartitionRecord{Topic: id, Replicas: nodes, ISR: nodes, Leader: leader})
 	require.NoError(t, err)
 	return image
 }
@@ -76,7 +76,7 @@ func TestBoundsAreUnknownWhereNoLeaderAnswers(t *testing.T) {
 		})}
 		var asked []Position
 		for _, leader := range []model.NodeID{1, 2, 1, 3, model.NoNode, 4, 5} {
-			asked = append(asked, Position{Target: Target{Leader: leader}})
+			asked = append(asked, Position{Leader: leader})
 		}
 		got, unknown := r.Bounds(t.Context(), asked), unknownBounds()
 		want := []Bounds{
@@ -92,7 +92,7 @@ func TestBoundsAreUnknownWhereNoLeaderAnswers(t *testing.T) {
 // A node without partitions appends nothing, and its answer is never much larger than the question.
 func FuzzRequests(f *testing.F) {
 	f.Add([]byte(appendTarget(codec.Value(), Target{}).Bytes([]byte("batch"))))
-	f.Add([]byte(codec.AppendArray(codec.Value(), []Position{{Target: Target{Partition: -1}}}, appendPosition)))
+	f.Add([]byte(codec.AppendArray(codec.Value(), []Position{{Partition: -1}}, appendPosition)))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		r := Relay{Partitions: partition.NewSet(partition.Options{Logger: slog.New(slog.DiscardHandler)})}
 		if _, err := r.HandleAppend(t.Context(), body); err == nil {

@@ -46,7 +46,7 @@ type progress struct {
 func (s *scanner) unread(
 	read func(partition.Read) (partition.ReadResult, error), from scanStart, o partition.Offsets,
 ) (int64, model.Timestamp) {
-	*s = scanner{buffer: s.buffer, remote: s.remote, progress: progress{next: from.offset, since: model.NoTimestamp}, end: o.HighWatermark}
+	*s = scanner{buffer: s.buffer, remote: s.remote, next: from.offset, since: model.NoTimestamp, end: o.HighWatermark}
 	if from.offset < o.LocalStart {
 		s.remote.load(from, &s.progress)
 	}

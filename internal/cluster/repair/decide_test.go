@@ -60,7 +60,7 @@ func TestDecide(t *testing.T) {
 }
 
 func TestOnlyWhatAllLackIsGivenUp(t *testing.T) {
-	n := need{Range: storage.Range{From: 10, To: 20}, committed: 12}
+	n := need{From: 10, To: 20, committed: 12}
 	if d := decide(&n, []answer{{piece: &storage.Piece{Lacks: true, Next: 12}}}); d.action != giveUp || d.lacked.To != 12 {
 		t.Errorf("got %+v", d)
 	}

@@ -81,7 +81,7 @@ func (a *attempt) restoreLost(ctx context.Context) error {
 func (a *attempt) needAt(want storage.Range, own *storage.Piece) *need {
 	state := a.replica.State()
 	return &need{
-		Range: storage.Range{From: want.From, To: own.Next}, readFailed: own.ReadFailed, compacted: a.log.Compactor().Compacted(),
+		From: want.From, To: own.Next, readFailed: own.ReadFailed, compacted: a.log.Compactor().Compacted(),
 		committed: a.replica.Committed(), alone: len(state.Replicas) == 1, blocksCommits: state.Leading && time.Since(a.found) >= commitWait,
 	}
 }

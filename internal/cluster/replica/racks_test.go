@@ -16,9 +16,8 @@ func rackView(t *testing.T, layout string, minInsync int) View {
 	var records []meta.Record
 	for i, word := range strings.Fields(layout) {
 		node := model.NodeID(i)
-		records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{
-			ID: node, Epoch: 100 + model.BrokerEpoch(i), Rack: strings.Trim(word, "_+-?"),
-		}})
+		records = append(records, &meta.RegisterBrokerRecord{
+			ID: node, Epoch: 100 + model.BrokerEpoch(i), Rack: strings.Trim(word, "_+-?")})
 		p.Replicas = append(p.Replicas, node)
 		if !strings.Contains(word, "?") {
 			p.ISR = append(p.ISR, node)

@@ -73,7 +73,7 @@ func inCluster(t *testing.T, n int, test func(*testing.T, *cluster)) {
 		var registrations []meta.Record
 		for i := range n {
 			id := model.NodeID(i + 1)
-			registrations = append(registrations, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+			registrations = append(registrations, &meta.RegisterBrokerRecord{ID: id, Epoch: 1})
 			c.start(id, vfs.NewMem())
 		}
 		c.apply(registrations...)
@@ -230,7 +230,7 @@ func (c *cluster) create(partitions int, replicas ...model.NodeID) {
 	records := []meta.Record{&meta.TopicRecord{ID: topicID, Name: "t"}}
 	for i := range partitions {
 		records = append(records, &meta.PartitionRecord{
-			Topic: topicID, Index: model.Partition(i), Partition: meta.Partition{Replicas: replicas, ISR: replicas, Leader: replicas[0]},
+			Topic: topicID, Index: model.Partition(i), Replicas: replicas, ISR: replicas, Leader: replicas[0],
 		})
 	}
 	c.apply(records...)

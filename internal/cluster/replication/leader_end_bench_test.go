@@ -186,11 +186,11 @@ func openOnDisk(tb testing.TB, c *cluster, id model.NodeID, count int) *node {
 	})
 	records := []meta.Record{&meta.TopicRecord{ID: topicID, Name: "t"}}
 	for id := range model.NodeID(3) {
-		records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Epoch: 1}})
+		records = append(records, &meta.RegisterBrokerRecord{ID: id, Epoch: 1})
 	}
 	for i := range count {
 		records = append(records, &meta.PartitionRecord{Topic: topicID, Index: model.Partition(i),
-			Partition: meta.Partition{Replicas: []model.NodeID{1, 2}, ISR: []model.NodeID{1, 2}, Leader: 1}})
+			Replicas: []model.NodeID{1, 2}, ISR: []model.NodeID{1, 2}, Leader: 1})
 	}
 	image, delta, err := new(meta.Image).Apply(records, 1)
 	require.NoError(tb, err)

@@ -48,7 +48,7 @@ func TestFollowerThatIsAheadIsNotForgotten(t *testing.T) {
 		next, delta, err := before.Apply([]meta.Record{
 			&meta.TopicRecord{ID: topicID, Name: "t"},
 			&meta.PartitionRecord{
-				Topic: topicID, Partition: meta.Partition{Replicas: []model.NodeID{1, 2}, ISR: []model.NodeID{1, 2}, Leader: 1},
+				Topic: topicID, Replicas: []model.NodeID{1, 2}, ISR: []model.NodeID{1, 2}, Leader: 1,
 			},
 		}, before.Index+1)
 		require.NoError(t, err)
@@ -146,7 +146,7 @@ func TestNodeThatCrashesIsAFollowerAgain(t *testing.T) {
 			c.elect(i, 2)
 			c.nodes[2].produce(i, numbered(10, 20)...)
 		}
-		c.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1, Epoch: 2}})
+		c.apply(&meta.RegisterBrokerRecord{ID: 1, Epoch: 2})
 		c.connect(1)
 		c.start(1, disk)
 		for i := range model.Partition(2) {
@@ -170,7 +170,7 @@ func TestFollowerBeginsWhereTheLogBegins(t *testing.T) {
 		}
 		c.apply(&meta.VersionRecord{Version: meta.Newest})
 		c.apply(&meta.LogStartRecord{Topic: c.nodes[1].partition(0).TopicID(), Start: 8})
-		c.apply(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 2}})
+		c.apply(&meta.RegisterBrokerRecord{ID: 2, Epoch: 2})
 		c.connect(2)
 		c.start(2, vfs.NewMem())
 		c.wantIdentical(0, numbered(8, 20))

@@ -15,7 +15,7 @@ func imageWith(t *testing.T, partitions []meta.Partition, settings ...*meta.Conf
 	id := model.UUID{1}
 	records := []meta.Record{&meta.TopicRecord{ID: id, Name: "t"}}
 	for n := range model.NodeID(4) {
-		records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: n + 1, Epoch: 1}})
+		records = append(records, &meta.RegisterBrokerRecord{ID: n + 1, Epoch: 1})
 	}
 	for i, p := range partitions {
 		records = append(records, &meta.PartitionRecord{Topic: id, Index: model.Partition(i), Partition: p})

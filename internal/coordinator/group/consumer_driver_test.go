@@ -51,7 +51,7 @@ func (d *driver) grow(name string, more int) {
 	for i := range more {
 		one := []model.NodeID{1}
 		records = append(records, &meta.PartitionRecord{
-			Topic: idOfTopic(name), Index: model.Partition(first + i), Partition: meta.Partition{Replicas: one, ISR: one, Leader: 1},
+			Topic: idOfTopic(name), Index: model.Partition(first + i), Replicas: one, ISR: one, Leader: 1,
 		})
 	}
 	d.metadata(records...)

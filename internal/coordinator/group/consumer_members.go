@@ -66,7 +66,7 @@ func (c *consumerGroup) updateMember(now time.Time, id string, was *consumerMemb
 		}
 		successor := consumerMember{
 			id: id, consumerMetadata: *p, target: was.target,
-			consumerAssignment: consumerAssignment{assigned: ownedSince(was.assigned.partitions(), 0)},
+			assigned: ownedSince(was.assigned.partitions(), 0),
 		}
 		return c.writeAndRecord(now, change, slices.Concat(c.memberTombstones(was.id), c.memberRecords(&successor), records[1:])...)
 	}

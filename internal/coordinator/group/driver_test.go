@@ -3,6 +3,7 @@ package group
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -236,17 +237,17 @@ func (d *driver) stable(n int) (ids []string, generation int32) {
 	}
 	d.Advance(0)
 	var syncs []syncing
-	for i := len(ids) - 1; i >= 0; i-- {
+	for i, id := range slices.Backward(ids) {
 		resp := joins[i].Get()
 		wantCode(d.T, resp.ErrorCode, nil)
 		generation = resp.Generation
 		var assignments []string
-		if resp.LeaderID == ids[i] {
+		if resp.LeaderID == id {
 			for _, id := range ids {
 				assignments = append(assignments, id, "for "+id)
 			}
 		}
-		syncs = append(syncs, d.sync(ids[i], "", generation, assignments...))
+		syncs = append(syncs, d.sync(id, "", generation, assignments...))
 	}
 	for i, s := range syncs {
 		resp := s.Get()

@@ -163,7 +163,7 @@ func (o offsets) asStates(image *meta.Image) (states []sharestate.Result) {
 		for p, one := range partitions {
 			if t != nil && one.isOf(t.ID) {
 				states = append(states, sharestate.Result{
-					State:  sharestate.State{Key: sharestate.Key{Topic: t.ID, Partition: p}, Start: one.offset},
+					Topic: t.ID, Partition: p, Start: one.offset,
 					Recent: one.moves.recent, HasRecent: !one.mirrored,
 					CommitInterval: time.Duration(min(one.moves.gapsMs[0], one.moves.gapsMs[1])) * time.Millisecond,
 				})

@@ -107,7 +107,7 @@ func TestOffsetsComeBackOnlyWithTheirOwnTopic(t *testing.T) {
 	deleted := remove()
 	other, one := model.TopicID{9}, []model.NodeID{1}
 	d.metadata(&meta.TopicRecord{ID: other, Name: "t"},
-		&meta.PartitionRecord{Topic: other, Partition: meta.Partition{Replicas: one, ISR: one, Leader: 1}})
+		&meta.PartitionRecord{Topic: other, Replicas: one, ISR: one, Leader: 1})
 	d.wantOffset("t", -1)
 	d.Apply(d.M.TopicsChanged(d.Now, deleted))
 	d.wantOffset("t", -1)

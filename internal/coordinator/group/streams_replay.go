@@ -70,7 +70,7 @@ func (sg *streamsGroup) decode(kind int16, member string, r *codec.Reader) (appl
 // memberForReplay returns the member that a record is about, and creates it if necessary: any of its records may come first.
 func (sg *streamsGroup) memberForReplay(id string) *streamsMember {
 	if sg.members[id] == nil {
-		sg.members[id] = &streamsMember{id: id, restoreProgress: restoreProgress{warmups: make(map[tasks.Task]warmupProgress)}}
+		sg.members[id] = &streamsMember{id: id, warmups: make(map[tasks.Task]warmupProgress)}
 	}
 	return sg.members[id]
 }

@@ -176,7 +176,7 @@ func (r *Registry) Import(ctx context.Context, in stored.Import, dryRun bool) (s
 
 // checkEntry returns an entry as it is stored, or why it is invalid.
 func checkEntry(given stored.Entry) (e stored.Entry, err error) {
-	e = stored.Entry{Key: stored.Key{Kind: given.Kind, Subject: stored.Canonical(given.Subject)}, Removed: given.Removed}
+	e = stored.Entry{Kind: given.Kind, Subject: stored.Canonical(given.Subject), Removed: given.Removed}
 	if e.Kind == stored.KindSchema {
 		e.Version = given.Version
 	}

@@ -53,7 +53,7 @@ func TestAReferenceThatLeadsNowhereKeepsItsPlace(t *testing.T) {
 
 func TestAFollowedContextTakesOnlyTheSourcesChanges(t *testing.T) {
 	h := start(t)
-	followed := stored.Entry{Key: stored.Key{Kind: stored.KindFollowed, Subject: ":.c:"}, Followed: "promote the mirror m first."}
+	followed := stored.Entry{Kind: stored.KindFollowed, Subject: ":.c:", Followed: "promote the mirror m first."}
 	h.refused(errorOf(h.load(true, at(avro("R"), ":.c:a", 1, 1))), rest.NotPermitted)
 	ok(h.load(true, followed, at(avro("R"), ":.c:a", 1, 1), at(avro("S"), ":.c:b", 1, 2)))
 	h.same(ok(h.Export(h.ctx, "", "", nil)).Followed, []stored.Entry{followed})

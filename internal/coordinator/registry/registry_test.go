@@ -133,7 +133,7 @@ func TestLevels(t *testing.T) {
 	} {
 		h := start(t)
 		var taken []string
-		for _, level := range strings.Fields("NONE BACKWARD BACKWARD_TRANSITIVE FORWARD FORWARD_TRANSITIVE FULL FULL_TRANSITIVE") {
+		for level := range strings.FieldsSeq("NONE BACKWARD BACKWARD_TRANSITIVE FORWARD FORWARD_TRANSITIVE FULL FULL_TRANSITIVE") {
 			h.configure(level, stored.Config{Level: stored.None})
 			h.register(level, c.history[0])
 			h.register(level, c.history[1])

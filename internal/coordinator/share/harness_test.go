@@ -102,7 +102,7 @@ func (*fakePartition) Name() model.TopicPartition          { return model.TopicP
 func (*fakePartition) CheckLeader(model.LeaderEpoch) error { return nil }
 
 func (l *fakePartition) State() *partition.State {
-	return &partition.State{Partition: meta.Partition{LeaderEpoch: l.epoch}}
+	return &partition.State{LeaderEpoch: l.epoch}
 }
 
 func (l *fakePartition) Visible(model.LeaderEpoch) (partition.Offsets, error) {

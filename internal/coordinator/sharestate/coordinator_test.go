@@ -37,7 +37,7 @@ func (w *world) imageWith(internal bool, keys ...Key) *meta.Image {
 	id, nodes := model.TopicID{99}, []model.NodeID{1}
 	records := []meta.Record{
 		&meta.VersionRecord{Version: meta.Version3}, &meta.TopicRecord{ID: id, Name: Topic, Internal: internal},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: nodes, ISR: nodes, Leader: 1}},
+		&meta.PartitionRecord{Topic: id, Replicas: nodes, ISR: nodes, Leader: 1},
 	}
 	for _, k := range keys {
 		records = append(records, &meta.TopicRecord{ID: k.Topic, Name: k.Topic.String()})

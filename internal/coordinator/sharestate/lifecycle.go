@@ -44,8 +44,8 @@ func (s *States) Alter(now time.Time, w *coordinator.Waiter, group string, start
 		if start.isInvalid() {
 			return answer(w, kerr.InvalidRequest, nil)
 		}
-		e := entry{created: model.TimestampOf(now)}
-		e.State = State{Key: start.Key, StateEpoch: s.epoch + 1, LeaderEpoch: model.NoLeaderEpoch, Start: start.Start}
+		e := entry{created: model.TimestampOf(now),
+			State: State{Key: start.Key, StateEpoch: s.epoch + 1, LeaderEpoch: model.NoLeaderEpoch, Start: start.Start}}
 		if old := s.groups[group][e.Key]; old != nil {
 			e.snapshotEpoch = old.snapshotEpoch + 1
 		}
@@ -96,7 +96,7 @@ func (s *States) appendDeletions(records []coordinator.Record, now time.Time, gr
 			continue
 		}
 		if len(records) == 0 {
-			records = append(records, snapshotRecord(now, noGroup, &entry{State: State{StateEpoch: s.epoch, Start: NoStart}}))
+			records = append(records, snapshotRecord(now, noGroup, &entry{StateEpoch: s.epoch, Start: NoStart}))
 		}
 		records = append(records, coordinator.Record{Key: recordKey(snapshotKind, group, key)},
 			coordinator.Record{Key: recordKey(updateKind, group, key)})

@@ -54,7 +54,7 @@ func (s *States) Write(now time.Time, w *coordinator.Waiter, group string, updat
 func (e *entry) finished() model.Offset { return e.Start + model.Offset(e.Complete) }
 
 func errorResult(key Key, why *kerr.Error) Result {
-	return Result{State: State{Key: key, Start: NoStart}, Err: why}
+	return Result{Key: key, Start: NoStart, Err: why}
 }
 
 // draft collects one event's changes to a group's entries. A key that is changed twice gets one record.

@@ -15,7 +15,7 @@ func TestLowerDropsWhatLiesBeyondTheEnd(t *testing.T) {
 		end  model.Offset
 		want string
 	}{{10, ""}, {9, "3 [{5 8 2 1}]"}, {5, "3 []"}, {0, "0 []"}} {
-		e := &entry{State: State{Key: keyOf(0), Start: 3}, changed: []Batch{{5, 9, Acknowledged, 1}}}
+		e := &entry{Key: keyOf(0), Start: 3, changed: []Batch{{5, 9, Acknowledged, 1}}}
 		stored, last := []coordinator.Record{snapshotRecord(time.Time{}, "g", e), updateRecord("g", e)}, map[string][]byte{}
 		s, got := NewStates(), ""
 		for _, r := range stored {

@@ -27,7 +27,7 @@ func (d *driver) create() model.TopicID {
 	d.T.Helper()
 	id, one := model.NewUUID(), []model.NodeID{1}
 	d.metadata(&meta.TopicRecord{ID: id, Name: "a"},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: one, ISR: one, Leader: 1}})
+		&meta.PartitionRecord{Topic: id, Replicas: one, ISR: one, Leader: 1})
 	return id
 }
 

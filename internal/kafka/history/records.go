@@ -44,11 +44,10 @@ func (e *entry) value() []byte {
 // Replay applies a value of Unstored.
 func (l *Log) Replay(value []byte) error {
 	r := codec.ReadValue(value)
-	e := entry{stored: true, number: r.Int64(), Change: Change{
+	e := entry{stored: true, number: r.Int64(),
 		At: time.UnixMilli(r.Int64()), Cause: Cause(r.Int8()), Epoch: r.Int32(), Members: int(r.Int32()),
 		Member: r.Text(), Instance: r.Text(), ClientID: r.Text(), Host: r.Text(), Detail: r.Text(),
-		Took: time.Duration(r.Int64()), Standstill: time.Duration(r.Int64()),
-	}}
+		Took: time.Duration(r.Int64()), Standstill: time.Duration(r.Int64())}
 	if e.number < 0 || e.number > math.MaxInt64/2 || e.Cause >= CausesEnd {
 		r.Fail(fmt.Errorf("change %d of cause %d", e.number, e.Cause))
 	}

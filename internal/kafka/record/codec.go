@@ -39,7 +39,7 @@ func ParseCodec(name string) (Codec, error) {
 	if name == "uncompressed" {
 		return CodecNone, nil
 	}
-	for c := CodecNone; c < codecCount; c++ {
+	for c := range Codec(codecCount) {
 		if c.String() == name {
 			return c, nil
 		}

@@ -151,7 +151,7 @@ func fillPath(v reflect.Value, path []int, n int) {
 		f.Index(i).Addr().Interface().(interface{ Default() }).Default()
 		for _, field := range f.Index(i).Fields() {
 			if field.Type() == reflect.TypeFor[*string]() {
-				field.Set(reflect.ValueOf(kmsg.StringPtr("behind a pointer")))
+				field.Set(reflect.ValueOf(new("behind a pointer")))
 			}
 		}
 	}

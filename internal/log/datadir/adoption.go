@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/platform/vfs"
@@ -97,8 +98,8 @@ func SetStage(fsys vfs.FS, dir string, stage Stage, node model.NodeID, directori
 // cannot start before all directories are complete.
 func CompleteAdoption(fsys vfs.FS, logs []string, node model.NodeID, directories int) error {
 	known := make(map[model.DirectoryID]string)
-	for at := len(logs) - 1; at >= 0; at-- {
-		d := Directory{fs: fsys, Path: logs[at]}
+	for at, log := range slices.Backward(logs) {
+		d := Directory{fs: fsys, Path: log}
 		next := identity{stage: Adopted, node: node, id: model.NewUUID(), adopted: directories, log: at > 0}
 		if next.log {
 			known[next.id] = d.Absolute()

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
@@ -200,8 +201,8 @@ func (s *Scanner) DataEnd() (int64, error) {
 		if err != nil {
 			return 0, err
 		}
-		for i := len(piece) - 1; i >= 0; i-- {
-			if piece[i] != 0 {
+		for i, p := range slices.Backward(piece) {
+			if p != 0 {
 				end = at + int64(i) + 1
 				break
 			}

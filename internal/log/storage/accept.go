@@ -29,5 +29,5 @@ func (d *Disk) AcceptSegments(tp model.TopicPartition) (start, end model.Offset,
 // forgetExpectation has recovery read all segments, and expect nothing of them.
 func (r *recovery) forgetExpectation() {
 	e := &r.expected
-	*e = expectation{savedPoints: savedPoints{Start: e.Start}, hasFile: true, revision: e.revision}
+	*e = expectation{Start: e.Start, hasFile: true, revision: e.revision}
 }

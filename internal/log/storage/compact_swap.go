@@ -249,8 +249,8 @@ func (cp *Compactor) renameToSwap(s *logSegment, written string) error {
 // replaceFiles is steps 3 and 4.
 func (cp *Compactor) replaceFiles(group []*logSegment, cleaned *logSegment) error {
 	l := cp.log
-	for n := len(group) - 1; n >= 0; n-- {
-		if err := l.renameForDeletion(group[n]); err != nil {
+	for _, g := range slices.Backward(group) {
+		if err := l.renameForDeletion(g); err != nil {
 			return err
 		}
 	}

@@ -187,7 +187,7 @@ func (w *world) check(b *fixture, when string) {
 // checkProducers checks that each producer's last sequence number is that of its last record.
 func (w *world) checkProducers(b *fixture, end model.Offset, when string) {
 	want := map[model.ProducerID]model.Sequence{}
-	for o := model.Offset(0); o < end; o++ {
+	for o := range end {
 		if r, ok := w.records[o]; ok && r.producer >= 0 {
 			want[r.producer] = r.sequence
 		}
@@ -219,7 +219,7 @@ func (w *world) forgetFrom(to model.Offset) {
 	}
 	w.end = to
 	w.sequences = map[model.ProducerID]model.Sequence{}
-	for o := model.Offset(0); o < to; o++ {
+	for o := range to {
 		if r, ok := w.records[o]; ok && r.producer >= 0 {
 			w.sequences[r.producer] = r.sequence + 1
 		}

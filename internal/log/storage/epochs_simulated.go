@@ -1,5 +1,7 @@
 package storage
 
+import "slices"
+
 import "github.com/chronik/chronik/internal/kafka/model"
 
 // Epochs is a Log's leader epoch cache for logs that are stored in another way: the simulator's and the explorer's. A
@@ -17,11 +19,11 @@ func (e *Epochs) Last() model.LeaderEpoch {
 // EndOf returns the greatest epoch that is not greater than asked, and where it ends in a log of
 // [start, end). It returns NoLeaderEpoch and start if there is none.
 func (e *Epochs) EndOf(asked model.LeaderEpoch, start, end model.Offset) (model.LeaderEpoch, model.Offset) {
-	for i := len(e.cache) - 1; i >= 0; i-- {
-		if e.cache[i].epoch <= asked {
-			return e.cache[i].epoch, end
+	for _, v := range slices.Backward(e.cache) {
+		if v.epoch <= asked {
+			return v.epoch, end
 		}
-		end = e.cache[i].start
+		end = v.start
 	}
 	return model.NoLeaderEpoch, start
 }

@@ -236,7 +236,7 @@ func (r *journalReplay) newExtent(name segmentName) (e *extent, err error) {
 		return nil, fmt.Errorf("%q is no partition", name.log)
 	}
 	fs := r.disk.fs
-	e = &extent{logHome: logHome{disk: r.disk, dir: filepath.Join(r.disk.dir, name.log)}}
+	e = &extent{disk: r.disk, dir: filepath.Join(r.disk.dir, name.log)}
 	if e.findFile(name.base) {
 		return e, nil
 	}

@@ -94,7 +94,7 @@ func TestAManifestIsComparedWithTheLedger(t *testing.T) {
 			t.Errorf("got %+v", e)
 		}
 	}
-	m := &manifest{manifestHead: manifestHead{Revision: 20, Cut: 10, savedPoints: savedPoints{5, 50, 15}}}
+	m := &manifest{Revision: 20, Cut: 10, savedPoints: savedPoints{5, 50, 15}}
 	f(m, 0, 0, true, savedPoints{5, 50, 15}, 0)     // no ledger
 	f(m, 20, 0, true, savedPoints{6, 50, 16}, 70)   // the ledger knows more
 	f(m, 10, 10, true, savedPoints{6, 50, 16}, 80)  // and so did the journal

@@ -156,7 +156,7 @@ func (st *savedState) recordTruncation(base model.Offset, cut logCut) error {
 
 // emptyManifest returns a manifest that expects no file.
 func emptyManifest(start, end model.Offset) manifest {
-	return manifest{manifestHead: manifestHead{savedPoints: savedPoints{Start: start, Recovery: end}, Snapshot: unknownSum()}}
+	return manifest{Start: start, Recovery: end, Snapshot: unknownSum()}
 }
 
 // beginCut writes a manifest that voids what the ledger knows of the log. The ledger learns nothing new until endCut.

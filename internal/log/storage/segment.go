@@ -82,7 +82,7 @@ func newSegment(dir string, base model.Offset) *logSegment {
 	s := &logSegment{base: base, path: path, logPath: path + logSuffix, age: newAge(time.Now())}
 	s.newest = segment.NoTimeEntry(base)
 	s.offsets = indexFile{path: path + indexSuffix, entrySize: segment.OffsetEntrySize, base: base}
-	s.times = timeIndex{indexFile: indexFile{path: path + timeSuffix, entrySize: segment.TimeEntrySize, base: base}, last: s.newest}
+	s.times = timeIndex{path: path + timeSuffix, entrySize: segment.TimeEntrySize, base: base, last: s.newest}
 	s.aborted = txnIndex{path: path + txnSuffix}
 	return s
 }

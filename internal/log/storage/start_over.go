@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"slices"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/durability"
@@ -125,8 +126,8 @@ func (l *Log) replaceAll(start model.Offset) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.generation++
-	for n := len(l.segments) - 1; n >= 0; n-- {
-		if err := l.renameForDeletion(l.segments[n]); err != nil {
+	for _, v := range slices.Backward(l.segments) {
+		if err := l.renameForDeletion(v); err != nil {
 			return err
 		}
 	}

@@ -413,7 +413,7 @@ func TestReadersOfALogThatIsCompactedSeeNoAbortedRecord(t *testing.T) {
 	stop := make(chan struct{})
 	defer close(stop)
 	cleaning.Go(func() {
-		for epoch := model.ProducerEpoch(0); epoch < 3000; epoch++ {
+		for epoch := range model.ProducerEpoch(3000) {
 			select {
 			case <-stop:
 				return

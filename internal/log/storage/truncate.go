@@ -2,6 +2,7 @@ package storage
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -167,8 +168,8 @@ func (l *Log) truncateSegments(i int, cut logCut) error {
 	if old != nil {
 		old.release()
 	}
-	for n := len(later) - 1; n >= 0; n-- {
-		if err := l.renameForDeletion(later[n]); err != nil {
+	for _, l0 := range slices.Backward(later) {
+		if err := l.renameForDeletion(l0); err != nil {
 			return err
 		}
 	}

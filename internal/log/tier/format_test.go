@@ -85,7 +85,7 @@ func FuzzBlock(f *testing.F) {
 	data, info := sampleBlock(f)
 	f.Add(data, int64(info.end))
 	f.Fuzz(func(t *testing.T, data []byte, end int64) {
-		k, err := decodeBlock(data, blockInfo{span: span{start: 10, end: model.Offset(end)}, crc: crc32.Checksum(data, castagnoli)})
+		k, err := decodeBlock(data, blockInfo{start: 10, end: model.Offset(end), crc: crc32.Checksum(data, castagnoli)})
 		if err != nil {
 			return
 		}

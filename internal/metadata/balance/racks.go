@@ -1,5 +1,7 @@
 package balance
 
+import "slices"
+
 // spreadOverRacks spreads each partition's replicas over as many racks as possible.
 func (s *search) spreadOverRacks() {
 	if s.rackCount < 2 {
@@ -16,8 +18,8 @@ func (s *search) spreadOverRacks() {
 // helps most, and prefers followers to the leader.
 func (s *search) improveRackSpread(p *candidate) bool {
 	best := choice{}
-	for place := len(p.now) - 1; place >= 0; place-- {
-		if !s.usable(p.now[place]) {
+	for place, v := range slices.Backward(p.now) {
+		if !s.usable(v) {
 			continue
 		}
 		l := p.weight(place)
@@ -25,7 +27,7 @@ func (s *search) improveRackSpread(p *candidate) bool {
 			if !s.fits(p, to) {
 				continue
 			}
-			if c := (choice{place: place, to: to, crowding: s.crowding(p, place, to), gain: s.gain(&l, p.now[place], to),
+			if c := (choice{place: place, to: to, crowding: s.crowding(p, place, to), gain: s.gain(&l, v, to),
 				found: true}); c.crowding < 0 {
 				best = best.better(c)
 			}

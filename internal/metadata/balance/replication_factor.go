@@ -41,7 +41,7 @@ func (c *Cluster) Shortages(factor func(topic string) int, internal func(topic s
 		}
 		t := topics[p.Name.Topic]
 		if t == nil {
-			t = &spread{Shortage: Shortage{Topic: p.Name.Topic, Copies: len(p.Replicas), Wanted: min(room, factor(p.Name.Topic))},
+			t = &spread{Topic: p.Name.Topic, Copies: len(p.Replicas), Wanted: min(room, factor(p.Name.Topic)),
 				on: make(map[model.NodeID]bool)}
 			topics[p.Name.Topic] = t
 		}

@@ -168,7 +168,7 @@ func TestTheFirstRegistrationMigratesOldMetadata(t *testing.T) {
 	for v := meta.Oldest; v < meta.Required; v++ {
 		c := &cluster{t: t, image: new(meta.Image)}
 		c.store(&meta.VersionRecord{Version: v}, &meta.ClusterRecord{ID: "c"},
-			&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 7, Epoch: 1, Fenced: true}})
+			&meta.RegisterBrokerRecord{ID: 7, Epoch: 1, Fenced: true})
 		old := register(0, 1)
 		old.Supports = meta.Range{Oldest: meta.Oldest, Newest: v}
 		_, err := c.do(old)

@@ -127,8 +127,8 @@ func fill(t *rapid.T, v reflect.Value) {
 	lengths := func() int { return rapid.IntRange(-1, 2).Draw(t, "length") } // -1: nil
 	switch v.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
-			fill(t, v.Field(i))
+		for _, field := range v.Fields() {
+			fill(t, field)
 		}
 	case reflect.Array:
 		for i := range v.Len() {

@@ -45,11 +45,11 @@ func TestTopicSettingsAreAltered(t *testing.T) {
 	f(c.alter(a, ConfigOp{Name: "retention.ms", Op: DeleteConfig}, ConfigOp{Name: "flush.ms", Op: DeleteConfig}),
 		map[string]string{"segment.ms": "7"})
 	// To a list that is not set, its default counts.
-	f(c.alter(a, ConfigOp{Name: "cleanup.policy", Op: AppendConfig, Value: text("compact")}),
+	f(c.alter(a, ConfigOp{Name: "cleanup.policy", Op: AppendConfig, Value: new("compact")}),
 		map[string]string{"segment.ms": "7", "cleanup.policy": "delete,compact"})
-	f(c.alter(a, ConfigOp{Name: "cleanup.policy", Op: AppendConfig, Value: text("compact, delete")}),
+	f(c.alter(a, ConfigOp{Name: "cleanup.policy", Op: AppendConfig, Value: new("compact, delete")}),
 		map[string]string{"segment.ms": "7", "cleanup.policy": "delete,compact"})
-	f(c.alter(a, ConfigOp{Name: "cleanup.policy", Op: SubtractConfig, Value: text("delete")}),
+	f(c.alter(a, ConfigOp{Name: "cleanup.policy", Op: SubtractConfig, Value: new("delete")}),
 		map[string]string{"segment.ms": "7", "cleanup.policy": "compact"})
 	f(c.replace(a, set("retention.ms", "9"), set("segment.ms", "7")), map[string]string{"retention.ms": "9", "segment.ms": "7"})
 	f(c.replace(a), nil)
@@ -86,18 +86,18 @@ func TestAlterConfigsRefuses(t *testing.T) {
 	fails(t, c.alter(a, set("no.such", "x")), kerr.InvalidConfig, "no.such")
 	fails(t, c.alter(a, set("", "x")), kerr.InvalidRequest, "without a name")
 	fails(t, c.alter(a, ConfigOp{Name: "retention.ms"}), kerr.InvalidRequest, "Null value")
-	fails(t, c.alter(a, ConfigOp{Name: "retention.ms", Op: 9, Value: text("1")}), kerr.InvalidRequest, "operation 9")
+	fails(t, c.alter(a, ConfigOp{Name: "retention.ms", Op: 9, Value: new("1")}), kerr.InvalidRequest, "operation 9")
 	fails(t, c.alter(a, set("retention.ms", "5"), set("retention.ms", "6")), kerr.InvalidRequest, "duplicate config keys: retention.ms")
-	fails(t, c.alter(a, ConfigOp{Name: "retention.ms", Op: AppendConfig, Value: text("1")}), kerr.InvalidConfig,
+	fails(t, c.alter(a, ConfigOp{Name: "retention.ms", Op: AppendConfig, Value: new("1")}), kerr.InvalidConfig,
 		"Can't append to key retention.ms")
-	fails(t, c.alter(a, ConfigOp{Name: "retention.ms", Op: SubtractConfig, Value: text("1")}), kerr.InvalidConfig, "not LIST")
-	fails(t, c.alter(a, ConfigOp{Name: "cleanup.policy", Op: AppendConfig, Value: text("shred")}), kerr.InvalidConfig, "shred")
+	fails(t, c.alter(a, ConfigOp{Name: "retention.ms", Op: SubtractConfig, Value: new("1")}), kerr.InvalidConfig, "not LIST")
+	fails(t, c.alter(a, ConfigOp{Name: "cleanup.policy", Op: AppendConfig, Value: new("shred")}), kerr.InvalidConfig, "shred")
 	fails(t, c.alter(a, set("cleanup.policy", strings.Repeat("x", valueBytesMax+1))), kerr.InvalidConfig, "32768 bytes")
 	fails(t, c.alter(a, set("min.compaction.lag.ms", "9"), set("max.compaction.lag.ms", "8")), kerr.InvalidConfig, "min.compaction.lag.ms")
 	fails(t, c.replace(a, ConfigOp{Name: "retention.ms", Op: DeleteConfig}), kerr.InvalidRequest, "Unsupported operation")
 	fails(t, c.alter(broker, set("node.id", "5")), kerr.InvalidRequest, "cannot update")
 	fails(t, c.alter(broker, set("no.such", "5")), kerr.InvalidConfig, "no.such")
-	fails(t, c.alter(broker, ConfigOp{Name: "log.retention.ms", Op: AppendConfig, Value: text("1")}), kerr.InvalidConfig, "not LIST")
+	fails(t, c.alter(broker, ConfigOp{Name: "log.retention.ms", Op: AppendConfig, Value: new("1")}), kerr.InvalidConfig, "not LIST")
 	fails(t, c.alter(meta.Resource{Type: meta.BrokerResource, Name: "x"}, set("log.retention.ms", "5")), kerr.InvalidRequest, "integer")
 	fails(t, c.alter(meta.Resource{Type: meta.BrokerResource, Name: "9"}, set("log.retention.ms", "5")), kerr.BrokerIDNotRegistered, "9")
 	fails(t, c.alter(meta.Resource{Type: meta.GroupResource}, set("x", "5")), kerr.InvalidRequest, "Default group")

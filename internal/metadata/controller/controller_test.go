@@ -141,7 +141,8 @@ func (c *cluster) create(topics ...CreateTopic) []CreatedTopic {
 	return must[CreateTopicsResult](c, CreateTopics{Topics: topics}).Topics
 }
 
-func text(s string) *string { return &s }
+//go:fix inline
+func text(s string) *string { return new(s) }
 
 func TestClusterIsInitialisedOnce(t *testing.T) {
 	c := newCluster(t, 0)
@@ -155,7 +156,7 @@ func TestTopicsAreCreated(t *testing.T) {
 	c := newCluster(t, 3)
 	r := c.create(topicOf("a", 5, 3), topicOf("b", -1, -1), topicOf("__consumer_offsets", 1, 1),
 		CreateTopic{Name: "d", Partitions: -1, ReplicationFactor: -1, Assignments: map[model.Partition][]model.NodeID{0: {2, 0}, 1: {1, 2}},
-			Configs: map[string]*string{"retention.ms": text("5"), "cleanup.policy": text("compact,delete")}})
+			Configs: map[string]*string{"retention.ms": new("5"), "cleanup.policy": new("compact,delete")}})
 	for i, want := range []CreatedTopic{{Partitions: 5, ReplicationFactor: 3}, {Partitions: 2, ReplicationFactor: 1},
 		{Partitions: 1, ReplicationFactor: 1}, {Partitions: 2, ReplicationFactor: 2}} {
 		if r[i].Err != nil || r[i].Partitions != want.Partitions || r[i].ReplicationFactor != want.ReplicationFactor || r[i].ID.IsZero() {
@@ -187,7 +188,7 @@ func TestValidateOnlyCreatesNothing(t *testing.T) {
 		t.Fatalf("%+v", grown)
 	}
 	altered := must[AlterConfigsResult](c, AlterConfigs{ValidateOnly: true, Resources: []AlterResource{
-		{Resource: meta.Resource{Type: meta.TopicResource, Name: "a"}, Ops: []ConfigOp{{Name: "retention.ms", Value: text("1")}}}}})
+		{Resource: meta.Resource{Type: meta.TopicResource, Name: "a"}, Ops: []ConfigOp{{Name: "retention.ms", Value: new("1")}}}}})
 	if altered.Resources[0].Err != nil || c.image.Configs.Of(meta.Resource{Type: meta.TopicResource, Name: "a"}) != nil {
 		t.Fatalf("%+v", altered)
 	}
@@ -256,9 +257,9 @@ func TestCreateTopicsRefuses(t *testing.T) {
 		return CreateTopic{Name: "new", Partitions: 1, ReplicationFactor: 1, Configs: map[string]*string{name: value}}
 	}
 	f(config("retention.ms", nil), kerr.InvalidConfig, "retention.ms")
-	f(config("retention.ms", text("x")), kerr.InvalidConfig, "retention.ms")
-	f(config("no.such", text("x")), kerr.InvalidConfig, "no.such")
-	f(config("cleanup.policy", text(strings.Repeat("d", valueBytesMax+1))), kerr.InvalidConfig, "exceeds")
+	f(config("retention.ms", new("x")), kerr.InvalidConfig, "retention.ms")
+	f(config("no.such", new("x")), kerr.InvalidConfig, "no.such")
+	f(config("cleanup.policy", new(strings.Repeat("d", valueBytesMax+1))), kerr.InvalidConfig, "exceeds")
 
 	r := c.create(topicOf("x", 1, 1), topicOf("x", 1, 1), topicOf("y.z", 1, 1), topicOf("y_z", 1, 1))
 	fails(t, r[0].Err, kerr.InvalidRequest, "Duplicate")
@@ -341,7 +342,7 @@ func checkSpread(t *testing.T, image *meta.Image, topic *meta.Topic, factor int)
 func TestTopicsAreDeleted(t *testing.T) {
 	c := newCluster(t, 1)
 	created := c.create(topicOf("a", 1, 1), topicOf("b.c", 1, 1), CreateTopic{Name: "d", Partitions: 1, ReplicationFactor: 1,
-		Configs: map[string]*string{"retention.ms": text("5")}})
+		Configs: map[string]*string{"retention.ms": new("5")}})
 	r := must[DeleteTopicsResult](c, DeleteTopics{Topics: []DeleteTopic{
 		{Name: "none"}, {ID: model.UUID{9}}, {Name: "a"}, {ID: created[0].ID}, {Name: "b.c", ID: created[1].ID},
 		{ID: created[2].ID}}}).Topics
@@ -425,9 +426,9 @@ func TestCommandsCanBeForwarded(t *testing.T) {
 			t.Errorf("%s is called %s", want, command.Name())
 		}
 		kind := reflect.TypeOf(command)
-		for i := range kind.NumField() {
-			if !kind.Field(i).IsExported() {
-				t.Errorf("%s.%s would not be serialised", command.Name(), kind.Field(i).Name)
+		for field := range kind.Fields() {
+			if !field.IsExported() {
+				t.Errorf("%s.%s would not be serialised", command.Name(), field.Name)
 			}
 		}
 	}

@@ -192,7 +192,7 @@ func TestALeaderThatItsFollowersCannotReachIsReplaced(t *testing.T) {
 		t.Helper()
 		st := newFitnessScenario(t, "a "+replicas)
 		st.ends[0] = 9 // which nobody can copy
-		for _, cut := range strings.Fields(cuts) {
+		for cut := range strings.FieldsSeq(cuts) {
 			from, to := model.NodeID(cut[0]-'0'), model.NodeID(cut[2]-'0')
 			st.said[from] = Fitness{Unreached: append(st.said[from].Unreached, to)}
 		}

@@ -14,11 +14,11 @@ import (
 func TestGroupSettingsAreAlteredAndKeptInSnapshots(t *testing.T) {
 	const tags = "streams.rack.aware.assignment.tags"
 	c, g := newCluster(t, 1), meta.Resource{Type: meta.GroupResource, Name: "any/text at all"}
-	for _, op := range []ConfigOp{set(tags, "a,b"), {Name: tags, Op: AppendConfig, Value: text("c")},
-		{Name: tags, Op: SubtractConfig, Value: text("a")}} {
+	for _, op := range []ConfigOp{set(tags, "a,b"), {Name: tags, Op: AppendConfig, Value: new("c")},
+		{Name: tags, Op: SubtractConfig, Value: new("a")}} {
 		succeeds(t, c.alter(g, op))
 	}
-	fails(t, c.alter(g, ConfigOp{Name: "errors.deadletterqueue.topic.name", Op: AppendConfig, Value: text("a")}),
+	fails(t, c.alter(g, ConfigOp{Name: "errors.deadletterqueue.topic.name", Op: AppendConfig, Value: new("a")}),
 		kerr.InvalidConfig, "not LIST")
 	fails(t, c.alter(meta.Resource{Type: meta.GroupResource, Name: string(make([]byte, groupIDBytesMax+1))}, set(tags, "a")),
 		kerr.InvalidRequest, "32768 bytes")

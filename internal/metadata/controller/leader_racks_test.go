@@ -125,7 +125,7 @@ func TestNewPartitionsAreLedFromThePreferredRacks(t *testing.T) {
 	st := newRackScenario(t, "abcdabcd", 0)
 	st.submit(preferRacks(wholeCluster(), "a"))
 	own := topicOf("own", 8, 3)
-	own.Configs = map[string]*string{settings.PreferredLeaderRacks: text("b,d")}
+	own.Configs = map[string]*string{settings.PreferredLeaderRacks: new("b,d")}
 	st.submit(CreateTopics{Topics: []CreateTopic{topicOf("default", 4, 3), own}})
 	st.submit(CreatePartitions{Topics: []GrowTopic{{Name: "default", Count: 8}}})
 	for topic, want := range map[string]string{"default": "map[0:4 4:4]", "own": "map[1:2 3:2 5:2 7:2]"} {

@@ -26,8 +26,8 @@ func sample(v reflect.Value) {
 	}
 	switch v.Kind() {
 	case reflect.Struct:
-		for i := range v.NumField() {
-			sample(v.Field(i))
+		for _, field := range v.Fields() {
+			sample(field)
 		}
 	case reflect.Array:
 		sample(v.Index(0))

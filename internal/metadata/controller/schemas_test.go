@@ -25,7 +25,7 @@ func TestAnEarlierTopicOfSchemasStaysTheUsers(t *testing.T) {
 	c := olderCluster(t, 1)
 	id := model.TopicID{1}
 	c.store(&meta.TopicRecord{ID: id, Name: meta.SchemasTopic},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: []model.NodeID{0}, ISR: []model.NodeID{0}}},
+		&meta.PartitionRecord{Topic: id, Replicas: []model.NodeID{0}, ISR: []model.NodeID{0}},
 		&meta.VersionRecord{Version: meta.Required})
 	if c.image.Topics.ByName(meta.SchemasTopic).HoldsSchemas() {
 		t.Error("it is the registry's")

@@ -57,7 +57,7 @@ func TestFiltersDeleteWhatTheyMatch(t *testing.T) {
 	must[ACLsCreated](full, CreateACLs{all})
 	filter := rapid.Custom(func(t *rapid.T) acl.Filter {
 		f := exactly(reading("a"))
-		f.Name = rapid.SampledFrom([]*string{text("a"), text("ab"), text("c"), nil}).Draw(t, "name")
+		f.Name = rapid.SampledFrom([]*string{new("a"), new("ab"), new("c"), nil}).Draw(t, "name")
 		f.Pattern = rapid.SampledFrom([]acl.Pattern{acl.Literal, acl.Prefixed, acl.Match, acl.AnyPattern, 9}).Draw(t, "pattern")
 		f.Operation = rapid.SampledFrom([]acl.Operation{acl.Read, acl.AnyOperation}).Draw(t, "operation")
 		return f
@@ -98,9 +98,9 @@ func TestOneCommandChangesOnlySoMuch(t *testing.T) {
 	f(DeleteACLs{[]acl.Filter{everyACL(nil)}}, kerr.InvalidRequest, "more than 10000")
 	f(DeleteACLs{slices.Repeat([]acl.Filter{exactly(long)}, 100)}, kerr.InvalidRequest, "bytes")
 	elsewhere := everyACL(nil)
-	elsewhere.Host = text("192.0.2.1")
+	elsewhere.Host = new("192.0.2.1")
 	f(DeleteACLs{slices.Repeat([]acl.Filter{elsewhere}, 200)}, kerr.PolicyViolation, "at most 50")
-	if _, _, err := (DeleteACLs{slices.Repeat([]acl.Filter{everyACL(text("x"))}, changesMax)}).Decide(image, Env{}); err != nil {
+	if _, _, err := (DeleteACLs{slices.Repeat([]acl.Filter{everyACL(new("x"))}, changesMax)}).Decide(image, Env{}); err != nil {
 		t.Errorf("filters of one name are compared with other ACLs: %v", err)
 	}
 	if records, _, err := (DeleteACLs{each[1:]}).Decide(image, Env{}); err != nil || len(records) != changesMax {
@@ -154,15 +154,15 @@ func TestQuotasAreAltered(t *testing.T) {
 		t.Helper()
 		fails(t, must[QuotasAltered](c, AlterQuotas{Entries: entries}).Errs[0], kerr.InvalidRequest, words)
 	}
-	pair, address := []EntityPart{{"user", text("a")}, {"client-id", nil}}, []EntityPart{{"ip", text("::ffff:192.0.2.1")}}
+	pair, address := []EntityPart{{"user", new("a")}, {"client-id", nil}}, []EntityPart{{"ip", new("::ffff:192.0.2.1")}}
 	good, connections := set("request_percentage", 0.5), set("connection_creation_rate", 7)
 	f("empty", entry(nil, good))
 	f("planet", entry([]EntityPart{{"planet", nil}}, good))
-	f("Empty user", entry([]EntityPart{{"user", text("")}}, good))
+	f("Empty user", entry([]EntityPart{{"user", new("")}}, good))
 	f("combination", entry(slices.Concat(pair, address), good))
-	f("not a valid IP", entry([]EntityPart{{"ip", text("host")}}, connections))
-	f("duplicate entity", entry(address, connections), entry([]EntityPart{{"ip", text("192.0.2.1")}}))
-	f("duplicate entity", entry([]EntityPart{{"ip", text("fe80::1%eth0")}}), entry([]EntityPart{{"ip", text("[fe80::1]")}}))
+	f("not a valid IP", entry([]EntityPart{{"ip", new("host")}}, connections))
+	f("duplicate entity", entry(address, connections), entry([]EntityPart{{"ip", new("192.0.2.1")}}))
+	f("duplicate entity", entry([]EntityPart{{"ip", new("fe80::1%eth0")}}), entry([]EntityPart{{"ip", new("[fe80::1]")}}))
 	f("Duplicate quota key", entry(pair, good, good))
 	f("key speed", entry(pair, good, set("speed", 1)))
 	f("key connection", entry(pair, connections))
@@ -209,7 +209,7 @@ func TestSecretsCannotBeAlteredForAllBrokers(t *testing.T) {
 	}
 	for _, name := range names {
 		for _, op := range []ConfigOpType{SetConfig, AppendConfig} {
-			altered := AlterResource{Resource: meta.Resource{Type: meta.BrokerResource}, Ops: []ConfigOp{{name, op, text("sesame")}}}
+			altered := AlterResource{Resource: meta.Resource{Type: meta.BrokerResource}, Ops: []ConfigOp{{name, op, new("sesame")}}}
 			if err := must[AlterConfigsResult](c, AlterConfigs{Resources: []AlterResource{altered}}).Resources[0].Err; err == nil ||
 				strings.Contains(err.Message, "sesame") {
 				t.Errorf("%s: %v", name, err)
@@ -225,7 +225,7 @@ func BenchmarkMostComparisonsOfADeletion(b *testing.B) {
 		bindings = append(bindings, reading(strconv.Itoa(n)))
 	}
 	image := &meta.Image{Version: meta.Newest, ACLs: acl.Set{}.With(bindings, nil)}
-	command := DeleteACLs{slices.Repeat([]acl.Filter{everyACL(text("12345"))}, comparisonsMax/len(bindings))}
+	command := DeleteACLs{slices.Repeat([]acl.Filter{everyACL(new("12345"))}, comparisonsMax/len(bindings))}
 	for b.Loop() {
 		if records, _, err := command.Decide(image, Env{}); err != nil || len(records) != 1 {
 			b.Fatal(len(records), err)

@@ -13,7 +13,7 @@ import (
 func TestStandingInEveryImageOfAHistory(t *testing.T) {
 	const node = 4
 	register := func(epoch model.BrokerEpoch) meta.Record {
-		return &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: node, Epoch: epoch, Incarnation: model.Incarnation{byte(epoch)}}}
+		return &meta.RegisterBrokerRecord{ID: node, Epoch: epoch, Incarnation: model.Incarnation{byte(epoch)}}
 	}
 	history := []struct {
 		index  uint64

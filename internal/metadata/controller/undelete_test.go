@@ -26,7 +26,7 @@ func softDeletingCluster(t *testing.T) *cluster {
 
 func TestUndeleteCountsWhatReplicasHaveLostMeanwhile(t *testing.T) {
 	c := softDeletingCluster(t)
-	synced, relaxed := c.deleted("synced", nil), c.deleted("relaxed", map[string]*string{"flush.messages": text("1000")})
+	synced, relaxed := c.deleted("synced", nil), c.deleted("relaxed", map[string]*string{"flush.messages": new("1000")})
 	emptied, rebooted := register(1, 9), register(2, 9)
 	emptied.Directory, rebooted.Unclean = model.NewUUID(), true
 	must[RegisteredBroker](c, emptied)
@@ -69,8 +69,8 @@ var internalNames = []string{"__consumer_offsets", "__transaction_state", "__sha
 func TestAnUndeletedInternalTopicReplacesTheRecreatedOne(t *testing.T) {
 	for _, name := range internalNames {
 		c := softDeletingCluster(t)
-		back := c.deleted(name, map[string]*string{"cleanup.policy": text("compact")})
-		others := map[string]*string{"segment.ms": text("9")}
+		back := c.deleted(name, map[string]*string{"cleanup.policy": new("compact")})
+		others := map[string]*string{"segment.ms": new("9")}
 		recreated := c.create(CreateTopic{Name: name, Partitions: 2, ReplicationFactor: 1, Configs: others})[0]
 		must[CreateTopicsResult](c, back)
 		topic, settings := c.image.Topics.ByName(name), c.image.Configs.Of(meta.Resource{Type: meta.TopicResource, Name: name})

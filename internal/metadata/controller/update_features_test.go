@@ -17,7 +17,7 @@ func olderCluster(t *testing.T, nodes int) *cluster {
 	c := &cluster{t: t, image: new(meta.Image)}
 	c.store(&meta.VersionRecord{Version: meta.Version1}, &meta.ClusterRecord{ID: "c"})
 	for n := range model.NodeID(nodes) {
-		c.store(&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: n, Epoch: 1, Endpoints: register(n, 1).Endpoints}})
+		c.store(&meta.RegisterBrokerRecord{ID: n, Epoch: 1, Endpoints: register(n, 1).Endpoints})
 	}
 	return c
 }

@@ -86,7 +86,7 @@ func (d *decoder) tags(read func(tag uint32, field *decoder)) {
 		if read == nil {
 			continue
 		}
-		field := decoder{Reader: kbin.Reader{Src: content}}
+		field := decoder{Src: content}
 		read(tag, &field)
 		if !field.Ok() {
 			d.fail()

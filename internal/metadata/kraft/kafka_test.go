@@ -78,7 +78,7 @@ func imageOf(t testing.TB, c *Cluster) *meta.Image {
 	for _, topic := range c.Topics {
 		replicas := topic.Partitions[0].Replicas
 		records = append(records, &meta.TopicRecord{ID: topic.ID, Name: topic.Name},
-			&meta.PartitionRecord{Topic: topic.ID, Partition: meta.Partition{Replicas: replicas, ISR: replicas, Leader: -1}})
+			&meta.PartitionRecord{Topic: topic.ID, Replicas: replicas, ISR: replicas, Leader: -1})
 	}
 	image, err := meta.Build(append(records, c.Records...)...)
 	require.NoError(t, err)

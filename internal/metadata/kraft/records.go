@@ -67,7 +67,7 @@ var recordTypes = [...]recordType{
 var securityProtocols = [...]string{"PLAINTEXT", "SSL", "SASL_PLAINTEXT", "SASL_SSL"}
 
 func (s *state) registerBroker(d *decoder) error {
-	b := broker{Broker: Broker{ID: d.node()}}
+	b := broker{ID: d.node()}
 	b.inZooKeeper = d.version >= 2 && d.Bool()
 	d.Uuid() // the incarnation
 	b.Epoch = model.BrokerEpoch(d.Int64())

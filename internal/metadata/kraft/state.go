@@ -7,8 +7,6 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/twmb/franz-go/pkg/kbin"
-
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -113,7 +111,7 @@ func (s *state) replayControl(r record.Record) error {
 	if err != nil {
 		return damaged("%v", err)
 	}
-	d := &decoder{Reader: kbin.Reader{Src: r.Value}}
+	d := &decoder{Src: r.Value}
 	switch kind {
 	case record.ControlLeaderChange, record.ControlSnapshotHeader:
 	case record.ControlSnapshotFooter:
@@ -207,7 +205,7 @@ func (s *state) commit() error {
 
 // parseHeader returns a record's type, and a decoder for its fields. An unknown type or version is an error.
 func parseHeader(value []byte) (uint32, *decoder, error) {
-	d := &decoder{Reader: kbin.Reader{Src: value}}
+	d := &decoder{Src: value}
 	frame := d.Uvarint()
 	kind := d.Uvarint()
 	d.version = d.Uvarint()

@@ -36,7 +36,7 @@ func topic(n byte, name string, partitions int) []Record {
 	records := []Record{&TopicRecord{ID: id(n), Name: name}}
 	for p := range partitions {
 		records = append(records, &PartitionRecord{Topic: id(n), Index: model.Partition(p),
-			Partition: Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1}})
+			Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1})
 	}
 	return records
 }
@@ -123,8 +123,8 @@ func TestApplyRefusesWhatDoesNotFit(t *testing.T) {
 	f(&TopicRecord{ID: id(1), Name: "other"})
 	f(&TopicRecord{ID: id(9), Name: "c"})
 	f(&PartitionRecord{Topic: id(9)})
-	f(&PartitionRecord{Topic: id(2), Index: 2, Partition: Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1}})
-	f(&PartitionRecord{Topic: id(2), Index: 1, Partition: Partition{Replicas: []model.NodeID{1}, Leader: 1}})
+	f(&PartitionRecord{Topic: id(2), Index: 2, Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1})
+	f(&PartitionRecord{Topic: id(2), Index: 1, Replicas: []model.NodeID{1}, Leader: 1})
 	f(&PartitionChangeRecord{Topic: id(9)})
 	f(&PartitionChangeRecord{Topic: id(2), Index: 1})
 	f(&PartitionChangeRecord{Topic: id(2), Index: -1})
@@ -186,7 +186,7 @@ func TestPartitionCheck(t *testing.T) {
 
 func TestAReplicaThatLeavesTheISRIsNoLongerLost(t *testing.T) {
 	i, _ := mustApply(t, new(Image), broker(1, 1), &TopicRecord{ID: id(1), Name: "a"}, &PartitionRecord{Topic: id(1),
-		Partition: Partition{Replicas: nodes(1, 2, 3), ISR: nodes(1, 2, 3), Leader: 1}})
+		Replicas: nodes(1, 2, 3), ISR: nodes(1, 2, 3), Leader: 1})
 	f := func(r PartitionChangeRecord, isr, lost []model.NodeID) {
 		t.Helper()
 		r.Topic = id(1)
@@ -290,8 +290,8 @@ func randomRecords(t *rapid.T, i *Image) []Record {
 		return topic(n, name, rapid.IntRange(1, 4).Draw(t, "partitions"))
 	case 9:
 		return []Record{&TopicRecord{ID: id(n), Name: name},
-			&PartitionRecord{Topic: id(n), Partition: Partition{Replicas: []model.NodeID{1, 2, 3},
-				ISR: []model.NodeID{1, 2, 3}, Lost: members.Draw(t, "lost"), Leader: model.NoNode}}}
+			&PartitionRecord{Topic: id(n), Replicas: []model.NodeID{1, 2, 3},
+				ISR: []model.NodeID{1, 2, 3}, Lost: members.Draw(t, "lost"), Leader: model.NoNode}}
 	case 10:
 		return []Record{&PartitionChangeRecord{Topic: id(n), ISR: members.Draw(t, "isr"),
 			SetLost: rapid.Bool().Draw(t, "set lost"), Lost: members.Draw(t, "lost")}}
@@ -348,8 +348,8 @@ func allRecords() []Record {
 func clusterRecords() []Record {
 	return append(topic(7, "t", 2),
 		&VersionRecord{1}, &ClusterRecord{"id"}, &TopicRecord{ID: id(3), Name: "x", Internal: true},
-		&PartitionRecord{Topic: id(7), Index: 9, Partition: Partition{Replicas: []model.NodeID{3, 1}, ISR: []model.NodeID{1},
-			Leader: model.NoNode, LeaderEpoch: 4, PartitionEpoch: 5}},
+		&PartitionRecord{Topic: id(7), Index: 9, Replicas: []model.NodeID{3, 1}, ISR: []model.NodeID{1},
+			Leader: model.NoNode, LeaderEpoch: 4, PartitionEpoch: 5},
 		&PartitionChangeRecord{Topic: id(7), Index: 1, ISR: []model.NodeID{1, 2}, Elect: true, Leader: 2},
 		&RemoveTopicRecord{id(7)},
 		&ConfigRecord{Resource: Resource{GroupResource, "g"}, Name: "n", Value: "v"},
@@ -363,12 +363,12 @@ func clusterRecords() []Record {
 		&RegisterBrokerRecord{Broker{ID: 6, Epoch: 79, Supports: Range{Oldest: Version1, Newest: Version2}, ClusterAddress: "h:1"}},
 		&RegisterBrokerRecord{Broker{ID: 7, Epoch: 80, IgnoresCase: true}},
 		&RegisterBrokerRecord{Broker{ID: 8, Epoch: 81, UserReplicasMax: 1000}}, &TopicRecord{ID: id(8), Name: "t", Creator: "alice"},
-		&PartitionRecord{Topic: id(7), Index: 9, Partition: Partition{Replicas: []model.NodeID{3, 1, 2},
-			ISR: []model.NodeID{3, 1}, Lost: []model.NodeID{3, 1}, Leader: model.NoNode}},
+		&PartitionRecord{Topic: id(7), Index: 9, Replicas: []model.NodeID{3, 1, 2},
+			ISR: []model.NodeID{3, 1}, Lost: []model.NodeID{3, 1}, Leader: model.NoNode},
 		&PartitionChangeRecord{Topic: id(7), Index: 1, Leader: 2, SetLost: true, Lost: []model.NodeID{1, 2}},
 		&PartitionChangeRecord{Topic: id(7), Index: 2, SetLost: true}, &PartitionChangeRecord{},
-		&PartitionRecord{Topic: id(7), Index: 9, Partition: Partition{Replicas: []model.NodeID{3, 1, 2}, ISR: []model.NodeID{3, 1},
-			Adding: []model.NodeID{1}, Removing: []model.NodeID{2}, Leader: model.NoNode, PreferFirst: true}},
+		&PartitionRecord{Topic: id(7), Index: 9, Replicas: []model.NodeID{3, 1, 2}, ISR: []model.NodeID{3, 1},
+			Adding: []model.NodeID{1}, Removing: []model.NodeID{2}, Leader: model.NoNode, PreferFirst: true},
 		&PartitionChangeRecord{Topic: id(7), Index: 2, Elect: true, Leader: model.NoNode, PreferFirst: true},
 		&ReplicasChangeRecord{Topic: id(7), Index: 1, Replicas: []model.NodeID{3, 1}, Adding: []model.NodeID{3},
 			Removing: []model.NodeID{1}},
@@ -435,7 +435,7 @@ func TestEarlierLayoutsAreRead(t *testing.T) {
 		}
 	}
 	one := []model.NodeID{1}
-	f(&PartitionRecord{Index: 3, Partition: Partition{Replicas: one, ISR: one, Leader: 1, LeaderEpoch: 2, PartitionEpoch: 4}},
+	f(&PartitionRecord{Index: 3, Replicas: one, ISR: one, Leader: 1, LeaderEpoch: 2, PartitionEpoch: 4},
 		PartitionType, append(slices.Clone(u), 6, 1, 2, 1, 2, 2, 4, 8)...)
 	f(&PartitionChangeRecord{Index: 3, ISR: one, Elect: true, Leader: 1}, PartitionChangeType, append(slices.Clone(u), 6, 1, 2, 1, 2)...)
 	f(&BrokerChangeRecord{ID: 1, Epoch: 2, Fenced: true}, BrokerChangeType, 2, 4, 1)
@@ -443,7 +443,7 @@ func TestEarlierLayoutsAreRead(t *testing.T) {
 	body = append(append(append(body, 4), u...), 0, 1, 'r', 1)
 	f(&RegisterBrokerRecord{Broker{ID: 1, Epoch: 2, Rack: "r", Fenced: true}}, RegisterBrokerType, body...)
 	version = 2
-	f(&PartitionRecord{Index: 3, Partition: Partition{Replicas: one, ISR: one, Lost: one, Leader: 1, LeaderEpoch: 2, PartitionEpoch: 4}},
+	f(&PartitionRecord{Index: 3, Replicas: one, ISR: one, Lost: one, Leader: 1, LeaderEpoch: 2, PartitionEpoch: 4},
 		PartitionType, append(slices.Clone(u), 6, 1, 2, 1, 2, 2, 4, 8, 1, 2)...)
 	f(&PartitionChangeRecord{Index: 3, ISR: one, SetLost: true, Lost: one}, PartitionChangeType,
 		append(slices.Clone(u), 6, 1, 2, 0, 0, 1, 1, 2)...)
@@ -521,7 +521,7 @@ func BenchmarkApplyOneOf10000Topics(b *testing.B) {
 		records = append(records, &TopicRecord{ID: model.NewUUID(), Name: fmt.Sprintf("topic-%d", n)})
 		t := records[len(records)-1].(*TopicRecord)
 		records = append(records, &PartitionRecord{Topic: t.ID,
-			Partition: Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1}})
+			Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1})
 	}
 	i, err := Build(records...)
 	if err != nil {

@@ -158,7 +158,7 @@ func TestAFailedOperationIsFinal(t *testing.T) {
 			t.Errorf("operation %d (%s) failed, and nobody noticed", failAt, kind)
 		}
 		checkCrash(t, &crashPoint{op: fmt.Sprintf("failed %s (%d)", kind, failAt), fs: mem.Crash(),
-			acked: acked{topics: acknowledged}},
+			topics: acknowledged},
 			DefaultSnapshotLimits())
 	}
 }

@@ -117,7 +117,7 @@ type later struct{}
 func (later) Name() string { return "Later" }
 
 func (later) Decide(*meta.Image, controller.Env) ([]meta.Record, any, error) {
-	return []meta.Record{&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1, Supports: meta.Supported}}}, nil, nil
+	return []meta.Record{&meta.RegisterBrokerRecord{ID: 1, Supports: meta.Supported}}, nil, nil
 }
 
 func TestACommandThatNeedsALaterVersionIsRefused(t *testing.T) {

@@ -284,7 +284,7 @@ func (c *checker) selectTopics(all kadm.TopicDetails) {
 
 // addTopic adds a topic to c.topics, and reports offline partitions, lost replicas and conflicts with local topics.
 func (c *checker) addTopic(d kadm.TopicDetail) {
-	t := &topic{CheckedTopic: mirrorjob.CheckedTopic{Name: d.Topic, Partitions: len(d.Partitions)}}
+	t := &topic{Name: d.Topic, Partitions: len(d.Partitions)}
 	image := c.Image()
 	replicas := 0
 	for _, p := range d.Partitions.Sorted() {

@@ -175,7 +175,7 @@ func TestACheckpointOutlastsTheEndOfADrill(t *testing.T) {
 	id, one := model.TopicID{1}, []model.NodeID{1}
 	held, err := new(meta.Image).After([]meta.Record{
 		&meta.VersionRecord{Version: meta.Newest}, &meta.MirrorRecord{Name: "m"}, &meta.TopicRecord{ID: id, Name: "t"},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: one, ISR: one, Leader: model.NoNode}},
+		&meta.PartitionRecord{Topic: id, Replicas: one, ISR: one, Leader: model.NoNode},
 		&meta.TopicMirrorRecord{Topic: id, Mirror: "m", Phase: model.MirrorHeld},
 	}, 1)
 	require.NoError(t, err)

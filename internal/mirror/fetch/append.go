@@ -248,9 +248,8 @@ type logChange struct {
 
 // newChange returns a change for the task's partition in which only the attempt's leader epochs are set.
 func (t *task) newChange() logChange {
-	return logChange{task: t, MirroredLogChange: controller.MirroredLogChange{
-		Topic: t.partition.TopicID(), Partition: t.partition.Name().Partition, LeaderEpoch: t.epoch, SourceEpoch: t.sourceEpoch,
-	}}
+	return logChange{task: t,
+		Topic: t.partition.TopicID(), Partition: t.partition.Name().Partition, LeaderEpoch: t.epoch, SourceEpoch: t.sourceEpoch}
 }
 
 // haltChange returns a change that stops copying the task's partition until an operator resumes the mirror.

@@ -315,7 +315,7 @@ func (c *conn) readPaced(
 // logOf returns a reader of the source's log below an offset. Its first read is of one batch, which often suffices.
 func (c *conn) logOf(ctx context.Context, t *task, end model.Offset) *rules.Reader {
 	bytes := int32(1)
-	return &rules.Reader{Bounds: rules.Bounds{End: end}, Place: rules.AtSource, Read: func(from model.Offset, _ bool) (rules.Fetched, error) {
+	return &rules.Reader{End: end, Place: rules.AtSource, Read: func(from model.Offset, _ bool) (rules.Fetched, error) {
 		got, err := c.readPaced(ctx, t.partition.Name(), t.sourceEpoch, from, bytes)
 		bytes = ReadBytes
 		return got, err

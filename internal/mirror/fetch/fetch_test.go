@@ -315,10 +315,9 @@ func TestACompactedCopyCannotGoBackBeforeTheReplacingRecord(t *testing.T) {
 
 func TestMessagesSurviveTheWire(t *testing.T) {
 	sent := &request{op: opEndTransactions, index: 9, items: []item{{ID: ID{topicID, 3}, goal: Goal{7, -1}, commit: []model.ProducerID{1 << 50}}}}
-	answer := []outcome{{status: statusDone, detail: "f", State: State{
+	answer := []outcome{{status: statusDone, detail: "f",
 		Led: true, Phase: 2, Start: 1, LastStable: 2, HighWatermark: 3, End: 4, TruncationFloor: 5, SourceEnd: 6, SourceStable: -1, Verified: true,
-		SourceEpoch: 8, Lag: time.Second, SourceStart: 9, Error: "e",
-	}}}
+		SourceEpoch: 8, Lag: time.Second, SourceStart: 9, Error: "e"}}
 	asked, answered := sent.encode(), encodeResponse(answer)
 	if got, err := decodeRequest(asked); err != nil || !reflect.DeepEqual(got, sent) {
 		t.Errorf("%+v, %v", got, err)

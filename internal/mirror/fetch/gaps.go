@@ -364,7 +364,7 @@ func (a *audit) checkWanted(ctx context.Context) error {
 // localLog returns a reader of the local log in [from, to), which is below its last stable offset.
 func (a *audit) localLog(ctx context.Context, from, to model.Offset) *rules.Reader {
 	p := a.task.partition
-	log := &rules.Reader{Bounds: rules.Bounds{Start: max(from, p.Offsets().Start), Stable: to, End: to}, Place: rules.Here, SkipHeaders: true}
+	log := &rules.Reader{Start: max(from, p.Offsets().Start), Stable: to, End: to, Place: rules.Here, SkipHeaders: true}
 	log.Read = func(from model.Offset, committed bool) (rules.Fetched, error) {
 		got, err := ReadLocal(ctx, p, a.epoch, from, committed)
 		return got, cmp.Or(a.checkWanted(ctx), err)
@@ -374,7 +374,7 @@ func (a *audit) localLog(ctx context.Context, from, to model.Offset) *rules.Read
 
 // sourceLog returns a reader of the source's log. It connects again before the SASL session ends.
 func (a *audit) sourceLog(ctx context.Context) *rules.Reader {
-	log := &rules.Reader{Bounds: rules.Bounds{End: math.MaxInt64}, Place: rules.AtSource, SkipHeaders: true}
+	log := &rules.Reader{End: math.MaxInt64, Place: rules.AtSource, SkipHeaders: true}
 	log.Read = func(from model.Offset, _ bool) (got rules.Fetched, err error) {
 		if f := a.fetcher; !a.conn.usable() {
 			a.conn.close()

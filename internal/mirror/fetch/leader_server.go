@@ -381,7 +381,7 @@ func checkNoSchemaIDs(p *partition.Partition, from model.Offset) error {
 		return h.Key == serde.HeaderName(true) || h.Key == serde.HeaderName(false)
 	}
 	o := p.Offsets()
-	log := rules.Reader{Bounds: rules.Bounds{Start: max(from, o.LocalStart, o.End-schemaSample), End: o.End}, Place: rules.Here}
+	log := rules.Reader{Start: max(from, o.LocalStart, o.End-schemaSample), End: o.End, Place: rules.Here}
 	log.Read = func(from model.Offset, _ bool) (rules.Fetched, error) {
 		b, err := localBatch(p, from, o.End)
 		return rules.Fetched{Batches: b}, err

@@ -77,7 +77,7 @@ func (n *node) committed() (offsets []model.Offset) {
 		batches, _, next, err := n.Relay.Partitions.Find(topicID, 0).Source().ReadLocal(from, state.End, 1, nil)
 		require.NoError(n.t, err)
 		b := record.Batch(batches)
-		log := rules.Reader{Bounds: rules.Bounds{End: next}, Read: func(model.Offset, bool) (rules.Fetched, error) {
+		log := rules.Reader{End: next, Read: func(model.Offset, bool) (rules.Fetched, error) {
 			return rules.Fetched{Batches: b}, nil
 		}}
 		require.NoError(n.t, log.Each(func(r *record.Record) error {

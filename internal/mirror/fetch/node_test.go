@@ -67,7 +67,7 @@ func run(t *testing.T, partitions int, prepare func(*source), test func(*node)) 
 		}
 		records := []meta.Record{&meta.VersionRecord{Version: meta.Newest}, &meta.TopicRecord{ID: topicID, Name: topic}}
 		for p := range model.Partition(partitions) {
-			records = append(records, &meta.PartitionRecord{Topic: topicID, Index: p, Partition: meta.Partition{Replicas: self, ISR: self, Leader: 1}})
+			records = append(records, &meta.PartitionRecord{Topic: topicID, Index: p, Replicas: self, ISR: self, Leader: 1})
 		}
 		n.apply(records...)
 		n.do(controller.CreateMirror{Mirror: mirror, Spec: n.spec(), SourceID: "theirs"})

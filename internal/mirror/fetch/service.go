@@ -293,7 +293,7 @@ type progress struct {
 }
 
 func newTask(mirror string, p *partition.Partition) *task {
-	t := &task{Names: rules.Names{Mirror: mirror, Topic: p.Name().Topic}, partition: p, progress: progress{State: unknownState("")}}
+	t := &task{Mirror: mirror, Topic: p.Name().Topic, partition: p, progress: progress{State: unknownState("")}}
 	t.rememberSettings()
 	return t
 }

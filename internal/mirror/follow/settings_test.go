@@ -85,7 +85,7 @@ func TestEachSideKeepsItsOwnSettings(t *testing.T) {
 	old, created, standby := side{primary: true, had: true}, side{primary: true}, side{had: true, guarded: []string{"retention.ms"}}
 
 	// Nothing gets weaker.
-	for _, weaker := range strings.Fields("min.insync.replicas=1 unclean.leader.election.enable=true flush.ms=1000 flush.messages=5 " +
+	for weaker := range strings.FieldsSeq("min.insync.replicas=1 unclean.leader.election.enable=true flush.ms=1000 flush.messages=5 " +
 		"retention.ms=5 retention.bytes=5 cleanup.policy=compact cleanup.policy=compact,delete segment.ms=5 local.retention.ms=5") {
 		name, _, _ := strings.Cut(weaker, "=")
 		f(old, "", "", weaker, "", name)
@@ -95,7 +95,7 @@ func TestEachSideKeepsItsOwnSettings(t *testing.T) {
 	f(standby, "", "retention.ms=500", "retention.ms=5", "retention.ms=500", "retention.ms")
 
 	// What users have changed on purpose arrives, but no override does.
-	for _, change := range strings.Fields("min.insync.replicas=3 retention.ms=500 max.message.bytes=5000000 max.message.bytes=500 " +
+	for change := range strings.FieldsSeq("min.insync.replicas=3 retention.ms=500 max.message.bytes=5000000 max.message.bytes=500 " +
 		"value.schema.validation=id compression.type=zstd") {
 		name, _, _ := strings.Cut(change, "=")
 		f(old, "", "", change, change, "")

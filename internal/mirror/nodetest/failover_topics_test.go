@@ -264,7 +264,7 @@ func (h *hook) Handle(_ context.Context, r slog.Record) error {
 
 func TestConsentIsCheckedAgainAfterTheHold(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		h := &hook{stall: stall{Handler: slog.DiscardHandler, step: "holding the topics"}}
+		h := &hook{Handler: slog.DiscardHandler, step: "holding the topics"}
 		s := startPair(t, h, "t")
 		h.call = func() {
 			_ = s.target.CommitAllOffsets(s.target.ctx, "g", kadm.Offsets{"t": {0: {Topic: "t", At: 0, LeaderEpoch: -1}}})

@@ -76,9 +76,9 @@ func TestEveryKindOfRegistryGivesTheSameState(t *testing.T) {
 	ruled.Schema.RuleSet = []byte(`{"domainRules":[{"name":"r","kind":"CONDITION","mode":"WRITE","type":"CEL","expr":"a < 1 && b","disabled":false}]}`)
 	source.take(deleted, ruled, schemaVersion("a/b", 3, 8, "no schema <at> all"), schemaVersion("first", 1, 2, `"z"`, "z"), schemaVersion("z", 1, 5, `"string"`),
 		schemaVersion(":.eu:a", 1, 2, `"bytes"`),
-		stored.Entry{Key: stored.Key{Kind: stored.KindConfig}, Config: &stored.Config{Level: stored.Full}},
-		stored.Entry{Key: stored.Key{Kind: stored.KindConfig, Subject: "a/b"}, Config: &stored.Config{Level: stored.None}},
-		stored.Entry{Key: stored.Key{Kind: stored.KindMode, Subject: "z"}, Mode: stored.ReadOnly})
+		stored.Entry{Kind: stored.KindConfig, Config: &stored.Config{Level: stored.Full}},
+		stored.Entry{Kind: stored.KindConfig, Subject: "a/b", Config: &stored.Config{Level: stored.None}},
+		stored.Entry{Kind: stored.KindMode, Subject: "z", Mode: stored.ReadOnly})
 	want := source.all()
 	if len(want) != 11 {
 		t.Fatalf("the source has %+v", want)
@@ -137,7 +137,7 @@ func TestAReplicaKeepsItsSchemasIfTheSourceHasBegunAnew(t *testing.T) {
 	if p := schemacopy.Compare(ours[:1], ours, schemacopy.Replicate); len(p.Changes) > 0 {
 		t.Errorf("a source that is restored from an older copy: %+v", p)
 	}
-	deleted := []stored.Entry{ours[0], {Key: stored.Key{Kind: stored.KindHighestID}, HighestID: ours[1].Schema.ID}}
+	deleted := []stored.Entry{ours[0], {Kind: stored.KindHighestID, HighestID: ours[1].Schema.ID}}
 	ours = append(ours, deleted[1])
 	if p := schemacopy.Compare(deleted, ours, schemacopy.Replicate); len(p.Changes) != 2 || !p.Changes[0].Schema.Deleted || !p.Changes[1].Removed {
 		t.Errorf("after a deletion: %+v", p)

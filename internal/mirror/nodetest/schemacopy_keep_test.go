@@ -2,6 +2,7 @@ package nodetest_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 
@@ -46,13 +47,13 @@ func TestAReplicaKeepsTheMeaningOfEachID(t *testing.T) {
 	t.Parallel()
 	first, second := startRegistry(t), startRegistry(t) // a chain
 	for _, r := range []testRegistry{first, second} {
-		lock := stored.Entry{Key: stored.Key{Kind: stored.KindFollowed}, Followed: "a test"}
+		lock := stored.Entry{Kind: stored.KindFollowed, Followed: "a test"}
 		require.NoError(t, schemacopy.Send(r.ctx, r.transport, stored.Import{Entries: []stored.Entry{lock}}, false))
 	}
 	meanings := map[int32]string{}
 	follow := func(added map[int32]string, source ...stored.Entry) {
 		t.Helper()
-		source = append(source, stored.Entry{Key: stored.Key{Kind: stored.KindHighestID}, HighestID: 9})
+		source = append(source, stored.Entry{Kind: stored.KindHighestID, HighestID: 9})
 		stored.Sort(source)
 		for _, r := range []testRegistry{first, second} {
 			check := func() {
@@ -69,9 +70,7 @@ func TestAReplicaKeepsTheMeaningOfEachID(t *testing.T) {
 			}
 			source = r.all()
 		}
-		for id, text := range added {
-			meanings[id] = text
-		}
+		maps.Copy(meanings, added)
 	}
 	base := schemaVersion("base", 1, 1, "B")
 	original := []stored.Entry{base, schemaVersion("a", 1, 2, "A", "base"), schemaVersion("twin", 1, 2, "A", "base"), schemaVersion("top", 1, 3, "T", "a")}

@@ -30,7 +30,7 @@ func signedBy(message []byte) (who string) {
 		return ""
 	}
 	query := url.Values{}
-	for _, name := range strings.Fields("Action X-Amz-Algorithm X-Amz-Credential X-Amz-Date X-Amz-Expires X-Amz-Security-Token X-Amz-SignedHeaders") {
+	for name := range strings.FieldsSeq("Action X-Amz-Algorithm X-Amz-Credential X-Amz-Date X-Amz-Expires X-Amz-Security-Token X-Amz-SignedHeaders") {
 		if value, ok := m[strings.ToLower(name)]; ok {
 			query.Set(name, value)
 		}

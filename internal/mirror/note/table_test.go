@@ -62,7 +62,7 @@ func TestTheNotesKeepTheirReleasedForms(t *testing.T) {
 	single(t, FormerTopics, []model.TopicID{id}, "former-topics", "- AQAAAAAAAAAAAAAAAAAAAA")
 	keyed(t, SumsAtPromotion, "t", map[string]int64{"g": -1}, "sums/t", `{"g":-1}`)
 	keyed(t, Writes, id, `{"since":1}`, "written/AQAAAAAAAAAAAAAAAAAAAA", `{"since":1}`)
-	keyed(t, WayBacks, "t", &WayBack{WayBack: mirrorjob.WayBack{Topic: "t"}, Promotion: "p"}, "way-back/t", `{"topic":"t","promotion":"p"}`)
+	keyed(t, WayBacks, "t", &WayBack{Topic: "t", Promotion: "p"}, "way-back/t", `{"topic":"t","promotion":"p"}`)
 	keyed(t, Saves, "1/f", mirrorjob.Save{Topic: "t", Node: 1, Path: "/f"}, "saved/1/f", `{"topic":"t","partition":0,"from":0,"node":1,"path":"/f"}`)
 	single(t, ReversalHasCut, true, "reversal-has-cut", "1")
 	single(t, SchemasOpposite, true, "schemas-opposite", "1")

@@ -292,7 +292,7 @@ func (r *Reversal) commonPoints(ctx context.Context, names []string) (searches [
 	for _, name := range names {
 		for i, p := range r.promoted.topic(name).Partitions {
 			s := &commonPointSearch{
-				TopicPartition: model.TopicPartition{Topic: name, Partition: model.Partition(i)}, old: old[name], promoted: promoted[name],
+				Topic: name, Partition: model.Partition(i), old: old[name], promoted: promoted[name],
 				atPromotion: model.MirroredLog{End: max(p.End, 0), Epochs: p.Epochs},
 			}
 			if i >= len(s.promoted.Partitions) {

@@ -153,7 +153,7 @@ func (l *RegistryLock) acquire(ctx context.Context, m *site.Mirror, notes []note
 		return err
 	}
 	lock := stored.Entry{
-		Key: stored.Key{Kind: stored.KindFollowed}, Followed: lockText(m.Name, m.Meta().SourceID),
+		Kind: stored.KindFollowed, Followed: lockText(m.Name, m.Meta().SourceID),
 	}
 	if err := schemacopy.Send(ctx, l.cluster.Registry, stored.Import{Entries: []stored.Entry{lock}}, false); err != nil {
 		return err
@@ -209,7 +209,7 @@ func (l *RegistryLock) Release(ctx context.Context) (err error) {
 		entries = gapEntries(page)
 	}
 	if holder != "" { // the unlock comes after the gap, since a failed import may apply only its first entries
-		entries = append(entries, stored.Entry{Key: stored.Key{Kind: stored.KindFollowed}, Removed: true})
+		entries = append(entries, stored.Entry{Kind: stored.KindFollowed, Removed: true})
 	}
 	if len(entries) == 0 {
 		return nil
@@ -236,7 +236,7 @@ func (l *RegistryLock) Release(ctx context.Context) (err error) {
 // gapEntries returns the entries that raise the highest schema id by the id gap, in the default context and in each
 // context that the export's first page lists.
 func gapEntries(page stored.Page) []stored.Entry {
-	entries := []stored.Entry{{Key: stored.Key{Kind: stored.KindHighestID}, HighestID: schemacopy.AfterGap(0)}}
+	entries := []stored.Entry{{Kind: stored.KindHighestID, HighestID: schemacopy.AfterGap(0)}}
 	for _, e := range page.Entries {
 		if e.Kind == stored.KindHighestID && len(entries) < stored.PageEntriesMax-1 {
 			e.HighestID = schemacopy.AfterGap(e.HighestID)

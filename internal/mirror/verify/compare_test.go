@@ -52,7 +52,7 @@ func (l log) read(from model.Offset, committed bool) (f rules.Fetched, _ error) 
 // compare compares the offsets from 1 to 8, in rounds of one step.
 func compare(ours, theirs log, compacted bool) (mirrorjob.VerifiedPartition, error) {
 	all := bounds{Stable: 8, End: 8}
-	t := task{VerifiedPartition: mirrorjob.VerifiedPartition{To: 1}, End: 8, Logs: [2]bounds{all, all}, Compacted: compacted}
+	t := task{To: 1, End: 8, Logs: [2]bounds{all, all}, Compacted: compacted}
 	for t.To < 8 && t.Equal() {
 		c := comparison{task: &t, logs: [2]rules.Reader{{Read: ours.read}, {Read: theirs.read}}}
 		if err := c.runWithin(all, 0, func() bool { return true }); err != nil {

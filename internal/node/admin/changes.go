@@ -55,11 +55,12 @@ func jsonText(s string) string {
 
 // changeText renders a change as a line of text, in the node's time zone like its log.
 func changeText(e change.Event) string {
-	line := e.Time.Format(time.DateTime) + "  " + e.Action
+	var line strings.Builder
+	line.WriteString(e.Time.Format(time.DateTime) + "  " + e.Action)
 	for _, a := range e.Attrs() {
-		line += " " + a.Key + "=" + quoteIfNeeded(a.Value.String())
+		line.WriteString(" " + a.Key + "=" + quoteIfNeeded(a.Value.String()))
 	}
-	return line
+	return line.String()
 }
 
 // quoteIfNeeded quotes a text that would not be read as one word.

@@ -31,7 +31,7 @@ func (f fixedGroups) MeasureLag(context.Context, ...string) (all []group.LagSumm
 	for _, id := range f.ids {
 		g, _, _ := f.History(context.Background(), id)
 		all = append(all, group.LagSummary{Summary: g, Lag: insight.Lag{
-			{Topic: "t", Offset: 4, End: new(model.Offset(9)), LagAmount: insight.LagAmount{Records: new(int64(5)), Seconds: new(1.5)}},
+			{Topic: "t", Offset: 4, End: new(model.Offset(9)), Records: new(int64(5)), Seconds: new(1.5)},
 		}})
 	}
 	return all

@@ -36,7 +36,7 @@ var incarnation = model.Incarnation{7}
 // image applies records to the metadata of a cluster in which node 1 is registered.
 func image(t testing.TB, records ...meta.Record) *meta.Image {
 	t.Helper()
-	all := append([]meta.Record{&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1, Incarnation: incarnation, Epoch: 1}}}, records...)
+	all := append([]meta.Record{&meta.RegisterBrokerRecord{ID: 1, Incarnation: incarnation, Epoch: 1}}, records...)
 	i, _, err := new(meta.Image).Apply(all, 9)
 	require.NoError(t, err)
 	return i
@@ -48,7 +48,7 @@ func topic(name string, sets ...[]model.NodeID) []meta.Record {
 	records := []meta.Record{&meta.TopicRecord{ID: id, Name: name}}
 	for i, set := range sets {
 		records = append(records, &meta.PartitionRecord{Topic: id, Index: model.Partition(i),
-			Partition: meta.Partition{Replicas: []model.NodeID{1, 2, 3}, ISR: set, Leader: set[0]}})
+			Replicas: []model.NodeID{1, 2, 3}, ISR: set, Leader: set[0]})
 	}
 	return records
 }
@@ -108,7 +108,7 @@ func options(t testing.TB) Options {
 		Shares:   func() share.Stats { return share.Stats{} },
 		Commits:  func() storage.CommitStats { return storage.CommitStats{} },
 		Clients: func(time.Time) telemetry.Stats {
-			return telemetry.Stats{Clients: 1, Pushers: []telemetry.Pusher{{Client: telemetry.Client{User: "User:ann"}}}}
+			return telemetry.Stats{Clients: 1, Pushers: []telemetry.Pusher{{User: "User:ann"}}}
 		},
 		Disk:      metrics.Disk{Err: o.DiskErr, Usage: func() (vfs.Usage, error) { return vfs.Usage{}, nil }},
 		Elections: metrics.NewElections(), Replication: &metrics.Replication{}, Transactions: metrics.NewTransactions(),

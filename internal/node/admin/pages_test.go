@@ -82,7 +82,7 @@ func TestReadiness(t *testing.T) {
 	moving := func(isr, adding, removing []model.NodeID) []meta.Record {
 		id := model.TopicID{1}
 		return []meta.Record{&meta.TopicRecord{ID: id, Name: "orders"},
-			&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: []model.NodeID{2, 3, 1}, ISR: isr, Leader: 2}},
+			&meta.PartitionRecord{Topic: id, Replicas: []model.NodeID{2, 3, 1}, ISR: isr, Leader: 2},
 			&meta.ReplicasChangeRecord{Topic: id, Replicas: []model.NodeID{2, 3, 1}, Adding: adding, Removing: removing}}
 	}
 	for _, c := range []struct {

@@ -19,7 +19,7 @@ func TestALaggingNodeIsReadyOnlyIfAskedFor(t *testing.T) {
 		}
 	}
 	broker := func(id model.NodeID, fenced bool) []meta.Record {
-		return []meta.Record{&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: id, Incarnation: incarnation, Epoch: 2, Fenced: fenced}}}
+		return []meta.Record{&meta.RegisterBrokerRecord{ID: id, Incarnation: incarnation, Epoch: 2, Fenced: fenced}}
 	}
 	oneLags, twoLags := topic("a", []model.NodeID{2, 3}), topic("b", []model.NodeID{1, 3})
 	f(http.StatusOK, "ignore", broker(2, false), oneLags)

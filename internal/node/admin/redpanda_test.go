@@ -24,5 +24,5 @@ func TestRedpandasPagesFailUnlessAllIsWell(t *testing.T) {
 	f(image(t, topic("a", []model.NodeID{1, 2, 3})...), health, 200, `"is_healthy":true`)
 	f(nil, health, 503, `"is_healthy":false`)
 	f(image(t, topic("a", []model.NodeID{1, 2})...), health, 503, `"under_replicated_count":1`)
-	f(image(t, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 2, Fenced: true}}), health, 503, `"nodes_down":[2]`)
+	f(image(t, &meta.RegisterBrokerRecord{ID: 2, Epoch: 2, Fenced: true}), health, 503, `"nodes_down":[2]`)
 }

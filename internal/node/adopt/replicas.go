@@ -59,7 +59,7 @@ func (m *machine) findReplicas(s *inspection, d *directory, found listing) {
 		case !e.IsDir || name == kraft.DirName:
 		case ok:
 			s.replicas = append(s.replicas, &replica{
-				Replica: inventory.Replica{Name: tp}, dir: d, path: e.path(), start: starts[tp], cleaned: cleaned[tp],
+				Name: tp, dir: d, path: e.path(), start: starts[tp], cleaned: cleaned[tp],
 			})
 		case strings.HasSuffix(name, futureSuffix):
 			m.refuse("%s is an unfinished move between log directories: start Kafka, and let it complete", e.path())

@@ -338,7 +338,7 @@ func errorRecords(bad []record.RecordError) []kmsg.ProduceResponseTopicPartition
 	for _, b := range bad {
 		e := kmsg.NewProduceResponseTopicPartitionErrorRecord()
 		e.RelativeOffset = int32(b.Index)
-		e.ErrorMessage = kmsg.StringPtr(b.Msg)
+		e.ErrorMessage = new(b.Msg)
 		out = append(out, e)
 	}
 	return out

@@ -46,7 +46,7 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 	})
 	c = c.withImage(h.awaitElections(ctx, c.Received, c.image, partitionsOf(c.quietly().requestedTopics(r)...)))
 	resp := kmsg.NewPtrMetadataResponse()
-	resp.ClusterID = kmsg.StringPtr(c.image.ClusterID)
+	resp.ClusterID = new(c.image.ClusterID)
 	resp.ControllerID = int32(h.controllerID(c.image))
 	resp.AuthorizedOperations = c.authorizedOperations(r.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)
 	if err := c.listSoftDeleted(ctx, r, resp); err != nil {
@@ -190,7 +190,7 @@ func (v *metadataView) describeRequested(asked kmsg.MetadataRequestTopic, failed
 		out.AuthorizedOperations = v.authorizedOperations(r.IncludeTopicAuthorizedOperations, acl.Topic, *asked.Topic)
 	}
 	if out.Topic == nil && r.Version < 12 {
-		out.Topic = kmsg.StringPtr("") // not nullable there
+		out.Topic = new("") // not nullable there
 	}
 	return out
 }
@@ -210,7 +210,7 @@ func (c call) requestedTopic(asked kmsg.MetadataRequestTopic) (*meta.Topic, erro
 
 func (v *metadataView) describeTopic(topic *meta.Topic) kmsg.MetadataResponseTopic {
 	out := kmsg.NewMetadataResponseTopic()
-	out.Topic, out.TopicID, out.IsInternal = kmsg.StringPtr(topic.Name), topic.ID, topic.Internal
+	out.Topic, out.TopicID, out.IsInternal = new(topic.Name), topic.ID, topic.Internal
 	out.AuthorizedOperations = v.authorizedOperations(v.request.IncludeTopicAuthorizedOperations, acl.Topic, topic.Name)
 	out.Partitions = make([]kmsg.MetadataResponseTopicPartition, len(topic.Partitions))
 	for i := range topic.Partitions {

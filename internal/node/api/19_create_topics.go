@@ -127,7 +127,7 @@ func (h *Handler) createdTopic(c call, t *controller.CreatedTopic) kmsg.CreateTo
 	out := kmsg.NewCreateTopicsResponseTopic()
 	out.Topic, out.NumPartitions, out.ReplicationFactor = t.Name, -1, -1
 	if t.Err != nil {
-		out.ErrorCode, out.ErrorMessage = int16(t.Err.Code), kmsg.StringPtr(t.Err.Message)
+		out.ErrorCode, out.ErrorMessage = int16(t.Err.Code), new(t.Err.Message)
 		return out
 	}
 	if !c.hasRight(acl.DescribeConfigs, acl.Topic, t.Name) {
@@ -153,5 +153,5 @@ func shownValue(e settings.Effective) *string {
 	if e.IsNull || e.Sensitive {
 		return nil
 	}
-	return kmsg.StringPtr(e.Value)
+	return new(e.Value)
 }

@@ -26,7 +26,7 @@ func (h *Handler) deleteTopics(ctx context.Context, c call, r *kmsg.DeleteTopics
 	if r.Version < 6 {
 		for _, name := range r.TopicNames {
 			t := kmsg.NewDeleteTopicsRequestTopic()
-			t.Topic = kmsg.StringPtr(name)
+			t.Topic = new(name)
 			r.Topics = append(r.Topics, t)
 		}
 	}
@@ -39,7 +39,7 @@ func (h *Handler) deleteTopics(ctx context.Context, c call, r *kmsg.DeleteTopics
 		if err == nil {
 			out.TopicID = deleted[i].ID
 			if deleted[i].Name != "" {
-				out.Topic = kmsg.StringPtr(deleted[i].Name)
+				out.Topic = new(deleted[i].Name)
 			}
 			if deleted[i].Err != nil {
 				why = deleted[i].Err

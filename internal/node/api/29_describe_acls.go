@@ -32,7 +32,7 @@ func (h *Handler) describeACLs(ctx context.Context, c call, r *kmsg.DescribeACLs
 		resp.ErrorCode, resp.ErrorMessage = kerr.InvalidRequest.Code, errorMessage(err)
 		return resp, nil
 	}
-	resp.ErrorMessage = kmsg.StringPtr("")
+	resp.ErrorMessage = new("")
 	places := make(map[acl.Binding]int) // of resources in the response
 	for b := range c.image.ACLs.Candidates(filter) {
 		if !filter.Matches(b) {

@@ -36,7 +36,7 @@ func (h *Handler) createACLs(ctx context.Context, c call, r *kmsg.CreateACLsRequ
 		out := kmsg.NewCreateACLsResponseResult()
 		out.ErrorCode, out.ErrorMessage = itemError(err, result.Errs, i)
 		if out.ErrorCode == 0 {
-			out.ErrorMessage = kmsg.StringPtr("")
+			out.ErrorMessage = new("")
 		}
 		resp.Results = append(resp.Results, out)
 	}

@@ -169,7 +169,7 @@ func describeSetting(
 	out.IsDefault = e.Source == settings.FromDefault
 	out.ConfigType = kmsg.ConfigType(e.Type)
 	if r.IncludeDocumentation {
-		out.Documentation = kmsg.StringPtr(e.Doc)
+		out.Documentation = new(e.Doc)
 	}
 	if !r.IncludeSynonyms {
 		return out
@@ -178,7 +178,7 @@ func describeSetting(
 		synonym := kmsg.NewDescribeConfigsResponseResourceConfigConfigSynonym()
 		synonym.Name, synonym.Source = s.Name, kmsg.ConfigSource(s.Source)
 		if !e.Sensitive {
-			synonym.Value = kmsg.StringPtr(s.Value)
+			synonym.Value = new(s.Value)
 		}
 		out.ConfigSynonyms = append(out.ConfigSynonyms, synonym)
 	}

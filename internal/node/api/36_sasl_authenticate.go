@@ -20,7 +20,7 @@ import (
 func (h *Handler) saslAuthenticate(context.Context, call, *kmsg.SASLAuthenticateRequest) (kmsg.Response, error) {
 	resp := kmsg.NewPtrSASLAuthenticateResponse()
 	resp.ErrorCode = kerr.IllegalSaslState.Code
-	resp.ErrorMessage = kmsg.StringPtr("SaslAuthenticate request received after successful authentication")
+	resp.ErrorMessage = new("SaslAuthenticate request received after successful authentication")
 	return resp, nil
 }
 

@@ -30,7 +30,7 @@ func (h *Handler) describeClientQuotas(ctx context.Context, _ call, r *kmsg.Desc
 		resp.ErrorCode, resp.ErrorMessage = wireCode(err), errorMessage(err)
 		return resp, nil
 	}
-	resp.ErrorMessage = kmsg.StringPtr("")
+	resp.ErrorMessage = new("")
 	resp.Entries = []kmsg.DescribeClientQuotasResponseEntry{} // null stands for an error
 	quotas := h.committedImage(ctx).Quotas
 	for _, entity := range matchingEntities(quotas, r) {

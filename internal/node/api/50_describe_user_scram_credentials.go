@@ -37,7 +37,7 @@ func (h *Handler) describeUserSCRAMCredentials(
 		names = users.Names()
 	}
 	resp := kmsg.NewPtrDescribeUserSCRAMCredentialsResponse()
-	resp.ErrorMessage = kmsg.StringPtr("")
+	resp.ErrorMessage = new("")
 	for _, name := range names {
 		out := kmsg.NewDescribeUserSCRAMCredentialsResponseResult()
 		text := ""

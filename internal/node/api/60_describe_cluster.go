@@ -39,7 +39,7 @@ func (h *Handler) describeCluster(ctx context.Context, c call, r *kmsg.DescribeC
 		if r.EndpointType == controllerEndpoints {
 			resp.ErrorCode = kerr.MismatchedEndpointType.Code
 		}
-		resp.ErrorMessage = kmsg.StringPtr("this is a broker's address: ask for brokers")
+		resp.ErrorMessage = new("this is a broker's address: ask for brokers")
 		return resp, nil
 	}
 	resp.ClusterAuthorizedOperations = c.authorizedOperations(r.IncludeClusterAuthorizedOperations, acl.Cluster, acl.ClusterName)

@@ -59,7 +59,7 @@ func (h *Handler) describeTopicPartitions(_ context.Context, c call, r *kmsg.Des
 // topicWithError returns a topic's response entry that has only an error.
 func topicWithError(name string, code int16) kmsg.DescribeTopicPartitionsResponseTopic {
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	out.Topic, out.ErrorCode = kmsg.StringPtr(name), code
+	out.Topic, out.ErrorCode = new(name), code
 	return out
 }
 
@@ -94,7 +94,7 @@ func (c call) topicNamesFrom(r *kmsg.DescribeTopicPartitionsRequest) []string {
 
 func (c call) describePartitions(topic *meta.Topic, first, end int) kmsg.DescribeTopicPartitionsResponseTopic {
 	out := kmsg.NewDescribeTopicPartitionsResponseTopic()
-	out.Topic, out.TopicID, out.IsInternal = kmsg.StringPtr(topic.Name), topic.ID, topic.Internal
+	out.Topic, out.TopicID, out.IsInternal = new(topic.Name), topic.ID, topic.Internal
 	out.AuthorizedOperations = c.authorizedOperations(true, acl.Topic, topic.Name)
 	for i := first; i < end; i++ {
 		p := &topic.Partitions[i]

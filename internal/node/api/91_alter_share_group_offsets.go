@@ -51,7 +51,7 @@ func (h *Handler) alterShareGroupOffsets(ctx context.Context, c call, r *kmsg.Al
 // replacedStarts returns the current states whose start offset differs from the wanted one. states must be sorted.
 func replacedStarts(states []sharestate.Result, wanted []sharestate.State) (replaced []sharestate.Result) {
 	for _, next := range wanted {
-		old := sharestate.Result{State: sharestate.State{Key: next.Key, Start: sharestate.NoStart}}
+		old := sharestate.Result{Key: next.Key, Start: sharestate.NoStart}
 		if i, ok := slices.BinarySearchFunc(states, next.Key, sharestate.Result.Compare); ok {
 			old = states[i]
 		}

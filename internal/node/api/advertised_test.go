@@ -32,7 +32,7 @@ func threeBrokers(t testing.TB) *meta.Image {
 		}
 		records = append(records, &meta.RegisterBrokerRecord{Broker: b},
 			&meta.PartitionRecord{Topic: model.TopicID{1}, Index: model.Partition(i),
-				Partition: meta.Partition{Replicas: []model.NodeID{node}, ISR: []model.NodeID{node}, Leader: node}})
+				Replicas: []model.NodeID{node}, ISR: []model.NodeID{node}, Leader: node})
 	}
 	image, err := new(meta.Image).After(records, 1)
 	require.NoError(t, err)
@@ -50,9 +50,7 @@ func (o others) OutOfTouch() bool          { return o.outOfTouch }
 func TestMetadataNamesBrokersAsTheClientReachesThem(t *testing.T) {
 	image := threeBrokers(t)
 	h := &Handler{
-		Services: Services{
-			Node: 1, Image: func() *meta.Image { return image }, ControllerID: func() model.NodeID { return 2 }, Others: others{},
-		},
+		Node: 1, Image: func() *meta.Image { return image }, ControllerID: func() model.NodeID { return 2 }, Others: others{},
 	}
 	ask := func(listener, local string, version int16) *kmsg.MetadataResponse {
 		t.Helper()
@@ -99,12 +97,12 @@ func TestMetadataNamesBrokersAsTheClientReachesThem(t *testing.T) {
 func TestAdvertisedControllerID(t *testing.T) {
 	image := threeBrokers(t)
 	for self, want := range map[model.NodeID]model.NodeID{1: 1, 2: 3, 3: 3} {
-		h := &Handler{Services: Services{Node: self, ControllerID: func() model.NodeID { return 2 }}}
+		h := &Handler{Node: self, ControllerID: func() model.NodeID { return 2 }}
 		if got := h.controllerID(image); got != want {
 			t.Errorf("node %d names %d, want %d", self, got, want)
 		}
 	}
-	h := &Handler{Services: Services{Node: 3, ControllerID: func() model.NodeID { return 3 }}}
+	h := &Handler{Node: 3, ControllerID: func() model.NodeID { return 3 }}
 	if got := h.controllerID(image); got != 1 {
 		t.Errorf("node 3 names %d", got)
 	}

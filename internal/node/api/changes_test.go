@@ -33,7 +33,7 @@ func TestMembersThatAreRemoved(t *testing.T) {
 	r.Group = "g"
 	for id, reason := range map[string]string{"a": "member was removed by an admin: it hangs", "b": "the consumer is being closed"} {
 		member, left := kmsg.NewLeaveGroupRequestMember(), kmsg.NewLeaveGroupResponseMember()
-		member.MemberID, member.Reason, left.MemberID = id, kmsg.StringPtr(reason), id
+		member.MemberID, member.Reason, left.MemberID = id, new(reason), id
 		r.Members, resp.Members = append(r.Members, member), append(resp.Members, left)
 	}
 	c := changeTracker{h: h, req: &server.Request{ClientID: "tool"}}

@@ -27,7 +27,7 @@ func (d deadNodes) Suspected(node model.NodeID) bool { return slices.Contains(d.
 func ledBy(t *testing.T, leader model.NodeID, epoch model.LeaderEpoch) *meta.Image {
 	all := []model.NodeID{1, 2, 3}
 	image, err := threeBrokers(t).After([]meta.Record{
-		&meta.PartitionRecord{Topic: model.TopicID{1}, Index: 3, Partition: meta.Partition{Replicas: all, ISR: all, Leader: leader, LeaderEpoch: epoch}},
+		&meta.PartitionRecord{Topic: model.TopicID{1}, Index: 3, Replicas: all, ISR: all, Leader: leader, LeaderEpoch: epoch},
 	}, 2)
 	require.NoError(t, err)
 	return image
@@ -45,13 +45,13 @@ func TestResponsesWaitOnlyForAnElectionThatCanSucceed(t *testing.T) {
 		"the leader is dead":      {3, deadNodes{dead: []model.NodeID{3}}, time.Second, time.Second},
 		"the election has begun":  {model.NoNode, deadNodes{dead: []model.NodeID{3}}, time.Second, time.Second},
 		"too few replicas live":   {3, deadNodes{dead: []model.NodeID{2, 3}}, time.Hour, 0},
-		"there is no controller":  {model.NoNode, deadNodes{others: others{outOfTouch: true}}, time.Hour, 0},
+		"there is no controller":  {model.NoNode, deadNodes{outOfTouch: true}, time.Hour, 0},
 		"the election never ends": {model.NoNode, deadNodes{}, time.Hour, electionWaitMax},
 	} {
 		before, later, after := ledBy(t, c.leader, 1), ledBy(t, c.leader, 2), ledBy(t, 1, 3)
 		synctest.Test(t, func(t *testing.T) {
 			elected, current := time.After(c.election), before
-			h := &Handler{Services: Services{Node: 1, Others: c.others, Stopping: t.Context()}}
+			h := &Handler{Node: 1, Others: c.others, Stopping: t.Context()}
 			h.AwaitImage = func(ctx context.Context, _ func(*meta.Image) bool) (*meta.Image, error) {
 				select {
 				case <-elected:
@@ -81,7 +81,7 @@ func TestPreviousLeaderIsShownWhileAnElectionCanSucceed(t *testing.T) {
 	led, electing, elected := ledBy(t, 2, 4), ledBy(t, model.NoNode, 5), ledBy(t, 3, 6)
 	synctest.Test(t, func(t *testing.T) {
 		line := timeline.New(1)
-		h := &Handler{Services: Services{Node: 1, Others: deadNodes{}, LastLeader: line.LastLeader}}
+		h := &Handler{Node: 1, Others: deadNodes{}, LastLeader: line.LastLeader}
 		expect := func(when string, leader model.NodeID, epoch model.LeaderEpoch) {
 			t.Helper()
 			if gotLeader, gotEpoch := h.shownLeader(electing, replicated, replicated.in(electing)); gotLeader != leader || gotEpoch != epoch {
@@ -116,7 +116,7 @@ func TestMetadataListsABrokerAndNamesAListedController(t *testing.T) {
 			image, err = image.After([]meta.Record{&meta.RegisterBrokerRecord{Broker: b}}, image.Index+1)
 			require.NoError(t, err)
 		}
-		h := &Handler{Services: Services{Node: 1, ControllerID: func() model.NodeID { return 2 }}}
+		h := &Handler{Node: 1, ControllerID: func() model.NodeID { return 2 }}
 		var listed []model.NodeID
 		for _, b := range h.reachableBrokers(image, &server.ConnInfo{Listener: "L"}, server.Software{}) {
 			listed = append(listed, b.node)

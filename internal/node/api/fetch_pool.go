@@ -32,7 +32,7 @@ func (f *fetch) finish() {
 	clear(f.lent)
 	h := f.handler
 	*f = fetch{
-		recordBuffers: recordBuffers{buffers: f.buffers}, results: f.results, growBuffer: f.growBuffer, onWritten: f.onWritten,
+		buffers: f.buffers, results: f.results, growBuffer: f.growBuffer, onWritten: f.onWritten,
 		resp: kmsg.FetchResponse{Topics: f.resp.Topics[:0]}, respPartitions: f.respPartitions[:0], lent: f.lent[:0],
 	}
 	h.fetches.Put(f)

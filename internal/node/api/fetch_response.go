@@ -32,7 +32,7 @@ const copiedRecordBytesMax = 8 << 10
 // use.
 func appendFetchResponse(dst []byte, req *server.Request, resp *kmsg.FetchResponse, lent fileRecords) []byte {
 	resp.SetVersion(req.Version)
-	e := fetchEncoder{encoder: encoder{flexible: resp.IsFlexible()}, version: req.Version, req: req, lent: lent}
+	e := fetchEncoder{flexible: resp.IsFlexible(), version: req.Version, req: req, lent: lent}
 	e.dst = wire.AppendResponseHeader(dst, req.Key, req.Version, req.CorrelationID)
 	e.dst = kbin.AppendInt32(e.dst, resp.ThrottleMillis)
 	if e.version >= fetchSinceSessions {
@@ -157,7 +157,7 @@ func (e *fetchEncoder) brokers(all []kmsg.FetchResponseBroker) {
 		return
 	}
 	e.dst = kbin.AppendUvarint(e.dst, 1)
-	inner := fetchEncoder{encoder: encoder{flexible: true}}
+	inner := fetchEncoder{flexible: true}
 	inner.arrayLen(len(all))
 	for i := range all {
 		inner.endpoint(all[i].NodeID, all[i].Host, all[i].Port, all[i].Rack)

@@ -48,7 +48,7 @@ func someFetchResponse(r *rand.Rand) *kmsg.FetchResponse {
 		b := kmsg.NewFetchResponseBroker()
 		b.NodeID, b.Host, b.Port = r.Int32(), fmt.Sprint("host", r.Int()), r.Int32()
 		if maybe() {
-			b.Rack = kmsg.StringPtr("rack")
+			b.Rack = new("rack")
 		}
 		resp.Brokers = append(resp.Brokers, b)
 	}

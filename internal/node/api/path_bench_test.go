@@ -55,7 +55,7 @@ func handlerWith(b testing.TB, fs vfs.FS, partitions int32, lease partition.Leas
 	var more []meta.Record
 	for i := range model.Partition(partitions - 1) {
 		more = append(more, &meta.PartitionRecord{
-			Topic: model.TopicID{1}, Index: i + 1, Partition: meta.Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1},
+			Topic: model.TopicID{1}, Index: i + 1, Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1,
 		})
 	}
 	image, _, err := topics(b, 1).Apply(more, 2)

@@ -204,8 +204,8 @@ func (w *responseSize) add(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Struct:
 		w.wire += tagBytes
-		for i := range v.NumField() {
-			w.add(v.Field(i))
+		for _, field := range v.Fields() {
+			w.add(field)
 		}
 	case reflect.Slice:
 		each := v.Type().Elem()

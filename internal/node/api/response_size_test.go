@@ -112,7 +112,7 @@ func TestResponseEstimatesHold(t *testing.T) {
 		for i := range wide.Partitions {
 			wide.Partitions[i] = topic.Partitions[0]
 		}
-		v := metadataView{call: call{image: image}, request: kmsg.NewPtrMetadataRequest()}
+		v := metadataView{image: image, request: kmsg.NewPtrMetadataRequest()}
 		described := v.describeTopic(&wide)
 		var w responseSize
 		w.add(reflect.ValueOf(described))

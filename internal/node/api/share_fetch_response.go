@@ -22,7 +22,7 @@ func (f *shareFetch) appendResponse(dst []byte) []byte {
 		}
 	}
 
-	e := fetchEncoder{encoder: encoder{flexible: true}, req: c.Request}
+	e := fetchEncoder{flexible: true, req: c.Request}
 	e.dst = wire.AppendResponseHeader(c.Grow(dst, partitionBytes*len(parts)), c.Key, c.Version, c.CorrelationID)
 	e.dst = kbin.AppendInt32(e.dst, throttleMillis(c.Request))
 	e.shareError(nil)

@@ -23,7 +23,7 @@ func topics(t testing.TB, numbers ...byte) *meta.Image {
 	for _, n := range numbers {
 		id := model.TopicID{n}
 		records = append(records, &meta.TopicRecord{ID: id, Name: string(rune('a' + n))}, &meta.PartitionRecord{
-			Topic: id, Partition: meta.Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1}})
+			Topic: id, Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1})
 	}
 	image, _, err := new(meta.Image).Apply(records, 1)
 	require.NoError(t, err)
@@ -130,7 +130,7 @@ func TestProduceCountsWhatIsNew(t *testing.T) {
 func TestFetchCountsWhatIsAnswered(t *testing.T) {
 	counts := &topicCounts{}
 	result := func(code *kerr.Error, bytes int) fetchResult {
-		r := fetchResult{partition: &fetchPartition{fetchTarget: fetchTarget{counts: counts}}, resp: kmsg.NewFetchResponseTopicPartition()}
+		r := fetchResult{partition: &fetchPartition{counts: counts}, resp: kmsg.NewFetchResponseTopicPartition()}
 		r.resp.RecordBatches = make([]byte, bytes)
 		if code != nil {
 			r.resp.ErrorCode = code.Code

@@ -64,7 +64,7 @@ func TestOffsetsDoNotWaitForASilentCoordinator(t *testing.T) {
 		topic := model.NewUUID()
 		image, err := new(meta.Image).After([]meta.Record{
 			&meta.VersionRecord{Version: meta.Version3}, &meta.TopicRecord{ID: topic, Name: "t"},
-			&meta.PartitionRecord{Topic: topic, Partition: meta.Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1}},
+			&meta.PartitionRecord{Topic: topic, Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1},
 		}, 1)
 		require.NoError(t, err)
 		h := New(Services{Image: func() *meta.Image { return image }, Transactions: silent{}, Groups: silent{}, Partitions: noReplicas{}})

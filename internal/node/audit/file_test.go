@@ -40,7 +40,7 @@ func TestWhatIsNoFileIsRefused(t *testing.T) {
 
 func TestAFullFileReplacesThePreviousOne(t *testing.T) {
 	s := FileSink{Path: filepath.Join(t.TempDir(), "audit.log"), RotateBytes: 4}
-	for _, line := range bytes.Fields([]byte("a b c d e")) {
+	for line := range bytes.FieldsSeq([]byte("a b c d e")) {
 		if err := s.Write(t.Context(), [][]byte{line}); err != nil {
 			t.Fatal(err)
 		}

@@ -59,7 +59,7 @@ func TestWantedEventsAreWrittenInGroupsAndAtTheStop(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		h := start(t, false, Administration)
 		time.Sleep(time.Hour)
-		for _, name := range strings.Fields("a b c d") {
+		for name := range strings.FieldsSeq("a b c d") {
 			h.Record(Event{Kind: Administration, Resource: name})
 			h.Record(Event{Kind: Denial, Resource: name})
 			time.Sleep(batchDelay / 10)

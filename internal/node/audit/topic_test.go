@@ -15,7 +15,7 @@ func ledBy(t *testing.T, leader model.NodeID) *meta.Image {
 	t.Helper()
 	id, nodes := model.TopicID{1}, []model.NodeID{leader}
 	image, err := meta.Build(&meta.VersionRecord{Version: meta.Version3}, &meta.TopicRecord{ID: id, Name: TopicName},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: nodes, ISR: nodes, Leader: leader}})
+		&meta.PartitionRecord{Topic: id, Replicas: nodes, ISR: nodes, Leader: leader})
 	require.NoError(t, err)
 	return image
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync"
 )
 
@@ -58,8 +59,8 @@ func (s *stages) failure() error {
 // stop ends every component, the last started first, and waits for each.
 func (s *stages) stop() error {
 	var errs []error
-	for i := len(s.running) - 1; i >= 0; i-- {
-		st := s.running[i]
+	for _, st := range slices.Backward(s.running) {
+
 		s.logger.Debug("stopping", "component", st.name)
 		st.cancel()
 		<-st.done

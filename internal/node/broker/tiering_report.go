@@ -29,8 +29,8 @@ func (b *Broker) reportRemote(p *partition.Partition) *nodeinfo.Remote {
 	if t := b.tiered; t != nil {
 		if w, ok := t.copier.Backlog(p); ok {
 			r = &nodeinfo.Remote{
-				Backlog: nodeinfo.Backlog{WaitingBytes: w.Bytes, WaitingSince: millisOf(w.Since), DueSince: millisOf(w.Overdue)},
-				Reason:  string(w.Reason),
+				WaitingBytes: w.Bytes, WaitingSince: millisOf(w.Since), DueSince: millisOf(w.Overdue),
+				Reason: string(w.Reason),
 			}
 		}
 	}

@@ -122,7 +122,7 @@ func (s *security) protectAdmin(a *Admin) (err error) {
 func adminHosts(g given) (hosts []string, _ error) {
 	const setting = "admin.allowed.hosts"
 	v, _ := g.get(setting)
-	for _, host := range strings.Fields(strings.ReplaceAll(v.Text, ",", " ")) {
+	for host := range strings.FieldsSeq(strings.ReplaceAll(v.Text, ",", " ")) {
 		if host != "*" && strings.ContainsAny(host, ":/*") {
 			return nil, fmt.Errorf("%s: %s: %q is neither a host name such as metrics.example.org, without a port, nor *", v.Origin, setting, host)
 		}

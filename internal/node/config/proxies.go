@@ -15,7 +15,7 @@ const consoleProxies, httpProxies = "console.trusted.proxies", "http.trusted.pro
 // parseProxies returns the networks of the trusted proxies. An address is a network of one.
 func parseProxies(g given, setting string) (proxies login.Proxies, _ error) {
 	v, _ := g.get(setting)
-	for _, text := range strings.Fields(strings.ReplaceAll(v.Text, ",", " ")) {
+	for text := range strings.FieldsSeq(strings.ReplaceAll(v.Text, ",", " ")) {
 		network, err := netip.ParsePrefix(text)
 		if address, notOne := netip.ParseAddr(text); notOne == nil {
 			network, err = address.Unmap().Prefix(address.Unmap().BitLen())

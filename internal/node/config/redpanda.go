@@ -77,7 +77,7 @@ func (s Surroundings) readRedpandaOptions(command string) (redpandaOptions, erro
 		}
 		flags[name] = append(flags[name], text)
 	}
-	for _, flag := range strings.Fields("seeds kafka-addr advertise-kafka-addr rpc-addr advertise-rpc-addr schema-registry-addr pandaproxy-addr") {
+	for flag := range strings.FieldsSeq("seeds kafka-addr advertise-kafka-addr rpc-addr advertise-rpc-addr schema-registry-addr pandaproxy-addr") {
 		variable := "REDPANDA_" + strings.ToUpper(strings.NewReplacer("-addr", "_address", "-", "_").Replace(flag))
 		if text := lookupEnvironment(s.Environ, variable); text != "" {
 			o["--"+flag] = text

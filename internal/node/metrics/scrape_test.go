@@ -78,7 +78,7 @@ func TestTheExporterAllocatesNothingForAPartition(t *testing.T) {
 	records := []meta.Record{&meta.TopicRecord{ID: id, Name: "wide"}}
 	for p := range model.Partition(count) {
 		records = append(records, &meta.PartitionRecord{
-			Topic: id, Index: p, Partition: meta.Partition{Replicas: only, ISR: only, Leader: 1},
+			Topic: id, Index: p, Replicas: only, ISR: only, Leader: 1,
 		})
 	}
 	wide, _, err := metricstest.Image(t).Apply(records, 43)
@@ -134,7 +134,7 @@ func BenchmarkScrapeOf10000Partitions(b *testing.B) {
 	const count = 10_000
 	s := metricstest.Sources(b)
 	nodes := []model.NodeID{1, 2, 3}
-	records := []meta.Record{&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1, Incarnation: s.Incarnation, Epoch: 1}}}
+	records := []meta.Record{&meta.RegisterBrokerRecord{ID: 1, Incarnation: s.Incarnation, Epoch: 1}}
 	for n := range count / 10 {
 		id := model.TopicID{byte(n), byte(n >> 8), 1}
 		records = append(records, &meta.TopicRecord{
@@ -142,7 +142,7 @@ func BenchmarkScrapeOf10000Partitions(b *testing.B) {
 		})
 		for p := range 10 {
 			records = append(records, &meta.PartitionRecord{Topic: id, Index: model.Partition(p),
-				Partition: meta.Partition{Replicas: nodes, ISR: nodes, Leader: nodes[p%3]}})
+				Replicas: nodes, ISR: nodes, Leader: nodes[p%3]})
 		}
 	}
 	i, _, err := new(meta.Image).Apply(records, 1)

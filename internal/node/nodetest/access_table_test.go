@@ -27,7 +27,7 @@ type grant struct {
 // accessTable is written from Kafka's documentation, independently of the broker's own table. The filtering of lists,
 // and the rights for tokens, have their own tests.
 func accessTable(id [16]byte, transactional []byte) []access {
-	x, first := kmsg.StringPtr("x"), []int32{0}
+	x, first := new("x"), []int32{0}
 	topic := func(op acl.Operation) grant { return grant{op, acl.Topic} }
 	group := func(op acl.Operation) grant { return grant{op, acl.Group} }
 	cluster := func(op acl.Operation) grant { return grant{op, acl.Cluster} }

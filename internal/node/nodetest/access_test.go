@@ -158,7 +158,7 @@ func TestCreatingATopicByAskingTakesTheRight(t *testing.T) {
 	t.Parallel()
 	b := startACLBroker(t)
 	ask := &kmsg.MetadataRequest{Version: 12, AllowAutoTopicCreation: true,
-		Topics: []kmsg.MetadataRequestTopic{{Topic: kmsg.StringPtr("new")}}}
+		Topics: []kmsg.MetadataRequestTopic{{Topic: new("new")}}}
 	describe, create := grant{acl.Describe, acl.Topic}, grant{acl.Create, acl.Cluster}
 	for _, grants := range [][]grant{{}, {create}, {describe}, {describe, create}} {
 		b.grantOnly("new", grants...)

@@ -35,7 +35,7 @@ const (
 	adoptedClusterID = "4L6g3nShT-eMCtK--X86sw"
 	adoptedDataDir   = "/data"
 	// kafkaEpoch is the last leader epoch of all partitions. It has no records.
-	kafkaEpoch    = 4
+	kafkaEpoch      = 4
 	kafkaProducerID = 1000
 	// committedEnd is the end of the committed records in Kafka. Their transaction has no marker.
 	committedEnd = 3

@@ -37,7 +37,7 @@ func TestChangesAreLogged(t *testing.T) {
 		require.NoError(t, err)
 		require.NoError(t, done[0].Err)
 	}
-	_, err := a.CreateTopic(ctx, 2, 1, map[string]*string{"cleanup.policy": kadm.StringPtr("compact,delete")}, "audit")
+	_, err := a.CreateTopic(ctx, 2, 1, map[string]*string{"cleanup.policy": new("compact,delete")}, "audit")
 	require.NoError(t, err)
 	_, err = a.ValidateCreateTopics(ctx, 2, 1, nil, "never")
 	require.NoError(t, err)

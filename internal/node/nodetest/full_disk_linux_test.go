@@ -123,7 +123,7 @@ func TestAFullDiskRefusesProducersAndNothingElse(t *testing.T) {
 		if err := admin.CommitAllOffsets(ctx, "readers", offsets); err != nil {
 			t.Errorf("commit: %v", err)
 		}
-		if _, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: kadm.StringPtr("3600000")}},
+		if _, err := admin.AlterTopicConfigs(ctx, []kadm.AlterConfig{{Name: "retention.ms", Value: new("3600000")}},
 			"large"); err != nil {
 			t.Errorf("change retention: %v", err)
 		}

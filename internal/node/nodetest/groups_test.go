@@ -79,7 +79,7 @@ func TestStaticMemberComesBackWithoutARebalance(t *testing.T) {
 		again.Close()
 		stale := kmsg.NewPtrHeartbeatRequest()
 		stale.Version, stale.Group, stale.Generation = 4, "g", generation
-		stale.MemberID, stale.InstanceID = earlier, kmsg.StringPtr("one")
+		stale.MemberID, stale.InstanceID = earlier, new("one")
 		if code := b.Raw(t).Ask(stale).(*kmsg.HeartbeatResponse).ErrorCode; code != kerr.FencedInstanceID.Code {
 			t.Errorf("restart %v: its earlier self is answered %v", restart, kerr.ErrorForCode(code))
 		}

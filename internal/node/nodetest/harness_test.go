@@ -34,8 +34,8 @@ func fieldsOf[T any](resp kmsg.Response, name string) (all []T) {
 			if f := v.FieldByName(name); f.IsValid() && !f.IsZero() {
 				all = append(all, reflect.Indirect(f).Interface().(T))
 			}
-			for i := range v.NumField() {
-				walk(v.Field(i))
+			for _, field := range v.Fields() {
+				walk(field)
 			}
 		}
 	}

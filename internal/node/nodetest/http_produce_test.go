@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	v3        = "POST /v3/clusters/x/topics/t/records"
+	v3              = "POST /v3/clusters/x/topics/t/records"
 	plainRecordJSON = `{"partition_id":0,"value":{"type":"STRING","data":"x"}}`
-	httpUser  = `{"type":"record","name":"User","namespace":"a","fields":[{"name":"name","type":"string"}]}`
+	httpUser        = `{"type":"record","name":"User","namespace":"a","fields":[{"name":"name","type":"string"}]}`
 )
 
 func TestV2(t *testing.T) {

@@ -118,7 +118,7 @@ func TestShareOffsetsOutliveTheirCoordinator(t *testing.T) {
 	awaitStarts(t, left, starts...)
 
 	wantCodes(t, left.Client().SeedBrokers()[0],
-		&kmsg.DeleteTopicsRequest{TimeoutMillis: 30000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: kmsg.StringPtr("other")}}})
+		&kmsg.DeleteTopicsRequest{TimeoutMillis: 30000, Topics: []kmsg.DeleteTopicsRequestTopic{{Topic: new("other")}}})
 	log := left.Client(kgo.ConsumeTopics(sharestate.Topic), kgo.MetadataMinAge(10*time.Millisecond))
 	for ctx := brokertest.Context(t); !slices.ContainsFunc(log.PollFetches(ctx).Records(), func(r *kgo.Record) bool { return r.Value == nil }); {
 		if ctx.Err() != nil {
@@ -210,8 +210,8 @@ func TestDeadLettersCrossNodes(t *testing.T) {
 	c, client := startWithJobs(t, "errors.deadletterqueue.auto.create.topics.enable=true", "num.partitions=1")
 	wantCodes(t, client, &kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{{
 		ResourceType: kmsg.ConfigResourceTypeGroupConfig, ResourceName: "q", Configs: []kmsg.IncrementalAlterConfigsRequestResourceConfig{
-			{Name: "errors.deadletterqueue.topic.name", Value: kmsg.StringPtr("dlq.jobs")},
-			{Name: "errors.deadletterqueue.copy.record.enable", Value: kmsg.StringPtr("true")},
+			{Name: "errors.deadletterqueue.topic.name", Value: new("dlq.jobs")},
+			{Name: "errors.deadletterqueue.copy.record.enable", Value: new("true")},
 		},
 	}}})
 	wantCodes(t, client, startsAt("jobs", 2, 2, 2))

@@ -167,7 +167,7 @@ func TestASettingHasAPartitionElectUncleanly(t *testing.T) {
 	d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...)
 	d.awaitLeader(uncleanTopic, 1, 1, 2)
 	d.loseISR(func() { d.c.Client().Write(uncleanTopic, testclient.Numbers(10)...) })
-	set := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "unclean.leader.election.enable", Value: kadm.StringPtr("true")}}
+	set := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "unclean.leader.election.enable", Value: new("true")}}
 	if _, err := d.admin.AlterTopicConfigs(brokertest.Context(t), set, uncleanTopic); err != nil {
 		t.Fatal(err)
 	}
@@ -217,7 +217,7 @@ func TestGroupsOutliveAnUncleanElectionOfTheirTopic(t *testing.T) {
 		t.Fatal(err)
 	}
 	d.awaitLeader(offsets, 1, 1, 2)
-	set := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "min.insync.replicas", Value: kadm.StringPtr("1")}}
+	set := []kadm.AlterConfig{{Op: kadm.SetConfig, Name: "min.insync.replicas", Value: new("1")}}
 	if _, err := d.admin.AlterTopicConfigs(brokertest.Context(t), set, offsets); err != nil {
 		t.Fatal(err)
 	}

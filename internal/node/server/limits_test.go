@@ -278,7 +278,7 @@ func TestConnectionLimits(t *testing.T) {
 
 func TestAcceptOutlivesLackOfDescriptors(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		l := &failingListener{pipeListener: pipeListener{conns: make(chan net.Conn), closed: make(chan struct{})}}
+		l := &failingListener{conns: make(chan net.Conn), closed: make(chan struct{})}
 		l.failures.Store(20)
 		f := run(t, handlerFunc(echo), Listen{Name: "PIPE", Protocol: Plaintext, Listener: l}, nil)
 		began := time.Now()

@@ -124,11 +124,11 @@ type Limits struct {
 // afford.
 func DefaultLimits() Limits {
 	return Limits{
-		FrameBytesMax:             100 << 20,
-		FirstFrameBytesMax:        512 << 10,
-		RequestMemoryBytesMax:     256 << 20,
-		RequestMemoryWaitMax:      30 * time.Second,
-		Admission:                 Admission{ConnectionsMax: math.MaxInt32, ConnectionsPerIPMax: math.MaxInt32},
+		FrameBytesMax:         100 << 20,
+		FirstFrameBytesMax:    512 << 10,
+		RequestMemoryBytesMax: 256 << 20,
+		RequestMemoryWaitMax:  30 * time.Second,
+		ConnectionsMax:        math.MaxInt32, ConnectionsPerIPMax: math.MaxInt32,
 		PipelineMax:               32,
 		IdleMax:                   10 * time.Minute,
 		FrameStallMax:             30 * time.Second,

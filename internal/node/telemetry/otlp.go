@@ -154,7 +154,7 @@ func (p *pushed) readMetric(metric []byte) error {
 	case len(name) == 0 || data.id != metricGauge && data.id != metricSum:
 		p.unusable++
 	default:
-		return p.readNumbers(point{Labels: Labels{Name: label(string(name))}, sum: data.id == metricSum}, data.bytes)
+		return p.readNumbers(point{Name: label(string(name)), sum: data.id == metricSum}, data.bytes)
 	}
 	return nil
 }

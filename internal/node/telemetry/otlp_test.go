@@ -66,8 +66,8 @@ func TestGaugesAndSumsAreKeptAndTheRestIsCounted(t *testing.T) {
 	p, err := decode(mixedPayload(), everything)
 	require.NoError(t, err)
 	want := []point{
-		{Labels: Labels{Name: "lag", Topic: "t??", Node: "2", Attributes: "a=2,z=1"}, value: 3},
-		{Labels: Labels{Name: "sent", Counter: true}, value: 4, sum: true, delta: true},
+		{Name: "lag", Topic: "t??", Node: "2", Attributes: "a=2,z=1", value: 3},
+		{Name: "sent", Counter: true, value: 4, sum: true, delta: true},
 	}
 	if !reflect.DeepEqual(p.points, want) || p.origin.Group != "g" || p.unusable != 3 || p.overLimit != 1 {
 		t.Errorf("%+v", p)

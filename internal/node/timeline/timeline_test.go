@@ -34,8 +34,8 @@ func TestTimesAreThoseOfTheChanges(t *testing.T) {
 	}
 
 	f(1, marks{OutOfSync: since{Time: 1, OrEarlier: true}, Shrunk: 1},
-		&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1, Epoch: 1}}, &meta.TopicRecord{ID: id, Name: "a"},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: nodes{2, 3, 4}, ISR: nodes{2, 3}, Leader: 2}})
+		&meta.RegisterBrokerRecord{ID: 1, Epoch: 1}, &meta.TopicRecord{ID: id, Name: "a"},
+		&meta.PartitionRecord{Topic: id, Replicas: nodes{2, 3, 4}, ISR: nodes{2, 3}, Leader: 2})
 	f(2, marks{}, isr(2, 3, 4))
 	f(3, marks{OutOfSync: since{Time: 3}, Shrunk: 3}, isr(2, 3))
 	f(4, marks{OutOfSync: since{Time: 3}, Shrunk: 4}, isr(2))

@@ -86,7 +86,7 @@ func quote(text string) string {
 		return "'" + text + "'"
 	}
 	var b strings.Builder
-	for _, char := range strings.Split(text, "") {
+	for char := range strings.SplitSeq(text, "") {
 		if r, _ := utf8.DecodeRuneInString(char); strconv.IsPrint(r) && !strings.ContainsRune("'\\!\uFFFD", r) {
 			b.WriteString(char)
 			continue

@@ -19,7 +19,7 @@ type decoder struct {
 }
 
 func (s *parsed) AppendJSON(dst, payload []byte) ([]byte, error) {
-	d := decoder{cursor: cursor{data: payload}, out: dst, outStart: len(dst), outMax: len(dst) + schema.JSONBytesMax}
+	d := decoder{data: payload, out: dst, outStart: len(dst), outMax: len(dst) + schema.JSONBytesMax}
 	if err := d.end(d.value(s.root)); err != nil {
 		return dst, err
 	}

@@ -136,10 +136,10 @@ func TestDefaultsAreCheckedAsByJava(t *testing.T) {
 		{inner, `{"x":1} {"x":1,"z":1}`, `{} {"x":1,"y":""} null`},
 		{`["R","null"]`, `null {"a":null}`, `{}`},
 	} {
-		for _, value := range strings.Fields(c.valid) {
+		for value := range strings.FieldsSeq(c.valid) {
 			require.NoError(t, mustParse(t, record(`{"name":"a","type":`+c.typ+`,"default":`+value+`}`)).CheckDefaults())
 		}
-		for _, value := range strings.Fields(c.invalid) {
+		for value := range strings.FieldsSeq(c.invalid) {
 			text := record(`{"name":"a","type":` + c.typ + `,"default":` + value + `}`)
 			wantError(t, text, mustParse(t, text).CheckDefaults(), `field "a" of record R has an invalid default`)
 		}

@@ -1,5 +1,7 @@
 package jsonschema
 
+import "strings"
+
 import "strconv"
 
 // compareUnion looks for a branch of the reader that accepts all of the writer.
@@ -30,14 +32,15 @@ func (c *comparer) compareUnion(u *union, w writer) {
 		c.require(step{u.keyword, strconv.Itoa(alike[0])}, u.branches[alike[0]], w)
 		return
 	}
-	what := w.kinds.String()
+	var what strings.Builder
+	what.WriteString(w.kinds.String())
 	for _, n := range w.nodes {
 		if len(n.names) > 0 {
-			what += " with the property " + strconv.Quote(brief(n.names[0]))
+			what.WriteString(" with the property " + strconv.Quote(brief(n.names[0])))
 			break
 		}
 	}
-	c.differAt(step{keyword: u.keyword}, "SUM_TYPE_NARROWED", "no branch of the reader accepts all of the writer's %s", what)
+	c.differAt(step{keyword: u.keyword}, "SUM_TYPE_NARROWED", "no branch of the reader accepts all of the writer's %s", what.String())
 }
 
 // compareNot requires that the writer excludes what the reader excludes. For that, the two change sides.

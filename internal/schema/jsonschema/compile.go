@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 
 	"github.com/chronik/chronik/internal/schema"
 	"github.com/chronik/chronik/internal/schema/jsondoc"
@@ -76,15 +77,16 @@ func (c *compiler) spend(bytes int) bool {
 
 // place returns the JSON pointer of a value, for a message.
 func (c *compiler) place(at value) string {
-	place := brief(c.importNames[at.Root()]) + "#"
+	var place strings.Builder
+	place.WriteString(brief(c.importNames[at.Root()]) + "#")
 	for i, name := range at.Steps() {
 		if name.Present() {
-			place += pointerStep(name.Content())
+			place.WriteString(pointerStep(name.Content()))
 		} else {
-			place += "/" + strconv.Itoa(i)
+			place.WriteString("/" + strconv.Itoa(i))
 		}
 	}
-	return place
+	return place.String()
 }
 
 // expect reports whether a value is present and of some kinds. It is an error if it is of another.

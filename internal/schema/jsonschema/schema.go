@@ -25,10 +25,9 @@ type parsed struct {
 
 // Parse parses a JSON Schema. A $ref may name one of the imports, or its $id.
 func Parse(ctx context.Context, source schema.Source) (schema.Schema, error) {
-	c := compiler{ctx: ctx, nodes: map[value]*node{}, patterns: map[string]*pattern{}, index: index{
+	c := compiler{ctx: ctx, nodes: map[value]*node{}, patterns: map[string]*pattern{},
 		scopes: map[value]*scope{}, byURI: map[string]*scope{}, byName: map[string]*scope{},
-		importNames: map[value]string{}, children: map[value]map[string]value{}, dynamicAnchors: map[string]int{},
-	}}
+		importNames: map[value]string{}, children: map[value]map[string]value{}, dynamicAnchors: map[string]int{}}
 	text, err := parseText(source.Text)
 	if err != nil {
 		return nil, err

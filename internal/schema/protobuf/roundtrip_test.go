@@ -111,7 +111,7 @@ func TestDecodingLosesNothing(t *testing.T) {
 	}
 	imports += `import "confluent/type/decimal.proto"; enum E { A = 0; B = -1; }`
 	var all []*message
-	for _, kind := range strings.Fields(`int32 int64 uint32 uint64 sint32 sint64 fixed32 fixed64 sfixed32 sfixed64 bool string float double bytes E M
+	for kind := range strings.FieldsSeq(`int32 int64 uint32 uint64 sint32 sint64 fixed32 fixed64 sfixed32 sfixed64 bool string float double bytes E M
 		confluent.type.Decimal ~Any ~Struct ~Value ~ListValue ~NullValue ~Timestamp ~Duration ~FieldMask ~BytesValue ~DoubleValue ~StringValue`) {
 		key := "string"
 		if len(all) < 22 { // the first kinds can be keys

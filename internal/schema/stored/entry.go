@@ -59,7 +59,7 @@ type Entry struct {
 
 // SchemaEntry returns the entry of a version.
 func SchemaEntry(s rest.Schema) Entry {
-	return Entry{Key: Key{Kind: KindSchema, Subject: s.Subject, Version: s.Version}, Schema: &s}
+	return Entry{Kind: KindSchema, Subject: s.Subject, Version: s.Version, Schema: &s}
 }
 
 // KeptAbove is below the numbers of kept versions, and far above those that a registry gives.

@@ -84,7 +84,7 @@ func Decode(key, value []byte) (Entry, error) {
 	if err := json.Unmarshal(key, &k); err != nil || k.Kind == "" {
 		return Entry{}, fmt.Errorf("the key %.100q is not that of a schema registry", key)
 	}
-	e := Entry{Key: Key{Kind: k.Kind, Version: k.Version}, Removed: value == nil}
+	e := Entry{Kind: k.Kind, Version: k.Version, Removed: value == nil}
 	if k.Subject != nil {
 		e.Subject = Canonical(*k.Subject)
 	}

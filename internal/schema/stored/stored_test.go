@@ -21,10 +21,10 @@ func TestRecordsKeepTheirFormat(t *testing.T) {
 			`{"subject":":.c:a","version":2,"id":7,"guid":"g","schemaType":"JSON","schema":"{\"a\":\"<\"}","deleted":true}`,
 		},
 		{Entry{Key: Key{KindSchema, "a", 2}, Removed: true}, `{"keytype":"SCHEMA","subject":"a","version":2,"magic":1}`, ""},
-		{Entry{Key: Key{Kind: KindConfig}, Config: &Config{Level: Full}}, `{"keytype":"CONFIG","subject":null,"magic":0}`, `{"compatibilityLevel":"FULL"}`},
+		{Entry{Kind: KindConfig, Config: &Config{Level: Full}}, `{"keytype":"CONFIG","subject":null,"magic":0}`, `{"compatibilityLevel":"FULL"}`},
 		{Entry{Key: Key{KindMode, "a", 0}, Mode: Importing}, `{"keytype":"MODE","subject":"a","magic":0}`, `{"subject":"a","mode":"IMPORT"}`},
-		{Entry{Key: Key{Kind: KindHighestID}, HighestID: 9, Restores: 1}, `{"keytype":"HIGHEST_ID","subject":null,"magic":0}`, `{"id":9,"restores":1}`},
-		{Entry{Key: Key{Kind: KindFollowed}, Followed: "why"}, `{"keytype":"FOLLOWED","subject":null,"magic":0}`, `{"reason":"why"}`},
+		{Entry{Kind: KindHighestID, HighestID: 9, Restores: 1}, `{"keytype":"HIGHEST_ID","subject":null,"magic":0}`, `{"id":9,"restores":1}`},
+		{Entry{Kind: KindFollowed, Followed: "why"}, `{"keytype":"FOLLOWED","subject":null,"magic":0}`, `{"reason":"why"}`},
 	} {
 		key, value := Encode(c.entry)
 		if string(key) != c.key || string(value) != c.value {

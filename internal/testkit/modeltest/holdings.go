@@ -169,7 +169,7 @@ func (w *world) readLogs(h *holdings, _ *node) (failure error) {
 			}
 			var err error
 			t.logs[p.Partition], err = w.readHeldLog(&view{
-				leader:    leader{node: w.node(int(p.Leader)), epoch: p.LeaderEpoch},
+				node: w.node(int(p.Leader)), epoch: p.LeaderEpoch,
 				partition: newPartition(&topic{name: name, id: t.id}, p.Partition),
 			})
 			failure = cmp.Or(failure, err)

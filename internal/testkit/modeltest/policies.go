@@ -89,8 +89,8 @@ func (w *world) violations(number int) map[string]func() error {
 	}
 	if p := t.Partitions[0]; len(p.Replicas) > 1 && !p.Reassigning() {
 		all["shrink"] = func() error {
-			fewer := placement{topic: name}
-			fewer.Replicas = []int32{int32(p.Replicas[0])}
+			fewer := placement{topic: name,
+				Replicas: []int32{int32(p.Replicas[0])}}
 			return w.assign(fewer)
 		}
 	}

@@ -35,11 +35,12 @@ func (a arguments) duration(name string) time.Duration {
 }
 
 func (s step) String() string {
-	text := s.operation.name
+	var text strings.Builder
+	text.WriteString(s.operation.name)
 	for _, p := range s.operation.parameters {
-		text += fmt.Sprintf(" %s=%d", p.name, s.args[p.name])
+		fmt.Fprintf(&text, " %s=%d", p.name, s.args[p.name])
 	}
-	return text
+	return text.String()
 }
 
 func (s Scenario) String() string {

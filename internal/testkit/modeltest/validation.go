@@ -25,7 +25,7 @@ func (w *world) evolve(a arguments) bool {
 	}
 	w.resolveSchemas()
 	subject := valueSubject(topicName(a["topic"] % topicsMax))
-	return w.registerVersion(a, schemaVersion{subject: subject, definition: definition{text: avroRecord("Value", w.nextNumber(), "id", "string")}})
+	return w.registerVersion(a, schemaVersion{subject: subject, text: avroRecord("Value", w.nextNumber(), "id", "string")})
 }
 
 // provideRecordSchemas gives a schema to each topic's subject that has none.

@@ -221,7 +221,7 @@ func uncleanExamples() []example {
 		image := func(p meta.Partition) *meta.Image {
 			records := []meta.Record{&meta.TopicRecord{ID: topic, Name: "t0"}, &meta.PartitionRecord{Topic: topic, Partition: p}}
 			for n := range model.NodeID(3) {
-				records = append(records, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: n, Epoch: 1, Fenced: n == 1 && gone}})
+				records = append(records, &meta.RegisterBrokerRecord{ID: n, Epoch: 1, Fenced: n == 1 && gone})
 			}
 			i, err := meta.Build(records...)
 			if err != nil {

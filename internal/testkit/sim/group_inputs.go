@@ -76,7 +76,7 @@ func (c *cluster) resizeInput(name string, partitions int) {
 	for i := t.partitions; i < partitions; i++ {
 		on := []model.NodeID{c.randomNode().id()}
 		add(&meta.PartitionRecord{Topic: t.id, Index: model.Partition(i),
-			Partition: meta.Partition{Replicas: on, ISR: on, Leader: model.NoNode}})
+			Replicas: on, ISR: on, Leader: model.NoNode})
 	}
 	t.partitions = partitions
 	if partitions == 0 {

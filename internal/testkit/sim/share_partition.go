@@ -132,7 +132,7 @@ func (s *sharePartition) maybeRead() {
 		return
 	}
 	p := s.p
-	asked := sharestate.State{Key: sharestate.Key{Topic: p.image.Topics.ByName(p.c.topics[s.partition]).ID}, LeaderEpoch: s.epoch}
+	asked := sharestate.State{Topic: p.image.Topics.ByName(p.c.topics[s.partition]).ID, LeaderEpoch: s.epoch}
 	for e := s.epoch; e > 0; {
 		var end model.Offset
 		if e, end = s.h.log.EpochEnd(e - 1); e != model.NoLeaderEpoch {

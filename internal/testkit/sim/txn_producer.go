@@ -2,6 +2,7 @@ package sim
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
@@ -346,12 +347,13 @@ func (c *cluster) named(partitions []int) (names []model.TopicPartition) {
 
 // String says what the client waits for.
 func (t *txnProducer) String() string {
-	text := fmt.Sprintf("producer %d, epoch %d, request %d", t.producer.ID, t.producer.Epoch, t.coordinator.attempt)
+	var text strings.Builder
+	fmt.Fprintf(&text, "producer %d, epoch %d, request %d", t.producer.ID, t.producer.Epoch, t.coordinator.attempt)
 	if t.current != nil {
-		text += fmt.Sprintf(", transaction %d, ending %t", t.current.number, t.ending)
+		fmt.Fprintf(&text, ", transaction %d, ending %t", t.current.number, t.ending)
 	}
 	for _, s := range t.queues {
-		text += fmt.Sprintf(", %d batches for partition %d", len(s.left), s.partition)
+		fmt.Fprintf(&text, ", %d batches for partition %d", len(s.left), s.partition)
 	}
-	return text
+	return text.String()
 }

@@ -57,7 +57,7 @@ func createTopics(c *cluster) error {
 		for _, name := range []string{plain, compacted, transactional} {
 			settings := map[string]*string{}
 			if name == compacted {
-				settings["cleanup.policy"] = kadm.StringPtr("compact")
+				settings["cleanup.policy"] = new("compact")
 			}
 			if _, err := kadm.NewClient(client).CreateTopic(ctx, 1, int16(len(c.disks)), settings, name); err != nil {
 				return fmt.Errorf("create %s: %w", name, err)

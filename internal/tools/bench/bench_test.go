@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"go.uber.org/goleak"
 
-	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/security/certificate/certtest"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -29,7 +28,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 // options returns the options of a verified run, which ends after a few records.
 func options(b *brokertest.Broker, topic string) Options {
 	return Options{
-		Options: client.Options{Servers: []string{b.Addr}}, Name: "test", Topic: topic, Partitions: 3, Verify: true,
+		Servers: []string{b.Addr}, Name: "test", Topic: topic, Partitions: 3, Verify: true,
 		Plan: load.Plan{
 			Mode: load.Produce, Records: 200, Duration: time.Hour, Concurrency: 16, Clients: 1, Buffered: 1000,
 			Acks: -1, InFlight: 5, DeliveryTimeout: 30 * time.Second, TransactionRecords: 10, Compression: "none", Partitioner: "sticky",

@@ -122,7 +122,7 @@ func (e *Env) Connect(ctx context.Context) (*client.Cluster, error) {
 // --brokers count too, and for a destructive command those of an overruled profile: a tunnel leads to the same cluster.
 func (e *Env) checkBrokers(ctx context.Context) error {
 	t := e.found.target
-	earlier := &target{Profile: Profile{Brokers: e.flags.earlierBrokers, Settings: t.Settings}, origin: "--brokers is given twice: the first"}
+	earlier := &target{Brokers: e.flags.earlierBrokers, Settings: t.Settings, origin: "--brokers is given twice: the first"}
 	if e.destructive {
 		return e.checkOneCluster(ctx, longIdentityWait, earlier, t.overruled)
 	}

@@ -72,7 +72,7 @@ func (e *Env) doubtRegistry(chosen, profile naming, ofProfile map[string]string,
 		return nil, Usagef("%s names the registry %s, but %s names other brokers, %s; %s",
 			owner.origin, hostsOf(named), chosen.origin, strings.Join(chosen.brokers, ","), registryRemedy)
 	}
-	return &target{Profile: Profile{Brokers: owner.brokers, Settings: settings}, origin: owner.origin}, nil
+	return &target{Brokers: owner.brokers, Settings: settings, origin: owner.origin}, nil
 }
 
 // checkRegistryOwner refuses the registry of a profile or file whose brokers answer as another cluster than those that replace

@@ -47,7 +47,7 @@ func TestTwoClustersAreNeverMixed(t *testing.T) {
 	}
 	f := func(variables, line, want string) {
 		t.Helper()
-		for _, v := range strings.Fields("PROFILES_FILE=profiles PROFILE BROKERS " + variables) {
+		for v := range strings.FieldsSeq("PROFILES_FILE=profiles PROFILE BROKERS " + variables) {
 			name, value, set := strings.Cut(v, "=")
 			t.Setenv("CHRONIK_"+name, value)
 			if !set {

@@ -11,7 +11,7 @@ import (
 func TestAStalledDiskServesOneSyncAtATime(t *testing.T) {
 	const ms = time.Millisecond
 	began := time.Now()
-	s := stall{Slowness: Slowness{Each: 200 * ms}, end: began.Add(1000 * ms)}
+	s := stall{Each: 200 * ms, end: began.Add(1000 * ms)}
 	for _, c := range []struct{ at, takes time.Duration }{
 		{0, 200 * ms}, {50 * ms, 350 * ms}, {700 * ms, 200 * ms}, {800 * ms, 200 * ms}, {1000 * ms, 0},
 	} {
@@ -28,7 +28,7 @@ func TestAStalledDiskServesOneSyncAtATime(t *testing.T) {
 func TestAThrottledDiskStallsAfterSomeSyncs(t *testing.T) {
 	const ms = time.Millisecond
 	began := time.Now()
-	s := stall{Slowness: Slowness{Each: 40 * ms, Spared: 2}, end: began.Add(time.Second)}
+	s := stall{Each: 40 * ms, Spared: 2, end: began.Add(time.Second)}
 	for _, c := range []struct{ at, takes time.Duration }{
 		{0, 0}, {0, 0}, {0, 40 * ms}, {10 * ms, 30 * ms}, {50 * ms, 0}, {60 * ms, 40 * ms},
 	} {

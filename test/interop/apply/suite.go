@@ -24,7 +24,7 @@ type pair struct {
 
 // Run runs the suite. Its long form has three nodes of Kafka, more files, and 5,000 topics.
 func Run(s *harness.Suite) {
-	m := &pair{Pair: sites.Pair{Suite: s}, kafkaNodes: 1, rounds: 6}
+	m := &pair{Suite: s, kafkaNodes: 1, rounds: 6}
 	steps := []sites.Step{
 		{Name: "Kafka and chronik start", Run: m.start},
 		{Name: "Kafka matches random files, also after a killed run", Run: func(c *harness.Check) { m.converges(c, m.Kafka.Site) }},

@@ -83,7 +83,7 @@ func (m *mirrored) fillsRest(c *harness.Check) {
 		return
 	}
 	altered, err := k.Admin.AlterClientQuotas(c.Ctx,
-		[]kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: kadm.StringPtr("shop")}},
+		[]kadm.AlterClientQuotaEntry{{Entity: kadm.ClientQuotaEntity{{Type: "user", Name: new("shop")}},
 			Ops: []kadm.AlterClientQuotaOp{{Key: "producer_byte_rate", Value: 1 << 20}}}})
 	c.NoError(err)
 	c.NoError(altered[0].Err)

@@ -38,14 +38,15 @@ func (s panelSeries) selector(job string) string {
 	if job == "reporter" {
 		metric = cmp.Or(s.reporterMetric, metric)
 	}
-	matchers := `namespace!="", container="kafka", strimzi_io_cluster="chronik", strimzi_io_name="chronik-kafka"`
+	var matchers strings.Builder
+	matchers.WriteString(`namespace!="", container="kafka", strimzi_io_cluster="chronik", strimzi_io_name="chronik-kafka"`)
 	if s.dashboard != "Kafka Exporter" { // its series are of the whole cluster
-		matchers += `, kubernetes_pod_name=~"chronik-.+"`
+		matchers.WriteString(`, kubernetes_pod_name=~"chronik-.+"`)
 	}
 	for label := range strings.FieldsSeq(s.labels) {
-		matchers += ", " + label + `!=""`
+		matchers.WriteString(", " + label + `!=""`)
 	}
-	return fmt.Sprintf("%s{job=%q, %s}", metric, job, matchers)
+	return fmt.Sprintf("%s{job=%q, %s}", metric, job, matchers.String())
 }
 
 // expression has a series if the panel has a number to show. NaN passes no comparison.

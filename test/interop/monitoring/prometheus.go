@@ -47,11 +47,11 @@ type prometheus string
 
 // startPrometheus has admin listeners scraped by one job for each naming.
 func startPrometheus(c *harness.Check, programs *cluster.Cluster, admins []string, namings ...string) prometheus {
-	var jobs string
+	var jobs strings.Builder
 	for _, names := range namings {
-		jobs += exampleJob(c, admins, "job_name: chronik", "job_name: "+names, "[strimzi]", "["+names+"]")
+		jobs.WriteString(exampleJob(c, admins, "job_name: chronik", "job_name: "+names, "[strimzi]", "["+names+"]"))
 	}
-	return startJobs(c, programs, jobs)
+	return startJobs(c, programs, jobs.String())
 }
 
 // exampleJob is the job of monitoring/prometheus.yml with other targets, and with pairs of texts replaced. So the

@@ -34,16 +34,17 @@ type route struct {
 
 // startHAProxy starts HAProxy on loopback, with a socket for its statistics in the directory of programs.
 func startHAProxy(c *harness.Check, programs *cluster.Cluster, routes []*route) {
-	config := "global\n maxconn 100\n nbthread 1\n stats socket unix@stats\n" +
+	var config strings.Builder
+	config.WriteString("global\n maxconn 100\n nbthread 1\n stats socket unix@stats\n" +
 		"defaults\n mode tcp\n timeout connect 30s\n timeout check 30s\n timeout client 5m\n timeout server 5m\n" +
-		" source " + proxyAddress + "\n default-server inter 200ms fall 100\n"
+		" source " + proxyAddress + "\n default-server inter 200ms fall 100\n")
 	for _, r := range routes {
-		config += fmt.Sprintf("listen %s\n bind %s\n %s\n server node %s %s\n", r.name, r.front, r.check, r.back, r.server)
+		fmt.Fprintf(&config, "listen %s\n bind %s\n %s\n server node %s %s\n", r.name, r.front, r.check, r.back, r.server)
 	}
 	libraries, err := filepath.Glob(filepath.Join(c.Tools.HAProxy, "usr", "lib", "*-linux-*"))
 	c.NoError(err)
 	haproxy := programs.AddProgram(routes[0].front, []string{"LD_LIBRARY_PATH=" + strings.Join(libraries, ":")},
-		filepath.Join(c.Tools.HAProxy, "usr", "sbin", "haproxy"), "-db", "-f", c.WriteFile(filepath.Join(programs.Dir, "haproxy.cfg"), config))
+		filepath.Join(c.Tools.HAProxy, "usr", "sbin", "haproxy"), "-db", "-f", c.WriteFile(filepath.Join(programs.Dir, "haproxy.cfg"), config.String()))
 	c.NoError(haproxy.Start())
 	c.NoError(haproxy.AwaitListening(c.Ctx))
 }

@@ -118,7 +118,7 @@ func avroDefaults() (all []string) {
 		`{"type":"fixed","name":"F","size":1}`, `{"type":"enum","name":"E","symbols":["A"]}`, `{"type":"array","items":["null","int"]}`,
 		`{"type":"map","values":"int"}`,
 		`{"type":"record","name":"I","fields":[{"name":"x","type":"int"},{"name":"y","type":"double","default":"NaN"}]}`} {
-		for _, value := range strings.Fields(`null true 0 -0 1.0 1e3 2147483648 9223372036854775808 "" "A" "BC" "1" "NaN" "€" [] [null,1] [""] ` +
+		for value := range strings.FieldsSeq(`null true 0 -0 1.0 1e3 2147483648 9223372036854775808 "" "A" "BC" "1" "NaN" "€" [] [null,1] [""] ` +
 			`{} {"x":1} {"x":1,"z":1} {"x":1,"y":"NaN"} {"x":null} {"double":1}`) {
 			all = append(all, `{"type":"record","name":"R","fields":[{"name":"a","type":`+typ+`,"default":`+value+`}]}`)
 		}

@@ -87,11 +87,12 @@ func (r *registryCluster) must(c *harness.Check, client string, words ...string)
 }
 
 func packRecord(record *kgo.Record) string {
-	packed := hex.EncodeToString(record.Value) + ","
+	var packed strings.Builder
+	packed.WriteString(hex.EncodeToString(record.Value) + ",")
 	for _, header := range record.Headers {
-		packed += hex.EncodeToString(header.Value)
+		packed.WriteString(hex.EncodeToString(header.Value))
 	}
-	return packed
+	return packed.String()
 }
 
 func unpackRecord(c *harness.Check, topic, packed string) *kgo.Record {

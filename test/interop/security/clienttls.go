@@ -121,7 +121,7 @@ func speaksTLS(s *harness.Suite, f clientTLS, who, auth string) {
 	s.Check("certificates "+auth+": kcat as "+who, func(c *harness.Check) {
 		c.KcatProduce(topic, checks.Text(checks.Numbers(101, 200)), f.kcat(who)...)
 		c.SameLines(c.KcatConsume(topic, f.kcat(who)...), checks.Numbers(1, 200)...)
-		for _, addr := range strings.Split(c.Broker.Addr, ",") {
+		for addr := range strings.SplitSeq(c.Broker.Addr, ",") {
 			c.Matches(c.Kcat("", append(f.kcat(who), "-L")...), `^ +broker \d+ at `+strings.ReplaceAll(addr, ".", `\.`)+`\b`)
 		}
 	})

@@ -62,7 +62,8 @@ func (k *kdc) admin(c *harness.Check, realm string, commands ...string) {
 func (k *kdc) start(c *harness.Check) {
 	address := c.FreeAddress(harness.Loopback)
 	modules, _ := filepath.Glob(filepath.Join(c.Tools.Kerberos, "usr/lib/*/krb5/plugins/kdb"))
-	text := fmt.Sprintf(`[libdefaults]
+	var text strings.Builder
+	text.WriteString(fmt.Sprintf(`[libdefaults]
 default_realm = %[1]s
 dns_lookup_kdc = false
 dns_lookup_realm = false
@@ -83,14 +84,14 @@ kdc = STDERR
 [dbmodules]
 db_module_dir = %[3]s
 [realms]
-`, brokersRealm, address, strings.Join(modules, ""), referredDomain)
+`, brokersRealm, address, strings.Join(modules, ""), referredDomain))
 	realms, args := []string{brokersRealm, nearRealm, farRealm}, []string{"-n"}
 	for _, realm := range realms {
-		text += fmt.Sprintf("%s = {\nkdc = %s\ndatabase_name = %[3]s\nkey_stash_file = %[3]s.stash\nmax_renewable_life = 1d\n"+
-			"default_principal_flags = +preauth\n}\n", realm, address, k.path(realm))
+		text.WriteString(fmt.Sprintf("%s = {\nkdc = %s\ndatabase_name = %[3]s\nkey_stash_file = %[3]s.stash\nmax_renewable_life = 1d\n"+
+			"default_principal_flags = +preauth\n}\n", realm, address, k.path(realm)))
 		args = append(args, "-r", realm)
 	}
-	k.conf = c.WriteFile(k.path("krb5.conf"), text)
+	k.conf = c.WriteFile(k.path("krb5.conf"), text.String())
 	for i, realm := range realms {
 		c.Exec(k.program(c, "sbin/kdb5_util", "-r", realm, "create", "-s", "-P", "master"))
 		if i > 0 {

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/bench/comparison"
@@ -100,11 +101,12 @@ func (r *run) includes(k *kind) bool {
 func (r *run) startClients(ctx context.Context, tools *kafka.Tools) error {
 	if r.options.Client != "franz" {
 		for _, settings := range [][]string{nil, {"request.timeout.ms=1000"}} {
-			name := "java"
+			var name strings.Builder
+			name.WriteString("java")
 			for _, s := range settings {
-				name += " " + s
+				name.WriteString(" " + s)
 			}
-			j, err := newJavaClient(name, tools.Program("Producing", append([]string{r.cluster.Bootstrap()}, settings...)...))
+			j, err := newJavaClient(name.String(), tools.Program("Producing", append([]string{r.cluster.Bootstrap()}, settings...)...))
 			if err != nil {
 				return err
 			}

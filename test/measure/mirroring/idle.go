@@ -38,7 +38,7 @@ func (o Idle) Check() error {
 
 // Run counts the bytes between the mirror and its source, and then times commits and new topics.
 func (o Idle) Run(ctx context.Context, env *harness.Env) error {
-	s := &source{Options: Options{Nodes: 1, Promoted: o.Partitions}, env: env, chronik: !o.Kafka}
+	s := &source{Nodes: 1, Promoted: o.Partitions, env: env, chronik: !o.Kafka}
 	s.results = table.New("An idle mirror", mirror{}.String())
 	defer s.results.Print(env.Out)
 	return s.run(ctx, func() error {

@@ -31,15 +31,16 @@ type Options struct {
 
 // Describe lists the workloads, for the help text.
 func Describe() string {
-	text := "\nWorkloads:\n"
+	var text strings.Builder
+	text.WriteString("\nWorkloads:\n")
 	for _, w := range workloads() {
-		text += fmt.Sprintf("  %-12s %s\n", w.name, w.what)
+		fmt.Fprintf(&text, "  %-12s %s\n", w.name, w.what)
 	}
-	text += "\nWorkloads with -tiering:\n"
+	text.WriteString("\nWorkloads with -tiering:\n")
 	for _, p := range parts() {
-		text += fmt.Sprintf("  %-12s %s\n", p.name, p.what)
+		fmt.Fprintf(&text, "  %-12s %s\n", p.name, p.what)
 	}
-	return text
+	return text.String()
 }
 
 // Check validates the options.

@@ -34,12 +34,12 @@ func must(t testing.TB, err error) {
 func emptyPoint(t testing.TB, partitions int, more ...meta.Record) *Point {
 	t.Helper()
 	records := []meta.Record{
-		&meta.VersionRecord{Version: meta.Version4}, &meta.ClusterRecord{ID: "cluster"}, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1}},
+		&meta.VersionRecord{Version: meta.Version4}, &meta.ClusterRecord{ID: "cluster"}, &meta.RegisterBrokerRecord{ID: 1},
 		&meta.TopicRecord{ID: topicID, Name: "t"},
 	}
 	for n := range model.Partition(partitions) {
 		one := []model.NodeID{1}
-		records = append(records, &meta.PartitionRecord{Topic: topicID, Index: n, Partition: meta.Partition{Replicas: one, ISR: one, Leader: 1}})
+		records = append(records, &meta.PartitionRecord{Topic: topicID, Index: n, Replicas: one, ISR: one, Leader: 1})
 	}
 	image, err := new(meta.Image).After(append(records, more...), 9)
 	must(t, err)

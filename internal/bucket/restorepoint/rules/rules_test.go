@@ -17,18 +17,18 @@ var data, state, other = model.TopicID{1}, model.TopicID{2}, model.TopicID{3}
 
 func partitionRecord(topic model.TopicID, number model.Partition, epoch model.LeaderEpoch) meta.Record {
 	replicas := []model.NodeID{1}
-	return &meta.PartitionRecord{Topic: topic, Index: number, Partition: meta.Partition{Replicas: replicas, ISR: replicas, Leader: 1, LeaderEpoch: epoch}}
+	return &meta.PartitionRecord{Topic: topic, Index: number, Replicas: replicas, ISR: replicas, Leader: 1, LeaderEpoch: epoch}
 }
 
 // imageWith returns an image of index 100, whose partition data-0 has a leader epoch, and the remote log [0, 10) in generation 5.
 func imageWith(t *testing.T, epoch model.LeaderEpoch, more ...meta.Record) *meta.Image {
 	t.Helper()
 	image, err := new(meta.Image).After(append([]meta.Record{
-		&meta.VersionRecord{Version: meta.Version4}, &meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1}},
+		&meta.VersionRecord{Version: meta.Version4}, &meta.RegisterBrokerRecord{ID: 1},
 		&meta.TopicRecord{ID: data, Name: "data"}, partitionRecord(data, 0, epoch),
 		&meta.TopicRecord{ID: state, Name: "__transaction_state", Internal: true}, partitionRecord(state, 0, 0),
 		&meta.RemoteLogRecord{Topic: data, Log: model.RemoteLog{Generation: 5, Manifest: "m", End: 10}},
-		&meta.BucketRecord{Bucket: meta.Bucket{ID: "own", Generation: 7, Sources: []meta.BucketSource{{ID: "lent"}, {ID: "owned", Owned: true}}}},
+		&meta.BucketRecord{ID: "own", Generation: 7, Sources: []meta.BucketSource{{ID: "lent"}, {ID: "owned", Owned: true}}},
 	}, more...), 100)
 	if err != nil {
 		t.Fatal(err)

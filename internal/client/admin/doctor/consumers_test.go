@@ -51,7 +51,7 @@ func TestTransactions(t *testing.T) {
 			c.Groups = groupAt(state, insight.PartitionLag{Blocked: true})
 			for i := range 2 * count {
 				c.Transactions = append(c.Transactions, transactions.OpenTransaction{
-					Place: transactions.Place{Topic: "t", Partition: int32(i)}, ProducerID: new(int64(i / 2)),
+					Topic: "t", Partition: int32(i), ProducerID: new(int64(i / 2)),
 					ID:    new(fmt.Sprint("job", i/2)),
 					AgeMs: &ageMs, TimeoutMs: new(int32(900_000)),
 				})

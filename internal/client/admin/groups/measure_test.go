@@ -47,8 +47,8 @@ func TestAnAssignedChangelogIsNoLag(t *testing.T) {
 		require.NoError(t, errors.Join(err, b.Client().ProduceSync(ctx, &kgo.Record{Topic: topic, Key: []byte("k")}).FirstErr()))
 		assigned[topic] = []int32{0}
 	}
-	g := &groups.Summary{Group: "g", Lag: insight.Lag{{Topic: "input", LagAmount: insight.LagAmount{Records: new(int64)}}}}
-	members := []groups.Member{{MemberSummary: groups.MemberSummary{Assigned: assigned}}}
+	g := &groups.Summary{Group: "g", Lag: insight.Lag{{Topic: "input", Records: new(int64)}}}
+	members := []groups.Member{{Assigned: assigned}}
 	e := groups.Client{Cluster: cluster, Timeout: time.Minute}.Explain(ctx, g, members)
 	if *g.Records != 1 || g.Uncommitted != 1 || !strings.HasSuffix(e.ChangelogNote, ": changelog (records: 1).") {
 		t.Errorf("the lag is %d, with %+v and %+v", *g.Records, g.LagCauses, e)

@@ -60,7 +60,7 @@ func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, commi
 		check.Add(b)
 		seen[name].Next = check.Next
 		if check.Gap {
-			if err := add(name, event{Batch: cut.Batch{First: min(b.BaseOffset(), to[name]-1)}, gap: true}); err != nil || b.BaseOffset() >= to[name] {
+			if err := add(name, event{First: min(b.BaseOffset(), to[name]-1), gap: true}); err != nil || b.BaseOffset() >= to[name] {
 				return err
 			}
 		}
@@ -103,7 +103,7 @@ func (s *Searcher) feed(ctx context.Context, finder *cut.Finder, from, to, commi
 	}
 	for name, c := range seen {
 		if !c.Reaches(to[name]) {
-			err = cmp.Or(err, add(name, event{Batch: cut.Batch{First: to[name] - 1}, gap: true}))
+			err = cmp.Or(err, add(name, event{First: to[name] - 1, gap: true}))
 		}
 		if r := s.read[name]; r != nil {
 			r.end = to[name]

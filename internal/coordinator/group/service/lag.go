@@ -137,7 +137,7 @@ func uncommittedOf(g *group.Progress, fits func(count int) bool) (missing []shar
 	for _, t := range g.Consumed {
 		for p := range t.Partitions {
 			if key := (sharestate.Key{Topic: t.ID, Partition: model.Partition(p)}); !has[key] {
-				missing = append(missing, sharestate.Result{State: sharestate.State{Key: key, Start: uncommitted}})
+				missing = append(missing, sharestate.Result{Key: key, Start: uncommitted})
 			}
 		}
 	}

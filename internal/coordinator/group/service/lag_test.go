@@ -19,7 +19,7 @@ func TestLagIsTrueOrUnknown(t *testing.T) {
 	require.NoError(t, err)
 	f := func(start model.Offset, complete int32, log relay.Bounds, want string) {
 		t.Helper()
-		state := sharestate.State{Key: sharestate.Key{Topic: id}, Start: start, Complete: complete}
+		state := sharestate.State{Topic: id, Start: start, Complete: complete}
 		records, age := lagOf(now, image, &group.Progress{States: []sharestate.Result{{State: state}}}, []relay.Bounds{log}).Total().Format()
 		if records+" "+age != want {
 			t.Errorf("got %s %s, want %s", records, age, want)
@@ -40,7 +40,7 @@ func TestFinishedRecordsBehindWaitingOnesAreNeitherLagNorLost(t *testing.T) {
 	id := model.TopicID{1}
 	image, err := meta.Build(&meta.TopicRecord{ID: id, Name: "t"})
 	require.NoError(t, err)
-	states := []sharestate.Result{{State: sharestate.State{Key: sharestate.Key{Topic: id}, Complete: 999_997}, Waiting: 3}}
+	states := []sharestate.Result{{Topic: id, Complete: 999_997, Waiting: 3}}
 	for start, deleted := range map[model.Offset]int64{0: 0, 500_000: 3} {
 		p := lagOf(time.Now(), image, &group.Progress{States: states}, []relay.Bounds{{Start: start, End: 1e6, Unread: int64(1e6 - start)}})[0]
 		if *p.Records != 3 || p.Waiting != 3 || p.Deleted != deleted {
@@ -51,11 +51,11 @@ func TestFinishedRecordsBehindWaitingOnesAreNeitherLagNorLost(t *testing.T) {
 
 func TestPartitionsWithoutAnOffsetAreBounded(t *testing.T) {
 	topic := &meta.Topic{ID: model.TopicID{1}, Partitions: make([]meta.Partition, 3)}
-	committed := sharestate.Result{State: sharestate.State{Key: sharestate.Key{Topic: topic.ID, Partition: 1}}}
+	committed := sharestate.Result{Topic: topic.ID, Partition: 1}
 	groups, errs := []group.Progress{
 		{Consumed: []*meta.Topic{topic}},
-		{Consumed: []*meta.Topic{topic}, Summary: group.Summary{Members: 1}, States: []sharestate.Result{committed}},
-		{Consumed: []*meta.Topic{topic}, Summary: group.Summary{ID: "ann's"}},
+		{Consumed: []*meta.Topic{topic}, Members: 1, States: []sharestate.Result{committed}},
+		{Consumed: []*meta.Topic{topic}, ID: "ann's"},
 	}, make([]error, 3)
 	addUncommitted(groups, errs, 4, acl.Set{}.With([]acl.Binding{
 		{Type: acl.Group, Name: "ann", Pattern: acl.Prefixed, Principal: "User:ann", Host: "*", Operation: acl.Read, Permission: acl.Allow},

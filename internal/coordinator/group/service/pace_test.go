@@ -18,10 +18,10 @@ func TestMembersThatDieOneAfterAnotherAreACrashLoop(t *testing.T) {
 	log := relay.Bounds{End: 100, Since: 1, Recent: model.RecentOffset{Moved: model.TimestampOf(now), Before: [3]model.Offset{99, 90, 80}}}
 	for apart, want := range map[time.Duration]insight.Verdict{time.Minute: insight.Stuck, time.Second: ""} {
 		g := group.Progress{
-			Summary: group.Summary{Members: 1}, NeverCommitted: true, Subscribed: []*meta.Topic{{}},
+			Members: 1, NeverCommitted: true, Subscribed: []*meta.Topic{{}},
 			Timeouts: []time.Time{now.Add(-3 * apart), now.Add(-2 * apart), now.Add(-apart)},
 		}
-		p := insight.PartitionLag{Offset: model.NoOffset, LagAmount: insight.LagAmount{Records: new(int64(100))}}
+		p := insight.PartitionLag{Offset: model.NoOffset, Records: new(int64(100))}
 		p.Pace = paceOf(now, &g, sharestate.Result{}, log, p)
 		if got := (insight.Lag{p}).Diagnose(); got.Verdict != want {
 			t.Errorf("%s apart: %+v", apart, got)

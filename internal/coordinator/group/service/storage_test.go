@@ -40,7 +40,7 @@ func newStored(t *testing.T) *stored {
 	id, alone := model.UUID{1}, []model.NodeID{1}
 	image, delta, err := new(meta.Image).Apply([]meta.Record{
 		&meta.TopicRecord{ID: id, Name: group.OffsetsTopic},
-		&meta.PartitionRecord{Topic: id, Partition: meta.Partition{Replicas: alone, ISR: alone, Leader: 1}},
+		&meta.PartitionRecord{Topic: id, Replicas: alone, ISR: alone, Leader: 1},
 	}, 1)
 	require.NoError(t, err)
 	set.Apply(delta, image)

@@ -105,7 +105,7 @@ func TestListGroupsHasNoHoles(t *testing.T) {
 		records := []meta.Record{&meta.TopicRecord{ID: id, Name: group.OffsetsTopic}}
 		for i := range 2 {
 			records = append(records, &meta.PartitionRecord{Topic: id, Index: model.Partition(i),
-				Partition: meta.Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1}})
+				Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1})
 		}
 		image, err := new(meta.Image).After(records, 1)
 		require.NoError(t, err)

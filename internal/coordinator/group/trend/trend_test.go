@@ -16,7 +16,7 @@ import (
 func after(s second) time.Time { return time.Unix(1_800_000_000+int64(s), 0) }
 
 func behind(topic string, n int64) insight.PartitionLag {
-	return insight.PartitionLag{Topic: topic, LagAmount: insight.LagAmount{Records: &n, Seconds: new(float64(n))}}
+	return insight.PartitionLag{Topic: topic, Records: &n, Seconds: new(float64(n))}
 }
 
 func all(string) bool { return true }

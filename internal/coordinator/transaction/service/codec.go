@@ -130,8 +130,8 @@ func encodeInquiry(q inquiryRequest) []byte {
 func decodeInquiry(b []byte) (inquiryRequest, error) {
 	r := codec.NewReader(b)
 	q := inquiryRequest{
-		Shard:      model.Partition(r.Varint()),
-		Inquiry:    transaction.Inquiry{Producer: readProducer(r), Abort: readBool(r), Partition: readPartition(r), Topic: r.UUID()},
+		Shard:    model.Partition(r.Varint()),
+		Producer: readProducer(r), Abort: readBool(r), Partition: readPartition(r), Topic: r.UUID(),
 		StateTopic: r.UUID(),
 	}
 	q.Recovered = r.More()

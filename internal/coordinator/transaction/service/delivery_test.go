@@ -27,7 +27,7 @@ func imageWith(t *testing.T, topics ...string) *meta.Image {
 		id := model.NewUUID()
 		records = append(records, &meta.TopicRecord{ID: id, Name: name},
 			&meta.PartitionRecord{
-				Topic: id, Partition: meta.Partition{Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: model.NoNode},
+				Topic: id, Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: model.NoNode,
 			})
 	}
 	image, err := new(meta.Image).After(records, 1)

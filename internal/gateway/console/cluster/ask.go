@@ -68,7 +68,7 @@ func askAll(ctx context.Context, c endpoint.Call, q nodeinfo.Request) (*response
 		asking.Go(func() { reports[i] = askOther(ctx, c, node, q) })
 	}
 	asking.Wait()
-	r := &responses{reports: []*nodeinfo.Report{own}, gaps: gaps{Silent: []int32{}}}
+	r := &responses{reports: []*nodeinfo.Report{own}, Silent: []int32{}}
 	for i, node := range others {
 		if reports[i] != nil {
 			r.reports = append(r.reports, reports[i])

@@ -37,7 +37,7 @@ func getLoad(ctx context.Context, c endpoint.Call) (*load, error) {
 	} else if r, _, err = askOwn(ctx, c, q); err != nil {
 		return nil, err
 	}
-	l := &load{gaps: gaps{Silent: []int32{}}}
+	l := &load{Silent: []int32{}}
 	switch {
 	case r == nil:
 		l.Silent = []int32{id}

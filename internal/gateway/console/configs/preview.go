@@ -44,7 +44,7 @@ func preview(ctx context.Context, c endpoint.Call) (*effect, error) {
 	if len(all) == 0 {
 		return nil, endpoint.NotFound("No node that answers has the setting %s.", ch.Setting)
 	}
-	e := &effect{Steps: []step{}, Effect: configs.Effect{Warnings: []string{}}}
+	e := &effect{Steps: []step{}, Warnings: []string{}}
 	e.Note(ch.scopeNote(d))
 	if ch.Kind == configs.Node && d.Name == uncleanSetting {
 		e.Warn("A value for one node applies only while that node is the active controller. Set it for the cluster or for a topic.")

@@ -64,11 +64,10 @@ func (s *service) open(ctx context.Context, c endpoint.Call) (*source, error) {
 	if err != nil {
 		return nil, err
 	}
-	from := &source{query: c.Query, topic: topic, Reader: scan.Reader{
+	from := &source{query: c.Query, topic: topic,
 		Cluster: c.Cluster, Uncommitted: c.Query.Get("uncommitted") == "1", BytesPerSecond: scan.MiBPerSecond << 20,
 		RetryTimeout: retryTimeout,
-		Known:        kadm.TopicDetails{topic.Topic: topic}, BatchBytesMax: batchBytesMax,
-	}}
+		Known:        kadm.TopicDetails{topic.Topic: topic}, BatchBytesMax: batchBytesMax}
 	from.Share(&s.budget)
 	from.Reserve = func(bytes int) error { return c.Memory.Set(ctx, from, bytes) }
 	for _, p := range topic.Partitions.Sorted() {

@@ -123,7 +123,7 @@ func listDeleted(ctx context.Context, c endpoint.Call) ([]deletedTopic, error) {
 	all := []deletedTopic{}
 	for _, t := range slices.Backward(softDeleted) {
 		all = append(all, deletedTopic{
-			target: target{Name: t.Name, ID: t.ID}, Partitions: t.Partitions,
+			Name: t.Name, ID: t.ID, Partitions: t.Partitions,
 			Deleted: t.Deleted.UnixMilli(), PurgeTime: t.Until.UnixMilli(), Obstacle: t.Obstacle,
 		})
 	}

@@ -15,7 +15,7 @@ func TestDiagnosis(t *testing.T) {
 		var lag Lag
 		for i, p := range paces {
 			p.WindowMs, p.Overdue = minute, 1000
-			lag = append(lag, PartitionLag{Partition: model.Partition(i), LagAmount: LagAmount{Records: new(int64(1000))}, Pace: &p})
+			lag = append(lag, PartitionLag{Partition: model.Partition(i), Records: new(int64(1000)), Pace: &p})
 			if owners != nil {
 				lag[i].Owner = owners[i]
 			}

@@ -54,7 +54,7 @@ type Reader struct {
 }
 
 func readerOf(b record.Batch) *Reader {
-	return &Reader{Bounds: Bounds{End: b.NextOffset()}, SkipHeaders: true, Batch: b}
+	return &Reader{End: b.NextOffset(), SkipHeaders: true, Batch: b}
 }
 
 // Visible reports whether a read_committed consumer gets the current record.

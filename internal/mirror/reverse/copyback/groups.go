@@ -295,7 +295,7 @@ func (c *Copier) planGroup(ctx context.Context, g *groupPlan, listed, listedAtKa
 	}
 	for _, p := range c.all { // where a share group has no start offset, it begins at 0 here, and perhaps at the end at Kafka
 		if _, exists := atChronik.Lookup(p.topic, p.index); g.share && !exists && len(atChronik[p.topic]) > 0 {
-			atChronik.Add(kadm.OffsetResponse{Offset: kadm.Offset{Topic: p.topic, Partition: p.index}})
+			atChronik.Add(kadm.OffsetResponse{Topic: p.topic, Partition: p.index})
 		}
 	}
 	atKafka, err := fetchOffsets(ctx, c.kafka, g, c.copies)
@@ -357,9 +357,8 @@ func (c *Copier) compareOffsets(g *groupPlan, atChronik, atKafka kadm.OffsetResp
 		g.predicted = g.predicted || !final && p.of.Translated != ""
 		commits, bothSides := o.decide()
 		if commits {
-			next := &commit{partition: p, metadata: ours.Metadata, journaledCommit: journaledCommit{
-				Group: g.id, Share: g.share, Chronik: o.chronik, Kafka: o.translated, Before: o.kafka, BeforeMetadata: theirs.Metadata,
-			}}
+			next := &commit{partition: p, metadata: ours.Metadata,
+				Group: g.id, Share: g.share, Chronik: o.chronik, Kafka: o.translated, Before: o.kafka, BeforeMetadata: theirs.Metadata}
 			if o.earlier != nil && o.earlier.Kafka == o.kafka {
 				next.Before, next.BeforeMetadata = o.earlier.Before, o.earlier.BeforeMetadata
 			}

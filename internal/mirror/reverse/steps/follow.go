@@ -324,8 +324,8 @@ func storedOffsets(ctx context.Context, m *site.Mirror, topics []string) (*mirro
 		if sums, wanted := atPromotion[at.Topic]; wanted {
 			_, noted := sums[at.Group]
 			r.Offsets = append(r.Offsets, mirrorjob.GroupOffset{
-				GroupPartition: mirrorjob.GroupPartition{Group: at.Group, Topic: at.Topic, Partition: at.Partition},
-				Offset:         c.Offset, Moved: local.HasMoved(key) || reset[key], InUse: local.InUse[key], Began: sums != nil && !noted,
+				Group: at.Group, Topic: at.Topic, Partition: at.Partition,
+				Offset: c.Offset, Moved: local.HasMoved(key) || reset[key], InUse: local.InUse[key], Began: sums != nil && !noted,
 			})
 		}
 	}

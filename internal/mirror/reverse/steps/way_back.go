@@ -121,7 +121,7 @@ func reopen(ctx context.Context, m *site.Mirror, topics []*meta.Topic, accept lo
 	var records []*note.WayBack
 	var unfenced []string
 	for _, t := range topics {
-		w := cmp.Or(site.WayBackOf(m.Meta(), t), &note.WayBack{WayBack: mirrorjob.WayBack{Topic: t.Name}})
+		w := cmp.Or(site.WayBackOf(m.Meta(), t), &note.WayBack{Topic: t.Name})
 		w.Undoing = true
 		records = append(records, w)
 		if w.Unfenced {

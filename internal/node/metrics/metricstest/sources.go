@@ -53,14 +53,14 @@ func Image(t testing.TB) *meta.Image {
 	topic := model.TopicID{1}
 	partition := func(index model.Partition, leader model.NodeID, isr ...model.NodeID) meta.Record {
 		return &meta.PartitionRecord{Topic: topic, Index: index,
-			Partition: meta.Partition{Replicas: []model.NodeID{1, 2, 3}, ISR: isr, Leader: leader}}
+			Replicas: []model.NodeID{1, 2, 3}, ISR: isr, Leader: leader}
 	}
 	i, _, err := new(meta.Image).Apply([]meta.Record{
 		&meta.VersionRecord{Version: meta.Version5},
 		&meta.ConfigRecord{Resource: meta.Resource{Type: meta.TopicPolicyResource, Name: "ord"}, Name: "partitions.total.max", Value: "9"},
-		&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 1, Incarnation: incarnation, Epoch: 1}},
-		&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 2, Epoch: 1, Fenced: true}},
-		&meta.RegisterBrokerRecord{Broker: meta.Broker{ID: 3, Epoch: 1}},
+		&meta.RegisterBrokerRecord{ID: 1, Incarnation: incarnation, Epoch: 1},
+		&meta.RegisterBrokerRecord{ID: 2, Epoch: 1, Fenced: true},
+		&meta.RegisterBrokerRecord{ID: 3, Epoch: 1},
 		&meta.TopicRecord{ID: topic, Name: "orders"},
 		partition(0, 1, 1, 3), partition(1, 2, 1, 2, 3), partition(2, model.NoNode, 1),
 	}, 42)
@@ -76,7 +76,7 @@ func localReplicas(now time.Time) []metrics.Partition {
 	return []metrics.Partition{
 		{Topic: "orders", Partition: 0, Leader: 1, LeaderEpoch: 4, Replicas: all, ISR: []model.NodeID{1, 3}, MinInsync: 2,
 			LogStart: 10, HighWatermark: 90, LogEnd: 100, Size: 5000,
-			Remote: &nodeinfo.Remote{Bytes: 9000, Backlog: nodeinfo.Backlog{WaitingBytes: 70, WaitingSince: now.Add(-time.Hour).UnixMilli()}},
+			Remote: &nodeinfo.Remote{Bytes: 9000, WaitingBytes: 70, WaitingSince: now.Add(-time.Hour).UnixMilli()},
 			Followers: []metrics.Follower{
 				{Node: 2, LogEnd: 40, LastCaughtUp: now.Add(-time.Minute), Stalled: now.Add(-time.Minute)},
 				{Node: 3, LogEnd: 100, CaughtUp: true, LastCaughtUp: now},
@@ -126,7 +126,7 @@ func Sources(t testing.TB) metrics.Sources {
 		},
 		Requests: requestStats,
 		Groups: func() group.Stats {
-			return group.Stats{Lags: []group.LagSummary{{Summary: group.Summary{ID: "g"}, Lag: LagWithCauses()}}}
+			return group.Stats{Lags: []group.LagSummary{{ID: "g", Lag: LagWithCauses()}}}
 		},
 		Shares: func() share.Stats { return share.Stats{} },
 		Certificates: func() []host.Certificate {
@@ -167,8 +167,8 @@ func Sources(t testing.TB) metrics.Sources {
 			orders := model.TopicPartition{Topic: "orders"}
 			return metrics.Mirrors{
 				Led: []fetch.LocalState{
-					{Mirror: "old", Name: orders, State: fetch.State{Led: true, SourceEnd: 5, Lag: time.Second}},
-					{Mirror: "old", Name: orders, State: fetch.State{Led: true, SourceEnd: 7, Lag: 3 * time.Second, Error: "refused"}, Halted: true},
+					{Mirror: "old", Name: orders, Led: true, SourceEnd: 5, Lag: time.Second},
+					{Mirror: "old", Name: orders, Led: true, SourceEnd: 7, Lag: 3 * time.Second, Error: "refused", Halted: true},
 				},
 				Watched: watchedMirrors(),
 			}
@@ -195,18 +195,18 @@ func usedRegistry() metrics.Registry {
 const ForgingID = `a"} 1 \`
 
 func pushingClients(time.Time) telemetry.Stats {
-	return telemetry.Stats{Clients: 1, Counts: telemetry.Counts{Accepted: 2}, Pushers: []telemetry.Pusher{{
-		Client: telemetry.Client{User: "User:ann", ID: ForgingID, Address: netip.MustParseAddrPort("192.0.2.1:5")},
+	return telemetry.Stats{Clients: 1, Accepted: 2, Pushers: []telemetry.Pusher{{
+		User: "User:ann", ID: ForgingID, Address: netip.MustParseAddrPort("192.0.2.1:5"),
 		Series: []telemetry.Series{
-			{Labels: telemetry.Labels{Name: "lag", Topic: "orders"}, Value: 1.5},
-			{Labels: telemetry.Labels{Name: "sent", Counter: true}, Value: 7},
+			{Name: "lag", Topic: "orders", Value: 1.5},
+			{Name: "sent", Counter: true, Value: 7},
 		},
 	}}}
 }
 
 // Lagging returns the lag of a partition whose committed offset is 10.
 func Lagging(topic string, p model.Partition, records int64, seconds float64) insight.PartitionLag {
-	return insight.PartitionLag{Topic: topic, Partition: p, Offset: 10, LagAmount: insight.LagAmount{Records: &records, Seconds: &seconds}}
+	return insight.PartitionLag{Topic: topic, Partition: p, Offset: 10, Records: &records, Seconds: &seconds}
 }
 
 // LagWithCauses returns the lag of three partitions: one is blocked and has deleted records, one has no commit and

@@ -60,8 +60,8 @@ func Compile(text string) (*Regexp, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := compiler{groups: map[int]int32{}}
-	c.wideSteps = 2 + 2*strings.Count(strings.ToLower(text), `\p`)
+	c := compiler{groups: map[int]int32{},
+		wideSteps: 2 + 2*strings.Count(strings.ToLower(text), `\p`)}
 	c.findReferences(root)
 	c.start = c.compile(root, c.add(instruction{op: accept}))
 	if c.err != nil {

@@ -113,7 +113,7 @@ func TestManyPartitionsArePrimedAndMayFallBehind(t *testing.T) {
 
 func TestProducersAndConsumersMustSustainARate(t *testing.T) {
 	for records, want := range map[[2]int64]bool{{1000, 3000}: true, {980, 2940}: true, {900, 3000}: false, {1000, 2000}: false} {
-		l := Loaded{Result: result.Result{Seconds: 10, Sides: []result.Side{{Records: records[0]}, {Records: records[1]}}}}
+		l := Loaded{Seconds: 10, Sides: []result.Side{{Records: records[0]}, {Records: records[1]}}}
 		if (Shape{Rate: 100, Consumers: 3}).Sustained(l.Result) != want {
 			t.Errorf("%v: sustained is not %t", records, want)
 		}

@@ -44,11 +44,11 @@ func TestShapes(t *testing.T) {
 }
 
 func TestFiguresOfALoad(t *testing.T) {
-	l := Loaded{Used: Usage{CPU: 30 * time.Second, ResidentBytes: 123e6, DiskWrites: 100, DiskCounted: true}}
-	l.base = &Loaded{Result: result.Result{Seconds: 1, Sides: []result.Side{{Records: 500, Latency: result.Latency{P99: 8, Max: 9}}}}}
-	l.Seconds = 4
-	l.Sides = []result.Side{{Records: 1000, Bytes: 2e9, Latency: result.Latency{P50: 1, P99: 2, Max: 3}},
-		{Bytes: 8e8, MinuteP99: []float64{3, 6, 4}, Latency: result.Latency{P50: 7, Max: 8}}}
+	l := Loaded{Used: Usage{CPU: 30 * time.Second, ResidentBytes: 123e6, DiskWrites: 100, DiskCounted: true},
+		base:    &Loaded{Seconds: 1, Sides: []result.Side{{Records: 500, Latency: result.Latency{P99: 8, Max: 9}}}},
+		Seconds: 4,
+		Sides: []result.Side{{Records: 1000, Bytes: 2e9, Latency: result.Latency{P50: 1, P99: 2, Max: 3}},
+			{Bytes: 8e8, MinuteP99: []float64{3, 6, 4}, Latency: result.Latency{P50: 7, Max: 8}}}}
 	f := func(name string, of func(Loaded) (float64, bool), want float64) {
 		t.Helper()
 		if got, known := of(l); !known || got != want {

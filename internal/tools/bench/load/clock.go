@@ -23,7 +23,7 @@ type timekeeper struct {
 
 func newTimekeeper(p *Plan) *timekeeper {
 	return &timekeeper{
-		clock:  clock{began: time.Now()},
+		began:  time.Now(),
 		window: measure.NewWindow(p.WarmUp, p.WarmUp+p.Duration),
 		ended:  make(chan struct{}),
 	}

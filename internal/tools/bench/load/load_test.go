@@ -148,7 +148,7 @@ func TestKindsOfErrors(t *testing.T) {
 func TestARunEndsOnceEnoughWasAcknowledged(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		plan := Plan{Duration: time.Minute, Bytes: 250}
-		r := &run{Options: Options{Plan: plan}, timekeeper: newTimekeeper(&plan)}
+		r := &run{Plan: plan, timekeeper: newTimekeeper(&plan)}
 		recorder := r.side(sideProduce).Recorder()
 		for at := time.Duration(0); at < 10*time.Second; at += time.Second {
 			recorder.Done(at, at, 100)

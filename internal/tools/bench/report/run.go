@@ -46,7 +46,7 @@ func (r run) Rows() []row {
 		rows = append(rows, row{Side: s, Rate: s.Rate(r.Seconds), MBRate: float64(s.Bytes) / r.Seconds / 1e6, Failed: s.Failures()})
 	}
 	if len(rows) == 0 {
-		rows = append(rows, row{Side: result.Side{Name: none}, Rate: math.NaN(), MBRate: math.NaN()})
+		rows = append(rows, row{Name: none, Rate: math.NaN(), MBRate: math.NaN()})
 	}
 	return rows
 }

@@ -2,6 +2,7 @@ package warmup
 
 import (
 	"math"
+	"slices"
 	"time"
 )
 
@@ -43,12 +44,12 @@ type window struct{ rate, compiling float64 }
 // lastWindow returns the window at the end of the points, and the points before it. It returns false if they do not fill one.
 func (r Rule) lastWindow(points []Point) (w window, earlier []Point, whole bool) {
 	var work float64
-	for i := len(points) - 1; i >= 0; i-- {
+	for i, point := range slices.Backward(points) {
 		var start Point
 		if i > 0 {
 			start = points[i-1]
 		}
-		work += points[i].Rate * (points[i].Seconds - start.Seconds)
+		work += point.Rate * (point.Seconds - start.Seconds)
 		end := points[len(points)-1]
 		if length := end.Seconds - start.Seconds; length > 0 && length >= r.Window.Seconds() {
 			return window{rate: work / length, compiling: (end.Compiled - start.Compiled) / length}, points[:i], true

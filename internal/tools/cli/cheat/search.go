@@ -88,8 +88,8 @@ func score(c *cobra.Command, otherNames, words []string) (total int, ok bool) {
 func stems(texts ...string) (all []string) {
 	isSeparator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 	for _, word := range strings.FieldsFunc(strings.ToLower(strings.Join(texts, " ")), isSeparator) {
-		if strings.HasSuffix(word, "ies") {
-			word = strings.TrimSuffix(word, "ies") + "y"
+		if before, ok := strings.CutSuffix(word, "ies"); ok {
+			word = before + "y"
 		}
 		for _, ending := range []string{"s", "ment", "ing", "ed", "e"} {
 			if stem := strings.TrimSuffix(word, ending); len(stem) >= 3 {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/chronik/chronik/internal/client"
@@ -89,18 +90,19 @@ func checkHealth(ctx context.Context, env *cli.Env, skip []health.Area) healthRe
 func (r healthReport) sameAs(o healthReport) bool { return r.essence() == o.essence() }
 
 func (r healthReport) essence() string {
-	text := fmt.Sprint(r.Status, r.Nodes, r.Partitions, r.QuorumLeader, r.NodesDown, r.Offline, r.UnderMinISR, r.UnderReplicated, r.Stalled,
-		r.Lost, r.Unchecked)
+	var text strings.Builder
+	text.WriteString(fmt.Sprint(r.Status, r.Nodes, r.Partitions, r.QuorumLeader, r.NodesDown, r.Offline, r.UnderMinISR, r.UnderReplicated, r.Stalled,
+		r.Lost, r.Unchecked))
 	if r.Status == health.Unknown {
-		text += fmt.Sprint(r.Reasons)
+		text.WriteString(fmt.Sprint(r.Reasons))
 	}
 	for _, f := range r.Findings {
-		text += string(f.Kind)
+		text.WriteString(string(f.Kind))
 		if f.Node != nil {
-			text += fmt.Sprint(*f.Node)
+			text.WriteString(fmt.Sprint(*f.Node))
 		}
 	}
-	return text
+	return text.String()
 }
 
 // counts continues the status in the first line.

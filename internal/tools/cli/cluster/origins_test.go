@@ -2,12 +2,10 @@ package cluster
 
 import (
 	"testing"
-
-	"github.com/chronik/chronik/internal/client/admin/configs"
 )
 
 func TestSettingsOfOtherReleasesCanBeUnset(t *testing.T) {
-	described := settingRows{{Layer: configs.Layer{Name: "log.retention.ms"}}, {Layer: configs.Layer{Name: "of.a.later.release"}}}
+	described := settingRows{{Name: "log.retention.ms"}, {Name: "of.a.later.release"}}
 	for name, want := range map[string]bool{
 		"delete.topic.grace.ms": true, "num.io.threads": true, "of.a.later.release": true, "log.retenton.ms": false,
 	} {

@@ -35,12 +35,13 @@ func nagiosText(r *doctor.Report) string {
 		lines[0] += fmt.Sprintf(" %s=%d", s, r.Count(s))
 	}
 	for _, e := range all {
-		line := fmt.Sprintf("%s %s: %s. %s %s", e.Status, strings.Join(e.Checks, ", "),
-			strings.Join(append([]string{strings.TrimRight(e.Headline(), ".?")}, e.Effects...), "; "), e.Meaning, e.Remedy)
+		var line strings.Builder
+		line.WriteString(fmt.Sprintf("%s %s: %s. %s %s", e.Status, strings.Join(e.Checks, ", "),
+			strings.Join(append([]string{strings.TrimRight(e.Headline(), ".?")}, e.Effects...), "; "), e.Meaning, e.Remedy))
 		for _, command := range e.Commands {
-			line += " [" + command + "]"
+			line.WriteString(" [" + command + "]")
 		}
-		lines = append(lines, nagiosLine(line))
+		lines = append(lines, nagiosLine(line.String()))
 	}
 	return strings.Join(lines, "\n")
 }

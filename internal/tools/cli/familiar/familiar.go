@@ -116,11 +116,12 @@ func (l line) listRelated(own *cobra.Command) error {
 		if len(rows) == 0 {
 			continue
 		}
-		text := fmt.Sprintf("%q is not a command here. These take its place:", strings.Join(l.given[:n], " "))
+		var text strings.Builder
+		fmt.Fprintf(&text, "%q is not a command here. These take its place:", strings.Join(l.given[:n], " "))
 		for _, row := range rows {
-			text += fmt.Sprintf("\n  %-*s  %s %s", width, row[0], own.Root().Name(), row[1])
+			fmt.Fprintf(&text, "\n  %-*s  %s %s", width, row[0], own.Root().Name(), row[1])
 		}
-		return errors.New(text)
+		return errors.New(text.String())
 	}
 	return nil
 }

@@ -83,7 +83,7 @@ func (c *call) alterSettings(ctx context.Context, resource kmsg.ConfigResourceTy
 	for _, s := range added {
 		changes = append(changes, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: s.name, Value: &s.value})
 	}
-	for _, deleted := range strings.Fields(strings.ReplaceAll(strings.Join(c.values["delete-config"], " "), ",", " ")) {
+	for deleted := range strings.FieldsSeq(strings.ReplaceAll(strings.Join(c.values["delete-config"], " "), ",", " ")) {
 		changes = append(changes, kmsg.IncrementalAlterConfigsRequestResourceConfig{Name: deleted, Op: kmsg.IncrementalAlterConfigOpDelete})
 	}
 	answer, err := (&kmsg.IncrementalAlterConfigsRequest{Resources: []kmsg.IncrementalAlterConfigsRequestResource{

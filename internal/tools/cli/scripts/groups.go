@@ -100,10 +100,10 @@ func (c *call) printColumns(rows [][]any, widths []int) {
 		}
 	}
 	for _, row := range rows {
-		var line string
+		var line strings.Builder
 		for i, cell := range row {
-			line += fmt.Sprintf("%-*v ", widths[i], cell)
+			fmt.Fprintf(&line, "%-*v ", widths[i], cell)
 		}
-		c.printf("%s", strings.TrimRight(line, " "))
+		c.printf("%s", strings.TrimRight(line.String(), " "))
 	}
 }

@@ -114,7 +114,7 @@ type analyzer struct {
 
 func newAnalyzer(topic string, ranges []scan.Range) *analyzer {
 	a := &analyzer{
-		analysis: analysis{Topic: topic, Codecs: []string{}}, indexes: map[int32]int{}, sizes: hdrhistogram.New(1, math.MaxInt32, 3),
+		Topic: topic, Codecs: []string{}, indexes: map[int32]int{}, sizes: hdrhistogram.New(1, math.MaxInt32, 3),
 	}
 	for i, r := range ranges {
 		a.indexes[r.Partition] = i

@@ -112,7 +112,7 @@ func (o inputOptions) jsonSource(from io.Reader) source {
 }
 
 func (o inputOptions) readDocument(text []byte, r *kgo.Record) error {
-	d := &givenDocument{document: document{Partition: -1}}
+	d := &givenDocument{Partition: -1}
 	if err := plaintext.UnmarshalJSON(text, &d); errors.As(err, new(*plaintext.ShapeError)) {
 		return fmt.Errorf("%w; %s", err, jsonHint)
 	} else if err != nil {

@@ -4,7 +4,7 @@ import "testing"
 
 func TestChronikCommandLines(t *testing.T) {
 	voters := []Spec{
-		{ID: 1, Place: Place{Host: "a", Inside: []string{"nsenter", "-n"}}, Port: 1, ClusterPort: 2, DataDir: "d"},
+		{ID: 1, Host: "a", Inside: []string{"nsenter", "-n"}, Port: 1, ClusterPort: 2, DataDir: "d"},
 		{ID: 2, Port: 3, ClusterPort: 4},
 	}
 	Connect(voters)

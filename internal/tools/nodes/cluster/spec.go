@@ -40,7 +40,7 @@ func NewSpec(id int, dir string) (Spec, error) {
 	}
 	data := filepath.Join(dir, fmt.Sprint("node", id))
 	return Spec{
-		ID: id, Place: Place{Host: "localhost"}, Port: ports[0], ClusterPort: ports[1], DataDir: data, LogPath: data + ".log",
+		ID: id, Host: "localhost", Port: ports[0], ClusterPort: ports[1], DataDir: data, LogPath: data + ".log",
 	}, nil
 }
 

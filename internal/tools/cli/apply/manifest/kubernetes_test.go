@@ -74,7 +74,7 @@ func TestADirectoryIsReadAsByKubectl(t *testing.T) {
 
 func TestAMistypedKindIsNotSkipped(t *testing.T) {
 	text := resource("KafkaTopic", "name: t", "")
-	for _, kind := range strings.Fields("Kafka KafkaBridge KafkaConnect KafkaConnector KafkaMirrorMaker2 KafkaNodePool KafkaRebalance") {
+	for kind := range strings.FieldsSeq("Kafka KafkaBridge KafkaConnect KafkaConnector KafkaMirrorMaker2 KafkaNodePool KafkaRebalance") {
 		text += resource(kind, "name: k", "")
 	}
 	_, err := read(text)

@@ -11,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client/admin/access"
-	"github.com/chronik/chronik/internal/client/admin/configs"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/settings/topicpolicy"
 	"github.com/chronik/chronik/internal/security/acl"
@@ -80,7 +79,7 @@ func (p *Plan) have(want *manifest.Object) *manifest.Object {
 // add adds a step and returns it, unless there are no changes.
 func (c *comparison) add(p phase, want *manifest.Object, changes ...Change) *Step {
 	s := &Step{
-		Action: Alter, Key: want.Key, Changes: changes, Effect: configs.Effect{Notes: []string{}, Warnings: []string{}},
+		Action: Alter, Key: want.Key, Changes: changes, Notes: []string{}, Warnings: []string{},
 		phase: p, want: want, have: c.have(want),
 	}
 	if want.Absent {

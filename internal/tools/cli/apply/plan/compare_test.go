@@ -89,7 +89,7 @@ func TestWhoIsLockedOut(t *testing.T) {
 		observed := parse(t, have)
 		p, err := compare(parse(t, want), &state{objects: observed}, false)
 		require.NoError(t, err)
-		before := access.Managers{Policy: access.Policy{SuperUsers: []string{"User:root"}, Open: true, Groups: map[string][]string{}}}
+		before := access.Managers{SuperUsers: []string{"User:root"}, Open: true, Groups: map[string][]string{}}
 		for _, o := range observed {
 			for _, b := range o.Bindings {
 				before.OnCluster = append(before.OnCluster, b.ACL())

@@ -98,8 +98,8 @@ func (r *repair) examine(ctx context.Context) (*plan, error) {
 	}
 	x := &examination{
 		repair: r, evidence: evidence, scanner: inspect.Scanner{FS: patientFS{r.FS}},
-		clean: r.exists(filepath.Join(r.logDir, datadir.CleanFile)),
-		plan:  plan{superseded: evidence.Superseded, firstTimestamp: model.NoTimestamp},
+		clean:      r.exists(filepath.Join(r.logDir, datadir.CleanFile)),
+		superseded: evidence.Superseded, firstTimestamp: model.NoTimestamp,
 	}
 	snapshots, err := x.list()
 	if err != nil {
