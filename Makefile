@@ -187,6 +187,9 @@ faults: build ## inject faults into clusters of real processes: RUNS=10 SEED=1 S
 matrix: build ## take each client library through ordinary events: CLIENTS=name,name EVENTS=name,name TARGET=chronik|kafka ARGS="-server PATH"
 	go run ./test matrix -target $(TARGET) -clients '$(CLIENTS)' -events '$(EVENTS)' $(ARGS)
 
+fixture: ## keep data of a release, which every later build must open: COMMIT=v0.8.0
+	go run ./test fixture '$(COMMIT)'
+
 fuzz: ## run every fuzz target for a while: T=10s PACKAGES=folder
 	.ci/fuzz '$(T)' '$(PACKAGES)'
 

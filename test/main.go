@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/test/console"
 	"github.com/chronik/chronik/test/faults"
+	"github.com/chronik/chronik/test/fixture"
 	"github.com/chronik/chronik/test/interop"
 	"github.com/chronik/chronik/test/matrix"
 	"github.com/chronik/chronik/test/measure"
@@ -28,6 +29,7 @@ func programs() []program {
 		{"interop", "runs Kafka's tools and other clients against chronik", interop.Run},
 		{"console", "clicks through the console in a browser; takes its screenshots and figures", console.Run},
 		{"faults", "injects faults into clusters of real processes, and checks their guarantees", faults.Run},
+		{"fixture", "has a release store data of every kind, which every later build must open", fixture.Run},
 		{"matrix", "takes each client library through a cluster's ordinary events", matrix.Run},
 		{"measure", "measures a scenario, and prints its figures as Markdown tables", measure.Run},
 	}

@@ -29,7 +29,7 @@ func layers() [][]string {
 		folder("gateway", "memory", "body forward oidc", "login", "console records"),
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "flaghelp kubernetes nodes setup", "bench cli localcluster"),
-		folder("testkit", "inprocess lazygc logtest minio require", "embedded kafkadir observer testclient",
+		folder("testkit", "inprocess lazygc logtest minio require", "embedded fixture kafkadir observer testclient",
 			"archtest brokertest modeltest monthtest sim sweep virtual", "explore"),
 		[][]string{{"chroniktest", "cmd", "examples", "packaging", "test"}},
 	)
@@ -74,7 +74,7 @@ func restrictions() []Restriction {
 			Imports: []string{"github.com/twmb/franz-go/pkg/kgo", "github.com/twmb/franz-go/pkg/kadm"},
 			Except: []string{"internal/client", "internal/gateway", "internal/mirror", "internal/tools", "internal/testkit/brokertest",
 				"internal/testkit/modeltest", "internal/testkit/monthtest", "internal/testkit/sweep", "internal/testkit/testclient",
-				"internal/testkit/virtual", "internal/testkit/embedded", "examples", "packaging/check", "test"},
+				"internal/testkit/virtual", "internal/testkit/embedded", "internal/testkit/fixture", "examples", "packaging/check", "test"},
 			Why: "a broker is a client only of a mirror's source",
 		},
 		{

@@ -85,6 +85,19 @@ func Start(t *testing.T, o broker.Options, settings ...string) *Node {
 	return n
 }
 
+// StartTogether is Start for all nodes of a cluster, each with options and settings of its own. Their ids count from 1.
+func StartTogether(t *testing.T, options []broker.Options, settings [][]string) (nodes []*Node) {
+	t.Helper()
+	network := inprocess.NewNetwork(latency)
+	for i, o := range options {
+		nodes = append(nodes, launch(t, network, i+1, nil, o, settings[i]))
+	}
+	for _, n := range nodes {
+		n.awaitReady()
+	}
+	return nodes
+}
+
 // launch starts a node of the cluster of ids, without waiting until it is ready.
 func launch(t *testing.T, network *inprocess.Network, id int, ids []int, o broker.Options, settings []string) *Node {
 	t.Helper()

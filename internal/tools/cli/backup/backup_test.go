@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,14 +50,6 @@ func runCommand(t *testing.T, addr string, code int, want string, args ...string
 	root.AddCommand(Commands(env)...)
 	if got := env.Run(brokertest.Context(t), root, append(args, "-b", addr)); got != code || !strings.Contains(out.String(), want) {
 		t.Fatalf("exit %d: %s", got, &out)
-	}
-}
-
-func TestABackupOfRelease03IsRestored(t *testing.T) {
-	s := startSource(t)
-	runCommand(t, s.addr, 0, "its cluster's defaults; offsets: unknown", "restore", "testdata/release-0.3")
-	if b := s.mustSave(); !slices.Equal(b.values["orders-0"], []string{"one", "two"}) || b.raw["readers orders-0"] != 1 {
-		t.Errorf("%+v", b)
 	}
 }
 

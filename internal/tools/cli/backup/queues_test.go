@@ -99,7 +99,6 @@ The`
 	to.run(0, "PREFIXED:ord: it is in the backup, and --acls restores it", "restore", whole, "--dry-run")
 	to.run(0, "Lost: nothing", "restore", whole, "other")
 	from.run(0, "Lost: nothing", "restore", whole, "--rename", "orders=a,other=b")
-	to.run(0, "queue, group-setting, acl", "restore", "testdata/release-0.3")
 }
 
 func TestADenialThatMissesARenamedTopicIsNamed(t *testing.T) {
