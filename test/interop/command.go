@@ -62,7 +62,7 @@ func run(ctx context.Context, o harness.Options) (failed int, err error) {
 	}
 	started := time.Now()
 	rep := checks.NewReport(os.Stdout)
-	t := &toolchain.Tools{Place: place, NewestReleaseOnly: o.CI}
+	t := &toolchain.Tools{Place: place}
 	list = installAll(ctx, t, rep, list)
 	fmt.Printf("installed in %.0f s\n", time.Since(started).Seconds())
 

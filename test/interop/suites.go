@@ -27,6 +27,7 @@ import (
 	"github.com/chronik/chronik/test/interop/schemas"
 	"github.com/chronik/chronik/test/interop/scripts"
 	"github.com/chronik/chronik/test/interop/security"
+	"github.com/chronik/chronik/test/interop/smallmachines"
 	"github.com/chronik/chronik/test/interop/streams"
 	"github.com/chronik/chronik/test/interop/tenants"
 	"github.com/chronik/chronik/test/interop/tiering"
@@ -84,6 +85,7 @@ func suites() []suite {
 		{name: "streams", install: toolchain.InstallStreams, run: streams.Run, stage: ownNodes},
 		{name: "streams-groups", install: streams.InstallGroups, run: streams.RunGroups, stage: ownNodes, nightly: true},
 		{name: "upgrade", install: upgrade.Install, run: upgrade.Run, stage: ownNodes},
+		{name: "small-machines", install: toolchain.InstallNothing, run: smallmachines.Run, stage: ownNodes},
 		{name: "consumers", install: groups.Install, run: groups.RunConsumers, stage: ownNodes},
 		{name: "retries", install: groups.Install, run: groups.RunRetries, stage: ownNodes},
 		{name: "retries-outage", install: groups.Install, run: groups.RunLongOutage, stage: ownNodes, nightly: true},

@@ -26,7 +26,7 @@ func TestSuitesAreChosenByName(t *testing.T) {
 		want string
 	}{
 		{harness.Options{}, "kafka-tools java python kafka-3.9 kafka-4.3 kcat kafkajs dump-log restart three-python three-java " +
-			"three-kcat three-kafkajs adopt transactions connect debezium spark faust streams streams-groups upgrade consumers " +
+			"three-kcat three-kafkajs adopt transactions connect debezium spark faust streams streams-groups upgrade small-machines consumers " +
 			"retries retries-outage shares security examples kerberos apply tenants tiering mirror mirror-3.9 mirror-2.1 move move-teams move-guide client-metrics differential access " +
 			"access-3.9 authorizer streams-tasks assignors bring kafka-scripts pages monitoring dashboards moves membership leaders logdirs securing racks " +
 			"cluster-tls client-tls auto-address schemas proxies avro go-test"},

@@ -3,9 +3,6 @@ package upgrade
 import (
 	"context"
 	"fmt"
-	"maps"
-	"path/filepath"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -14,7 +11,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
-	"github.com/chronik/chronik/internal/tools/nodes/command"
 	"github.com/chronik/chronik/test/checks"
 	"github.com/chronik/chronik/test/interop/harness"
 	"github.com/chronik/chronik/test/interop/harness/clientproc"
@@ -22,58 +18,46 @@ import (
 
 // The topics that are carried through an upgrade, of one partition each.
 const (
-	compactedTopic                = "carried-compacted"
-	trimmedTopic                  = "carried-trimmed"
-	pendingTopic                  = "carried-pending" // has a transaction open while nodes change their builds
-	queueTopic                    = "carried-queue"
-	stuckTopic                    = "carried-stuck"
-	undeletedEarly, undeletedLate = "carried-kept-early", "carried-kept-late"
+	compactedTopic = "carried-compacted"
+	trimmedTopic   = "carried-trimmed"
+	pendingTopic   = "carried-pending" // has a transaction open while nodes change their builds
+	queueTopic     = "carried-queue"
+	deletedTopic   = "carried-deleted" // is soft-deleted while nodes change their builds
 )
 
 // batchRecords is how many records are written at a time.
 const batchRecords = 10
 
-// upgradeData is data that the old release has started, and that each step of an upgrade extends and checks.
+// upgradeData is data that the previous release has started, and that each step of an upgrade extends and checks.
 type upgradeData struct {
 	*upgrade
 	plain, transactor, pending *kgo.Client
 	admin                      *kadm.Client
-	// other is the cluster at the other end of the mirrors, or nil if the release has none.
+	// other is the cluster at the other end of the mirrors. It stays at the previous release.
 	other   *cluster.Cluster
 	atOther *kgo.Client
-	// promoted is set once carriedIn is no longer mirrored.
-	promoted bool
 	// firstSchema is the id of the first round's schema.
 	firstSchema int
 
 	round int
 	keys  map[string]string // what compactedTopic has
-	saved map[string]string // the same, at the backup
 }
 
-func (u *upgrade) beginsData(c *harness.Check) {
-	d := &upgradeData{upgrade: u, keys: map[string]string{}}
+func (d *upgradeData) begins(c *harness.Check) {
 	d.plain, d.transactor = d.client(c), d.client(c, kgo.TransactionalID("carried"))
 	d.pending = d.client(c, kgo.TransactionalID("carried-pending"), kgo.TransactionTimeout(15*time.Minute))
-	d.admin, u.data = kadm.NewClient(d.plain), d
+	d.admin = kadm.NewClient(d.plain)
 	d.create(c, compactedTopic, cluster.Size,
 		"cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01", "delete.retention.ms=1000")
-	for _, topic := range []string{trimmedTopic, pendingTopic, queueTopic, undeletedEarly, undeletedLate} {
+	for _, topic := range []string{trimmedTopic, pendingTopic, queueTopic, deletedTopic} {
 		d.create(c, topic, cluster.Size)
 	}
 	d.writeBatch(c, d.plain, trimmedTopic, 0)
-	for _, topic := range []string{undeletedEarly, undeletedLate} {
-		d.writeBatch(c, d.plain, topic, 0)
-		d.trim(c, topic, batchRecords/2)
-		d.writeBatch(c, d.plain, topic, 1)
-		d.chronik(c, d.old, "topic", "delete", topic, "--yes")
-	}
-	c.Kafka("configs", "--alter", "--group", queueTopic, "--add-config", "share.auto.offset.reset=earliest")
-	if d.from.hasBuckets() {
-		d.beginsBucket(c)
-		d.beginsMirrors(c)
-		d.beginsSchemas(c)
-	}
+	d.writeBatch(c, d.plain, deletedTopic, 0)
+	d.chronik(c, d.old, "group", "config", "set", queueTopic, "share.auto.offset.reset=earliest")
+	d.beginsBucket(c)
+	d.beginsMirrors(c)
+	d.beginsSchemas(c)
 	d.nextRound(c)
 	d.nextRound(c)
 	c.Eventually(func() error {
@@ -81,21 +65,22 @@ func (u *upgrade) beginsData(c *harness.Check) {
 		first := d.read(c, compactedTopic)[0]
 		return harness.ErrorUnless(first.Offset > 0, "%s is not compacted", compactedTopic)
 	})
-	d.chronik(c, d.old, "backup", filepath.Join(d.Dir, "backup"), compactedTopic, trimmedTopic)
-	d.saved = maps.Clone(d.keys)
 }
 
 func (d *upgradeData) close() {
-	for _, client := range []*kgo.Client{d.plain, d.transactor, d.pending} {
-		client.Close()
+	for _, client := range []*kgo.Client{d.plain, d.transactor, d.pending, d.atOther} {
+		if client != nil {
+			client.Close()
+		}
 	}
-	d.closeMirrors()
+	if d.other != nil {
+		d.other.Close(d.Options.Keep)
+	}
 }
 
 // chronik runs the chronik command from the same directory as server.
 func (d *upgradeData) chronik(c *harness.Check, server string, args ...string) {
-	c.Exec(command.Line{Args: slices.Concat([]string{filepath.Join(filepath.Dir(server), "chronik"), "--brokers",
-		d.Bootstrap()}, args)})
+	c.Exec(harness.ChronikLine(server, d.Bootstrap(), args...))
 }
 
 // operators returns the build whose chronik command is used in this round. Old and new take turns.
@@ -215,17 +200,17 @@ func (d *upgradeData) nextRound(c *harness.Check) {
 	if d.round > 1 {
 		c.NoError(d.pending.EndTransaction(c.Ctx, kgo.TryCommit))
 		d.counts(c, pendingTopic, 0, (d.round-1)*batchRecords)
+		d.chronik(c, d.operators(), "topic", "undelete", deletedTopic)
+		d.counts(c, deletedTopic, 0, batchRecords)
 	}
+	d.chronik(c, d.operators(), "topic", "delete", deletedTopic, "--yes")
 	c.NoError(d.pending.BeginTransaction())
 	d.writeBatch(c, d.pending, pendingTopic, d.round-1)
 	d.shares(c)
-	if d.from.hasBuckets() {
-		d.extendsBucket(c)
-		d.extendsSchemas(c)
-		if !d.promoted {
-			d.extendsMirrors(c)
-		}
-	}
+	d.extendsBucket(c)
+	d.extendsSchemas(c)
+	d.extendsMirrors(c)
+	d.extendsSecurity(c)
 }
 
 // changesKeys overwrites a common key, writes a key for this round, and deletes an earlier round's key. An aborted
@@ -288,48 +273,4 @@ func (d *upgradeData) leads(c *harness.Check, node int, topics ...string) {
 			return harness.ErrorUnless(p.Leader == node, "%s: %+v, want node %d to lead", topic, p, node)
 		})
 	}
-}
-
-// getsStuck gives a partition whose start is inside a batch two more replicas, which the old release cannot fill.
-func (d *upgradeData) getsStuck(c *harness.Check) {
-	d.create(c, stuckTopic, 1)
-	d.writeBatch(c, d.plain, stuckTopic, 0)
-	d.writeBatch(c, d.plain, stuckTopic, 1)
-	d.trim(c, stuckTopic, batchRecords/2)
-	leader := d.AwaitFullISR(c, stuckTopic).Leader
-	d.move(c, stuckTopic, leader)
-	for _, id := range harness.OtherNodes(leader) {
-		c.Eventually(func() error {
-			refusals := 0
-			for line := range strings.Lines(c.ReadLog(d.Node(id))) {
-				if strings.Contains(line, "cannot be used") && strings.Contains(line, stuckTopic) {
-					refusals++
-				}
-			}
-			return harness.ErrorUnless(refusals > 1, "node %d has refused the leader's batch %d times", id, refusals)
-		})
-	}
-	d.AwaitShrunkISR(c, stuckTopic, leader)
-}
-
-// recovers checks that the stuck replicas catch up by themselves, without a new metadata.version.
-func (d *upgradeData) recovers(c *harness.Check) {
-	c.Equal("replicas in sync", len(d.AwaitFullISR(c, stuckTopic).ISR), cluster.Size)
-	for node := 1; node <= cluster.Size; node++ {
-		d.leads(c, node, stuckTopic)
-		d.counts(c, stuckTopic, batchRecords/2, 2*batchRecords)
-	}
-}
-
-func (d *upgradeData) undeletes(c *harness.Check, topic string) {
-	d.chronik(c, d.now, "topic", "undelete", topic)
-	d.counts(c, topic, batchRecords/2, 2*batchRecords)
-}
-
-// restores the backup, which was made after the second round.
-func (d *upgradeData) restores(c *harness.Check) {
-	d.chronik(c, d.now, "restore", filepath.Join(d.Dir, "backup"),
-		"--rename", compactedTopic+"=restored-keys,"+trimmedTopic+"=restored-counts")
-	d.hasKeys(c, "restored-keys", d.saved)
-	d.counts(c, "restored-counts", trimmedTo(2), 3*batchRecords)
 }

@@ -1,3 +1,3 @@
-// Package upgrade builds earlier releases of chronik from the git history, and upgrades clusters of them node by node
-// under load. It also checks that this build takes the ordinary loads that a release took, under the same memory limit.
+// Package upgrade builds the previous release of chronik from the git history. It upgrades three nodes of that release one by one
+// under load, and takes them back. The fixtures of testkit/fixture cover the data of all releases.
 package upgrade

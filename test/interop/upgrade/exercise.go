@@ -19,9 +19,8 @@ import (
 // exercise creates a topic, produces, consumes, changes a setting and reassigns partitions. All of that must work with
 // mixed builds. It runs after every step, so it starts no JVM.
 func (u *upgrade) exercise(c *harness.Check) {
-	if u.data != nil {
-		u.data.nextRound(c)
-	}
+	u.data.nextRound(c)
+	u.groupsConsume(c)
 	u.step++
 	topic := c.Topic("step-" + strconv.Itoa(u.step))
 	client := u.client(c)

@@ -10,7 +10,7 @@ import (
 	"github.com/chronik/chronik/test/interop/harness"
 )
 
-// The cluster mirrors carriedIn from a node that stays at the old release, and that node mirrors carriedOut. Each mirror has
+// The cluster mirrors carriedIn from a node that stays at the previous release, and that node mirrors carriedOut. Each mirror has
 // the name of its topic.
 const carriedIn, carriedOut = "carried-in", "carried-out"
 
@@ -49,22 +49,4 @@ func (d *upgradeData) extendsMirrors(c *harness.Check) {
 		at := copied[carriedIn][0].At
 		return errors.Join(err, harness.ErrorUnless(at == int64(d.round), "the group's copied offset is %d, want %d", at, d.round))
 	})
-}
-
-// promotes the cluster's mirror, which could also fail over, and writes on where the source has ended.
-func (d *upgradeData) promotes(c *harness.Check) {
-	d.chronik(c, d.now, "mirror", "failover", carriedIn, "--dry-run")
-	d.chronik(c, d.now, "mirror", "promote", carriedIn)
-	d.promoted = true
-	d.writeBatch(c, d.plain, carriedIn, d.round)
-	d.counts(c, carriedIn, 0, (d.round+1)*batchRecords)
-}
-
-func (d *upgradeData) closeMirrors() {
-	if d.atOther != nil {
-		d.atOther.Close()
-	}
-	if d.other != nil {
-		d.other.Close(d.Options.Keep)
-	}
 }

@@ -29,11 +29,6 @@ type Tools struct {
 	Schemas     SchemaPrograms
 	Apps        Applications
 	Built       ClientPrograms
-
-	// NewestReleaseOnly limits the earlier releases of chronik that are built to the newest one.
-	NewestReleaseOnly bool
-	// EarlierServers holds the chronik-server of each earlier release, the oldest first. It is nil outside a git checkout.
-	EarlierServers []string
 }
 
 // Checkout returns the root of the repository.

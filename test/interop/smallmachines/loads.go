@@ -1,9 +1,8 @@
-package upgrade
+package smallmachines
 
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/chronik/chronik/test/interop/harness"
 )
@@ -11,7 +10,7 @@ import (
 // load is what one user ordinarily does to a node that has default settings and little memory.
 type load struct {
 	name string
-	// usesHTTP: it needs http.addr, which came with tiered storage.
+	// usesHTTP: it needs http.addr.
 	usesHTTP bool
 	// slow: CI leaves it out.
 	slow bool
@@ -39,11 +38,8 @@ func loads(memoryMiB int) []load {
 	)
 }
 
-// runLoads checks that this build takes the loads that a release has taken under the same memory limit.
-//
-// Each load must be taken by some release, or it would say nothing about the promise. So this build must take them all, and CI
-// saves the time of asking the releases.
-func runLoads(s *harness.Suite) {
+// Run checks that a node takes each load. In CI it uses only the smallest limit, and leaves out the slow loads.
+func Run(s *harness.Suite) {
 	caps := []int{256, 1024}
 	if s.Options.CI {
 		caps = caps[:1]
@@ -52,27 +48,7 @@ func runLoads(s *harness.Suite) {
 		chosen := slices.DeleteFunc(loads(memoryMiB), func(l load) bool { return l.slow && s.Options.CI })
 		// Two at a time, because the first mostly waits for the cleaner.
 		harness.ForEachLimited(2, chosen, func(_ int, l load) {
-			name := fmt.Sprintf("%d MiB: %s", memoryMiB, l.name)
-			if !s.Options.CI {
-				s.Check(name+": a release takes it", func(c *harness.Check) { l.isTakenByARelease(c, name, memoryMiB) })
-			}
-			s.Check(name+": this build takes it", func(c *harness.Check) { c.NoError(l.runOn(c, c.ServerPath(), memoryMiB)) })
+			s.Check(fmt.Sprintf("%d MiB: %s", memoryMiB, l.name), func(c *harness.Check) { l.runOn(c, memoryMiB) })
 		})
 	}
-}
-
-// isTakenByARelease runs the load on the releases, the newest first, until one takes it. It prints those that refuse it.
-func (l load) isTakenByARelease(c *harness.Check, name string, memoryMiB int) {
-	for i, from := range slices.Backward(releasesToTest(c.Tools)) {
-		if l.usesHTTP && !from.hasBuckets() {
-			continue
-		}
-		err := l.runOn(c, c.Tools.EarlierServers[i], memoryMiB)
-		if err == nil {
-			return
-		}
-		reason, _, _ := strings.Cut(err.Error(), "\n")
-		fmt.Printf("     %s: release %s does not take it: %.300s\n", name, from.release, reason)
-	}
-	c.Failf("no release takes this load, so it tests no promise: make it smaller")
 }

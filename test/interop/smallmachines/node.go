@@ -1,4 +1,4 @@
-package upgrade
+package smallmachines
 
 import (
 	"bytes"
@@ -30,16 +30,15 @@ const (
 	sendersAtOnce = 8
 )
 
-// cappedNode is a node under a memory limit, for one load. Its methods return errors, since a release may refuse a load without
-// failing a check.
+// cappedNode is a node under a memory limit, for one load. Its methods return errors, since many goroutines call them.
 type cappedNode struct {
 	ctx            context.Context // ends if the node does
 	addr, httpAddr string
 	client         *kgo.Client
 }
 
-// runOn runs the load on a new node of a build. It returns why the node has not taken it, and fails the check if there is no node.
-func (l load) runOn(c *harness.Check, server string, memoryMiB int) error {
+// runOn runs the load on a new node.
+func (l load) runOn(c *harness.Check, memoryMiB int) {
 	group, err := cgroup.NewMemory(memoryMiB << 20)
 	c.NoError(err)
 	defer group.Remove()
@@ -51,7 +50,7 @@ func (l load) runOn(c *harness.Check, server string, memoryMiB int) error {
 
 	n := &cappedNode{ctx: ctx, addr: c.FreeAddress("localhost")}
 	host, port, _ := net.SplitHostPort(n.addr)
-	args := []string{server, "--advertised-addr", host, "--kafka-port", port, "--data-dir", filepath.Join(programs.Dir, "data")}
+	args := []string{c.ServerPath(), "--advertised-addr", host, "--kafka-port", port, "--data-dir", filepath.Join(programs.Dir, "data")}
 	if l.usesHTTP {
 		n.httpAddr = c.FreeAddress(harness.Loopback)
 		args = append(args, "-o", "http.addr="+n.httpAddr)
@@ -66,7 +65,7 @@ func (l load) runOn(c *harness.Check, server string, memoryMiB int) error {
 	go func() { <-ended; cancel() }()
 
 	err = l.run(n)
-	return errors.Join(node.UnexpectedExit(), err) // a node that was killed is the cause of whatever else has failed
+	c.NoError(errors.Join(node.UnexpectedExit(), err)) // a node that was killed is the cause of whatever else has failed
 }
 
 // createTopic creates a topic, and waits until its partitions serve. Each setting is name=value.
