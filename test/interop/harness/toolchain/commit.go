@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 
 	"github.com/chronik/chronik/internal/tools/nodes/command"
-	"github.com/chronik/chronik/internal/tools/nodes/install"
 )
 
 // BuildCommit builds the chronik-server and the chronik of a commit or tag into a new directory. root is a clone.
@@ -27,10 +26,7 @@ func BuildCommit(ctx context.Context, root, commit, to string) error {
 	// The libraries have the flags of make build, and so come from the build cache. chronik's own packages have changed since
 	// the commit, and compile much faster without optimizations.
 	build := []string{"go", "build", "-trimpath", "-buildvcs=false", "-pgo=off", "-gcflags=github.com/chronik/chronik/...=-N -l -dwarf=false",
-		"-ldflags=-s -w", "-o", part + "/", "./cmd/chronik-server"}
-	if install.Exists(filepath.Join(dir, "cmd", "chronik")) {
-		build = append(build, "./cmd/chronik")
-	}
+		"-ldflags=-s -w", "-o", part + "/", "./cmd/chronik-server", "./cmd/chronik"}
 	if err := command.Succeed(ctx, command.Line{Dir: dir, Args: build, Env: []string{"CGO_ENABLED=0"}, Limit: command.InstallMax}); err != nil {
 		return err
 	}
