@@ -15,7 +15,7 @@ import (
 // securityFlags have ACLs enforced. A resource without an ACL is open to the suite's clients, which do not log in.
 func securityFlags() []string {
 	return []string{"-o", "authorizer.class.name=" + harness.StandardAuthorizer, "-o", "allow.everyone.if.no.acl.found=true",
-		"-o", harness.ClusterSecret}
+		"-o", "cluster.ssl.required=false"}
 }
 
 // userOf returns the name of a round's user, and of the topic that only this user may use.

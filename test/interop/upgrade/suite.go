@@ -22,6 +22,7 @@ type upgrade struct {
 	*harness.OwnCluster
 	old, now string       // the chronik-server of the previous release, and that of this build
 	runs     map[int]bool // the nodes that run this build
+	flags    []string     // of both builds
 	load     *steady.Load
 	loaded   string // the topic that it produces to
 	step     int
@@ -47,7 +48,7 @@ func Run(s *harness.Suite) {
 	defer os.RemoveAll(bucket)
 	// The cleaner compacts between two steps.
 	flags := slices.Concat([]string{"-o", "log.cleaner.backoff.ms=200"}, bucketFlags("file://"+bucket), securityFlags())
-	u := &upgrade{old: filepath.Join(previousDir(s.Tools), "chronik-server"), now: s.Options.Server, runs: map[int]bool{}}
+	u := &upgrade{old: filepath.Join(previousDir(s.Tools), "chronik-server"), now: s.Options.Server, flags: flags, runs: map[int]bool{}}
 	old := s.Clone()
 	old.Options.Server = u.old
 	old.OnOwnNodes(func(int) []string { return flags }, func(own *harness.OwnCluster) {
@@ -88,8 +89,10 @@ func (u *upgrade) restarts(c *harness.Check, id int, now bool) {
 	c.StopNodes(u.Node(id))
 	if now {
 		u.Node(id).Use(u.now)
+		u.Node(id).Configure(append(slices.Clone(u.flags), "-o", harness.ClusterSecret)...) // the changelog's step for the cluster port
 	} else {
 		u.Node(id).Use(u.old)
+		u.Node(id).Configure(u.flags...)
 	}
 	c.NoError(u.Start(c.Ctx, id))
 	u.runs[id] = now
