@@ -26,7 +26,7 @@ func Parse(raw []byte) ([]Property, error) {
 	var all []Property
 	lines := strings.Split(string(text), "\n")
 	for i := 0; i < len(lines); i++ {
-		line := strings.TrimLeft(lines[i], blanks)
+		line := strings.TrimLeft(lines[i], blanks+"\ufeff") // joined files have a byte order mark each
 		if line == "" || line == `\` || line[0] == '#' || line[0] == '!' {
 			continue // a backslash alone continues nothing
 		}
@@ -61,6 +61,10 @@ func continues(line string) bool {
 
 // parseProperty splits a whole line at the first =, : or space that is not escaped.
 func parseProperty(line string) (p Property, err error) {
+	// Nobody means Latin-1's control codes. Windows-1252 has € and curly quotes there, and a wrong path or password would go unnoticed.
+	if strings.ContainsFunc(line, func(r rune) bool { return 0x80 <= r && r <= 0x9f }) {
+		return p, errors.New("holds a control code, since a file that is not UTF-8 is read as Latin-1; save the file as UTF-8")
+	}
 	end := 0
 	for end < len(line) && !strings.ContainsRune("=:"+blanks, rune(line[end])) {
 		if line[end] == '\\' {

@@ -30,7 +30,8 @@ func TestPropertiesAreReadAsJavaReadsThem(t *testing.T) {
 	f("\\\n# nothing goes on here\na=1", Property{"a", "1", 3})
 	f(`a\=b\ c=\t\n\r\f\q\:`, Property{"a=b c", "\t\n\r\fq:", 1})
 	f(`a=\u00e9\u0041\ud83d\ude00x`, Property{"a", "éA😀x", 1})
-	f("a=\xe9\x80", Property{"a", "é\u0080", 1}) // Latin-1, not Windows-1252
+	f("# 5 \x80\na=\xe9\\u0080", Property{"a", "é\u0080", 2}) // Latin-1, with Windows-1252 only in a comment
+	f("\ufeffa=1\n\ufeffb=2", Property{"a", "1", 1}, Property{"b", "2", 2})
 	f("dir=${b}/x", Property{"dir", "${b}/x", 1})
 }
 
@@ -61,6 +62,7 @@ func TestFilesOfOtherEncodingsAreRead(t *testing.T) {
 func TestOtherFilesAreRefusedWithTheReason(t *testing.T) {
 	for text, want := range map[string]string{
 		"a=1\nlog.dirs=C:\\users\\kafka": `line 2: \u... is no character: four hexadecimal digits follow \u; write \\ for a backslash`,
+		"a=1\nlog.dirs=Zo\xeb\x80":       "line 2: holds a control code",
 		"a=\\u00":                        `line 1: \u... is no character: `,
 		"\x7fELF\x00\x01\x00\x00":        "line 1 holds zero bytes",
 		"a\x00=\x001\x00":                "line 1 holds zero bytes",
