@@ -16,7 +16,8 @@ func newCheckCommand() *cobra.Command {
 		Use:   "check",
 		Short: "Check a node's settings and certificates without starting it",
 		Long: `check tests a node's settings without starting the node. Give it the same flags, environment
-variables and file as the node. It fails if the node would refuse those settings.
+variables and file as the node, and the word raft-cluster if the node has it. It fails if the node
+would refuse those settings.
 
 check opens no port and does not change the data directory, so you can run it beside the running
 node, before a restart or an upgrade. If remote.storage.url is set, check writes, reads and deletes
@@ -24,8 +25,22 @@ one small object in that store.`,
 		Example: "  chronik-server config check --config server.properties",
 		Args:    noArguments,
 	}
-	flags := config.NewFlags(c.Flags())
-	c.RunE = func(cmd *cobra.Command, _ []string) error {
+	c.RunE = checkSettings(config.NewFlags(c.Flags()))
+	cluster := &cobra.Command{
+		Use:     "raft-cluster",
+		Short:   "Check the settings of a node that is started with raft-cluster",
+		Long:    "raft-cluster is config check with the flags of chronik-server raft-cluster.",
+		Example: "  chronik-server config check raft-cluster --node-id 1 --peers 2@localhost:9193,3@localhost:9194",
+		Args:    noArguments,
+	}
+	cluster.RunE = checkSettings(config.NewClusterFlags(cluster.Flags()))
+	c.AddCommand(cluster)
+	return c
+}
+
+// checkSettings returns the function that runs config check with the given flags.
+func checkSettings(flags *config.Flags) func(*cobra.Command, []string) error {
+	return func(cmd *cobra.Command, _ []string) error {
 		cfg, err := config.Load(flags, config.RealSurroundings())
 		if err != nil {
 			return err
@@ -55,5 +70,4 @@ one small object in that store.`,
 		_, err = fmt.Fprintln(cmd.OutOrStdout(), "The settings are valid.")
 		return err
 	}
-	return c
 }

@@ -47,6 +47,9 @@ func TestConfigCheck(t *testing.T) {
 	)
 	f(true, "valid", "config check --config secure/node1/server.properties")
 	f(false, "num.partitions", "config check -o num.partitions=abc")
+	f(true, "valid", "config check --node-id 1 raft-cluster --peers 2@localhost:9193,3@localhost:9194")
+	f(false, "cluster.secret", "config check --node-id 1 raft-cluster --peers 2@localhost:9193,3@localhost:9194 "+
+		"-o authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer -o super.users=User:ANONYMOUS")
 	f(false, "num.partitions", "config check -o num.partitons=3")
 	f(true, "valid", listener+"tls -o admin.ssl.keystore.location=tls")
 	f(false, "tls.crt", listener+"secure")
