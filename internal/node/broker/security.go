@@ -80,7 +80,7 @@ func (b *Broker) checkNobodyIsLockedOut() error {
 	if err == nil && image.Version.NeedsMigration() && image.Version < meta.Version3 && image.Brokers.ByID(b.config.NodeID) != nil {
 		return fmt.Errorf("authorizer.class.name is set, and the data in %s has %s %s, which has no ACLs: after its migration, all "+
 			"clients but super.users would be refused. Nothing has been changed. Start the nodes with allow.everyone.if.no.acl.found=true, "+
-			"create ACLs with chronik acl create, and then remove that setting", b.config.DataDir, meta.Feature, image.Version)
+			"create the ACLs that your clients need, and then remove that setting", b.config.DataDir, meta.Feature, image.Version)
 	}
 	return nil
 }

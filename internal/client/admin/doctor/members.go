@@ -136,7 +136,7 @@ func checkVersion(f *Facts, out *findings) {
 		out.add(Finding{
 			Status: Note, What: fmt.Sprintf("metadata.version is %d, and all nodes support %d", inForce, highest),
 			Meaning: "What is new in this release is still switched off.",
-			Remedy:  "Raise it once you trust the release. No node can go back afterwards.", Commands: run("chronik cluster upgrade"),
+			Remedy:  "Raise it once you trust the release, as docs/operate/upgrade.md says. No node can go back afterwards.",
 		})
 	}
 }
