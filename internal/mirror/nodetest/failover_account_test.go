@@ -10,6 +10,7 @@ import (
 
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/testkit/require"
 	"github.com/chronik/chronik/internal/testkit/virtual"
@@ -83,6 +84,11 @@ func TestAFailoverNamesARightThatWasRevokedDuringAPause(t *testing.T) {
 	})
 }
 
+// isNoticeOfDeleted reports whether an entry tells that the source still keeps a deleted topic, and needs no consent.
+func isNoticeOfDeleted(e loss.Entry, topic string) bool {
+	return e.Kind == loss.KindDeletedTopic && e.Name == topic && e.Notice
+}
+
 func TestTheRescueOfADeletedTopicNamesWhatWasNeverCopied(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		l := startLinked(t, "slow", "whole", "other")
@@ -94,10 +100,12 @@ func TestTheRescueOfADeletedTopicNamesWhatWasNeverCopied(t *testing.T) {
 			topics := l.targetNode.Image().Topics
 			return topics.ByName("slow").DeletedAtSource() && topics.ByName("whole").DeletedAtSource()
 		})
-		if r := l.target.mustFailover(mirrorjob.Failover{Topics: []string{"whole"}}); r.Account == nil || len(r.Account) > 0 {
+		if r := l.target.mustFailover(mirrorjob.Failover{Topics: []string{"whole"}}); len(r.Account) != 2 ||
+			!isNoticeOfDeleted(r.Account[0], "slow") || !isNoticeOfDeleted(r.Account[1], "whole") {
 			t.Errorf("the account of a whole copy is %#v", r.Account)
 		}
-		if r := l.target.mustFailover(mirrorjob.Failover{Topics: []string{"slow"}}); len(r.Account) != 1 || r.Account[0].Offsets.String() != "30" {
+		if r := l.target.mustFailover(mirrorjob.Failover{Topics: []string{"slow"}}); len(r.Account) != 2 ||
+			r.Account[0].Offsets.String() != "30" || !isNoticeOfDeleted(r.Account[1], "slow") {
 			t.Errorf("the account is %+v", r.Account)
 		}
 	})

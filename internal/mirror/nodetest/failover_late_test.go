@@ -295,7 +295,8 @@ func TestATopicThatTheSourceHasDeletedBlocksNoSwitch(t *testing.T) {
 			}
 		}
 		s.target.kafka.Write("deleted", "here")
-		if got := valuesOf(s.target.read("deleted")[0]); !slices.Equal(got, []string{"a", "here"}) || len(r.Account) > 0 {
+		if got := valuesOf(s.target.read("deleted")[0]); !slices.Equal(got, []string{"a", "here"}) ||
+			len(r.Account) != 1 || !isNoticeOfDeleted(r.Account[0], "deleted") {
 			t.Errorf("the topic has %q, and the result is %+v", got, r)
 		}
 	})

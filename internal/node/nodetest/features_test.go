@@ -55,14 +55,14 @@ func TestMetadataVersionIsAFeature(t *testing.T) {
 	type feature = kmsg.UpdateFeaturesRequestFeatureUpdate
 	update(2, func(*request, *feature) {}, "")
 	update(2, func(r *request, u *feature) { r.ValidateOnly = true }, "")
-	update(2, func(_ *request, u *feature) { u.MaxVersionLevel = 35 }, "The controller knows metadata.version 29 (4.2-IV1) to 34 (4.5-IV0)")
+	update(2, func(_ *request, u *feature) { u.MaxVersionLevel = 35 }, "The controller knows metadata.version 34 (4.5-IV0)")
 	update(2, func(_ *request, u *feature) { u.MaxVersionLevel, u.UpgradeType = 29, 2 },
 		"Unsupported metadata.version downgrade from 34 to 29")
 	update(2, func(_ *request, u *feature) { u.MaxVersionLevel, u.UpgradeType = 29, 3 },
 		"Unsupported metadata.version downgrade from 34 to 29")
 	update(2, func(_ *request, u *feature) { u.Feature, u.MaxVersionLevel = "transaction.version", 2 }, "")
 	update(2, func(_ *request, u *feature) { u.Feature, u.MaxVersionLevel = "transaction.version", 1 },
-		"It is 2 wherever metadata.version is 31")
+		"It is 2 in every cluster")
 	update(1, func(*request, *feature) {}, "")
 	update(1, func(_ *request, u *feature) { u.MaxVersionLevel, u.UpgradeType = 29, 1 }, "Can't downgrade the version")
 	update(0, func(_ *request, u *feature) { u.AllowDowngrade = true }, "")

@@ -134,7 +134,7 @@ func TestMembers(t *testing.T) {
 	f = expect(t, "cluster.version")
 	f(Warning, "releases 2, 1", func(c testFacts) { c.h.Version = "2" })
 	f(Warning, "others only 31", func(c testFacts) { c.n.VersionMax = 32 })
-	f(Note, "cluster upgrade", func(c testFacts) { c.Nodes, c.n.Version = c.Nodes[:1], 30 })
+	f(Note, "metadata.version is 30, and all nodes support", func(c testFacts) { c.Nodes, c.n.Version = c.Nodes[:1], 30 })
 }
 
 func TestPartitions(t *testing.T) {

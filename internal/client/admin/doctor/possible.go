@@ -45,7 +45,7 @@ func (f *Facts) obstacle(command string) string {
 		return ""
 	}
 	needsAllNodes := slices.ContainsFunc([]string{
-		"cluster balance", "cluster elect", "cluster upgrade", "node drain", "node join",
+		"cluster balance", "cluster elect", "node drain", "node join",
 	}, func(name string) bool { return strings.HasPrefix(strings.Join(words[1:], " "), name) })
 	switch {
 	case f.QuorumLost():
