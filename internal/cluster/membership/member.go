@@ -221,13 +221,6 @@ func (m *Member) Applied(image *meta.Image) {
 // Unfenced is closed when the controller has let this broker serve.
 func (m *Member) Unfenced() <-chan struct{} { return m.unfenced }
 
-// epoch returns this incarnation's broker epoch.
-func (m *Member) epoch() model.BrokerEpoch {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.mu.epoch
-}
-
 // Leave performs the controlled shutdown: it moves leadership to other brokers where possible, and then has this
 // broker fenced, so that no client is sent to it any more. It returns when that is done, or when ctx ends.
 func (m *Member) Leave(ctx context.Context) error {

@@ -141,9 +141,6 @@ func (c *cluster) create(topics ...CreateTopic) []CreatedTopic {
 	return must[CreateTopicsResult](c, CreateTopics{Topics: topics}).Topics
 }
 
-//go:fix inline
-func text(s string) *string { return new(s) }
-
 func TestClusterIsInitialisedOnce(t *testing.T) {
 	c := newCluster(t, 0)
 	if r := must[InitializedCluster](c, InitCluster{ID: "other"}); r.ID != "c" || c.image.ClusterID != "c" ||

@@ -18,7 +18,7 @@ func bucketFlags(url string) []string {
 }
 
 func (d *upgradeData) beginsBucket(c *harness.Check) {
-	d.create(c, carriedTiered, cluster.Size, "remote.storage.enable=true", "segment.ms=100", "local.retention.ms=100")
+	d.create(c, carriedTiered, "remote.storage.enable=true", "segment.ms=100", "local.retention.ms=100")
 }
 
 // extendsBucket has one node copy a batch, and all serve what the nodes before have copied.

@@ -47,10 +47,10 @@ func (d *upgradeData) begins(c *harness.Check) {
 	d.plain, d.transactor = d.client(c), d.client(c, kgo.TransactionalID("carried"))
 	d.pending = d.client(c, kgo.TransactionalID("carried-pending"), kgo.TransactionTimeout(15*time.Minute))
 	d.admin = kadm.NewClient(d.plain)
-	d.create(c, compactedTopic, cluster.Size,
+	d.create(c, compactedTopic,
 		"cleanup.policy=compact", "segment.ms=100", "min.cleanable.dirty.ratio=0.01", "delete.retention.ms=1000")
 	for _, topic := range []string{trimmedTopic, pendingTopic, queueTopic, deletedTopic} {
-		d.create(c, topic, cluster.Size)
+		d.create(c, topic)
 	}
 	d.writeBatch(c, d.plain, trimmedTopic, 0)
 	d.writeBatch(c, d.plain, deletedTopic, 0)
@@ -86,13 +86,13 @@ func (d *upgradeData) chronik(c *harness.Check, server string, args ...string) {
 // operators returns the build whose chronik command is used in this round. Old and new take turns.
 func (d *upgradeData) operators() string { return []string{d.now, d.old}[d.round%2] }
 
-func (d *upgradeData) create(c *harness.Check, topic string, replicas int16, settings ...string) {
+func (d *upgradeData) create(c *harness.Check, topic string, settings ...string) {
 	configs := map[string]*string{}
 	for _, setting := range settings {
 		name, value, _ := strings.Cut(setting, "=")
 		configs[name] = &value
 	}
-	_, err := d.admin.CreateTopic(c.Ctx, 1, replicas, configs, topic)
+	_, err := d.admin.CreateTopic(c.Ctx, 1, cluster.Size, configs, topic)
 	c.NoError(err)
 	d.AwaitFullISR(c, topic)
 }

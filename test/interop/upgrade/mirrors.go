@@ -24,7 +24,7 @@ func (d *upgradeData) beginsMirrors(c *harness.Check) {
 	c.NoError(err)
 	_, err = kadm.NewClient(d.atOther).CreateTopic(c.Ctx, 1, 1, nil, carriedIn)
 	c.NoError(err)
-	d.create(c, carriedOut, cluster.Size)
+	d.create(c, carriedOut)
 	d.chronik(c, d.old, "mirror", "create", carriedIn, "--source", d.other.Bootstrap(), "--topics", carriedIn, "--replication-factor", "3")
 	c.Exec(harness.ChronikLine(d.old, d.other.Bootstrap(),
 		"mirror", "create", carriedOut, "--source", d.Bootstrap(), "--topics", carriedOut, "--replication-factor", "1"))

@@ -20,7 +20,7 @@ import (
 const carriedChecked = "carried-checked"
 
 func (d *upgradeData) beginsSchemas(c *harness.Check) {
-	d.create(c, carriedChecked, cluster.Size, "value.schema.validation=id")
+	d.create(c, carriedChecked, "value.schema.validation=id")
 }
 
 // extendsSchemas registers a version. Every node must know it and the first, and the topic's leader must refuse the next id. The

@@ -96,7 +96,7 @@ func (c *Coordinator) send(
 	left = c.withoutDeleted(ctx, unknown)
 	if len(byLeader) == 1 { // nearly always
 		for leader, partitions := range byLeader {
-			return append(left, c.sendTo(ctx, image, leader, m, partitions)...)
+			return append(left, c.sendTo(ctx, leader, m, partitions)...)
 		}
 	}
 	return c.sendConcurrently(ctx, image, m, byLeader, left)
@@ -111,7 +111,7 @@ func (c *Coordinator) sendConcurrently(
 	for leader, partitions := range byLeader {
 		all.Go(func() {
 			tuning.GrowStack()
-			missing := c.sendTo(ctx, image, leader, m, partitions)
+			missing := c.sendTo(ctx, leader, m, partitions)
 			mu.Lock()
 			defer mu.Unlock()
 			left = append(left, missing...)
@@ -150,7 +150,7 @@ func leaderOf(image *meta.Image, name model.TopicPartition) (leader model.NodeID
 // sendTo writes the markers of partitions that one node leads, and returns the partitions
 // without one.
 func (c *Coordinator) sendTo(
-	ctx context.Context, image *meta.Image, leader model.NodeID, m transaction.Markers, partitions markerTargets,
+	ctx context.Context, leader model.NodeID, m transaction.Markers, partitions markerTargets,
 ) []model.TopicPartition {
 	ctx, cancel := context.WithTimeout(ctx, deliveryTimeout)
 	defer cancel()
