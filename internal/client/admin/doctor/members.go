@@ -135,8 +135,9 @@ func checkVersion(f *Facts, out *findings) {
 	case all && inForce < highest:
 		out.add(Finding{
 			Status: Note, What: fmt.Sprintf("metadata.version is %d, and all nodes support %d", inForce, highest),
-			Meaning: "What is new in this release is still switched off.",
-			Remedy:  "Raise it once you trust the release, as docs/operate/upgrade.md says. No node can go back afterwards.",
+			Meaning:  "What is new in this release is still switched off.",
+			Remedy:   "Once the cluster is healthy and you trust the release, raise it as docs/operate/upgrade.md says. No node can go back afterwards.",
+			Commands: run("chronik cluster health"),
 		})
 	}
 }

@@ -99,12 +99,12 @@ func (c *Coordinator) send(
 			return append(left, c.sendTo(ctx, leader, m, partitions)...)
 		}
 	}
-	return c.sendConcurrently(ctx, image, m, byLeader, left)
+	return c.sendConcurrently(ctx, m, byLeader, left)
 }
 
 // sendConcurrently calls sendTo for each leader, and adds the partitions that still lack their marker to left.
 func (c *Coordinator) sendConcurrently(
-	ctx context.Context, image *meta.Image, m transaction.Markers, byLeader map[model.NodeID]markerTargets, left []model.TopicPartition,
+	ctx context.Context, m transaction.Markers, byLeader map[model.NodeID]markerTargets, left []model.TopicPartition,
 ) []model.TopicPartition {
 	var mu sync.Mutex
 	var all sync.WaitGroup
