@@ -28,7 +28,7 @@ func TestAWheelHasAVersionOfPEP440(t *testing.T) {
 func TestEachPlatformsLibrariesNameItAsTheirEcosystemDoes(t *testing.T) {
 	f := func(p platform, server, wheel, os, cpu string) {
 		t.Helper()
-		r := release{out: t.TempDir(), source: source{version: "1.2.0"}}
+		r := release{out: t.TempDir(), version: "1.2.0"}
 		b := &built{platform: p, programs: []file{plain(server, nil)}, licences: []file{plain("copyright", nil)}}
 		check.Must(t, errors.Join(r.writeWheel(b, nil), r.writeNpmPackage(b, []file{plain("package.json", []byte("{}"))}),
 			r.writeJar(b, []file{plain("pom.xml", nil)})))

@@ -36,13 +36,11 @@ func (r *release) writeLinuxPackages(b *built) error {
 			Name: "chronik", Arch: b.arch, Version: r.version, Release: "1", MTime: r.time, Section: "net", Priority: "optional",
 			Description: summary + "\nThe broker chronik-server, its systemd service, and the command line chronik.",
 			Maintainer:  "The chronik maintainers", Homepage: homepage, License: licence, DisableGlobbing: true,
-			Overridables: nfpm.Overridables{
-				Depends: []string{format.useradd}, Recommends: []string{"ca-certificates"}, Contents: contents,
-				RPM: nfpm.RPM{BuildHost: "reproducible"},
-				Scripts: nfpm.Scripts{
-					PostInstall: r.asset("linux/after-install"), PreRemove: r.asset("linux/before-remove"),
-					PostRemove: r.asset("linux/after-remove"),
-				},
+			Depends: []string{format.useradd}, Recommends: []string{"ca-certificates"}, Contents: contents,
+			RPM: nfpm.RPM{BuildHost: "reproducible"},
+			Scripts: nfpm.Scripts{
+				PostInstall: r.asset("linux/after-install"), PreRemove: r.asset("linux/before-remove"),
+				PostRemove: r.asset("linux/after-remove"),
 			},
 		})
 		var data bytes.Buffer

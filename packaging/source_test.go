@@ -32,7 +32,7 @@ func TestATagTakesOnlyPinnedDebianPackages(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "bash-static_1_amd64.deb"), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
-	r := release{source: source{dir: ".."}}
+	r := release{dir: ".."}
 	if _, err := r.openDebian(dir); err != nil {
 		t.Errorf("a snapshot: %v", err)
 	}
