@@ -96,11 +96,7 @@ func TestScripts(t *testing.T) {
 }
 
 // buildServer returns the path of chronik-server. It is built once, beside testscript's chronik, and is removed with that.
-// TEST_SERVER names a chronik-server to take instead.
 var buildServer = sync.OnceValues(func() (string, error) {
-	if path := os.Getenv("TEST_SERVER"); path != "" {
-		return path, nil
-	}
 	chronik, err := exec.LookPath("chronik")
 	if err != nil {
 		return "", err
