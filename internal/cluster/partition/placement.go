@@ -26,9 +26,7 @@ func placementOf(image *meta.Image, topic *meta.Topic, number model.Partition, v
 		view: replica.ViewOf(next, image.Brokers, values.MinInsyncReplicas), values: values, undeleted: topic.UndeletedIn(number),
 	}
 	elections := topic.UncleanIn(number)
-	to.view.Decisions = replica.Decisions{
-		HasStart: true, Start: to.start, Unclean: elections.Unclean, Doubtful: elections.Doubtful,
-	}
+	to.view.Decisions = replica.Decisions{Start: to.start, Unclean: elections.Unclean, Doubtful: elections.Doubtful}
 	to.addFeatures(topic)
 	return to
 }
@@ -100,6 +98,7 @@ func (h *host) appendPlacements(all []placement, image *meta.Image, topic *meta.
 		if slices.Contains(topic.Partitions[number].Replicas, h.node) {
 			placed := placementOf(image, topic, number, &values)
 			placed.brokerEpoch, placed.err = brokerEpoch, err
+			h.allowInheritedStart(&placed)
 			all = append(all, placed)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -89,6 +90,8 @@ type host struct {
 	// image is the newest that Apply has begun with.
 	image atomic.Pointer[meta.Image]
 	table table
+	// inherited has the log starts that the metadata may still lack; see inherited_starts.go.
+	inherited sync.Map // of partitionID to model.Offset
 }
 
 // Set has the partitions on this node, and owns the parts that work on them. Apply and Close may be called by one goroutine at a
@@ -144,6 +147,9 @@ func NewSet(o Options) *Set {
 // before Apply.
 func (s *Set) Load() error {
 	if err := s.Dirs.scan(); err != nil {
+		return err
+	}
+	if err := s.Dirs.findInheritedStarts(); err != nil {
 		return err
 	}
 	s.options.Disk.RegisterAside(storage.MirroredAsideDir) // a mirror may make it at any time

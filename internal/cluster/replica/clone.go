@@ -107,7 +107,7 @@ func (w *stateWriter) view(v *View) {
 	w.num(int64(v.Leader), int64(v.LeaderEpoch), int64(v.PartitionEpoch), int64(v.MinInsync), int64(len(v.Members)))
 	w.num(int64(v.Cut.Offset), int64(v.Cut.Epoch), int64(v.Decisions.Start), int64(v.Decisions.Unclean), int64(v.Decisions.Doubtful))
 	w.num(int64(v.otherRacks))
-	w.flags(v.Replaced, v.Decisions.HasStart, v.Refilling)
+	w.flags(v.Replaced, v.Refilling)
 	for i := range v.Members {
 		m := &v.Members[i]
 		w.num(int64(m.Node), int64(m.BrokerEpoch))

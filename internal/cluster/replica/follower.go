@@ -198,7 +198,7 @@ func (r *Replica) receiveData(m Message, now time.Time) {
 	case batches:
 		r.emit(Effect{Kind: Append})
 	}
-	if own, start := r.log.StartOffset(), r.allowedStart(m.Start); start > own {
+	if own, start := r.log.StartOffset(), min(m.Start, r.view.Decisions.Start); start > own {
 		r.emit(Effect{Kind: AdvanceStart, Offset: start})
 	} else if m.Start < own {
 		r.checkOwnStart(r.follow.leader, m.Start, m.End)

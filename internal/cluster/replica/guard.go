@@ -24,13 +24,12 @@ const (
 
 // Decisions are the recorded decisions that allow a replica to drop committed records, besides View.Cut.
 type Decisions struct {
-	// HasStart is set if the metadata holds log starts. Start is then the offset below which no disk needs to have records.
-	HasStart bool
+	// Start is the offset below which no disk needs to have records.
+	Start model.Offset
 	// Unclean is the epoch that the last recorded unclean election began, or 0. None is recorded below metadata.version 33.
 	Unclean model.LeaderEpoch
 	// Doubtful is the epoch that the last doubtful election began, or 0. It allows nothing, but the leader may lack committed records.
 	Doubtful model.LeaderEpoch
-	Start    model.Offset
 }
 
 // Committed returns the offset below which this replica has durable records that it knows to be committed. Unlike the high
@@ -100,20 +99,12 @@ func (r *Replica) AllowStart(start model.Offset) {
 	r.view.Decisions.Start = max(r.view.Decisions.Start, start)
 }
 
-// allowedStart lowers the leader's log start to what the metadata allows.
-func (r *Replica) allowedStart(leaders model.Offset) model.Offset {
-	if d := &r.view.Decisions; d.HasStart {
-		return min(leaders, d.Start)
-	}
-	return leaders
-}
-
 // checkOwnStart reports this replica's log if it begins later than that of a trusted member, and than any decision allows. The
 // decision alone is not enough: starts from before metadata.version 32 are not recorded. A follower checks too, since clients
 // would see its start as soon as it is elected.
 func (r *Replica) checkOwnStart(other model.NodeID, itsStart, itsEnd model.Offset) {
 	start := r.log.StartOffset()
-	if itsStart < min(start, itsEnd) && r.allowedStart(start) < start && r.trusted(r.view.index(other)) {
+	if itsStart < min(start, itsEnd) && r.view.Decisions.Start < start && r.trusted(r.view.index(other)) {
 		r.emit(Effect{Kind: ReportLoss, Node: r.node, Epoch: r.view.LeaderEpoch, Offset: start})
 	}
 }

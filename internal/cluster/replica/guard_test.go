@@ -77,10 +77,9 @@ func TestAFollowerReportsALateStartThatNothingExplains(t *testing.T) {
 		leadersStart model.Offset
 		want         string
 	}{
-		"lost":                     {Decisions{HasStart: true, Start: 1}, 1, "report 0 lacks 2"},
-		"the leader lags":          {Decisions{HasStart: true, Start: 2}, 1, ""},
-		"deleted by an old leader": {Decisions{HasStart: true}, 2, ""},
-		"starts are not recorded":  {Decisions{}, 1, ""},
+		"lost":                     {Decisions{Start: 1}, 1, "report 0 lacks 2"},
+		"the leader lags":          {Decisions{Start: 2}, 1, ""},
+		"deleted by an old leader": {Decisions{}, 2, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			log := newTestLog()

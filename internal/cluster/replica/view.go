@@ -22,7 +22,7 @@ type View struct {
 	Replaced bool
 	// Cut voids records of a mirrored log; see PlanCut. ViewOf leaves it to the caller.
 	Cut model.LogCut
-	// Decisions is left to the caller too. Without it a follower takes its log start from the leader.
+	// Decisions is left to the caller too.
 	Decisions Decisions
 	// Refilling is set by the caller, with no Leader, while this replica is elected but gets records back from the object store. It
 	// stays idle and holds its followers' positions, until a View of the same epoch names it as the leader.

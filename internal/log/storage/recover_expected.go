@@ -43,6 +43,20 @@ func (d *Disk) expectation(tp model.TopicPartition, dir string) (expectation, er
 	return decideExpectation(m, entry, saved), nil
 }
 
+// InheritedStart returns the start that release 0.4 or older has saved for a closed log. It returns 0 once a later release has
+// given the log a manifest or an entry in the ledger.
+func (d *Disk) InheritedStart(tp model.TopicPartition) (model.Offset, error) {
+	record, err := d.record(tp)
+	if err != nil || record.ledger.Revision > 0 || record.kafka.Start == 0 {
+		return 0, err
+	}
+	e, err := d.expectation(tp, filepath.Join(d.dir, tp.String()))
+	if err != nil || e.hasFile {
+		return 0, err
+	}
+	return e.Start, nil
+}
+
 // decideExpectation combines the witnesses of a log that has a manifest file. m is nil if that cannot be read.
 func decideExpectation(m *manifest, entry ledgerEntry, saved savedPoints) expectation {
 	e := expectation{savedPoints: saved, ledger: entry, hasFile: true, revision: max(entry.Revision, entry.ReplayedAt)}

@@ -15,8 +15,10 @@ type AdvanceLogStarts struct {
 
 // LogStartChange is one partition's new log start offset. It is at most the high watermark.
 type LogStartChange struct {
-	Topic       model.TopicID
-	Partition   model.Partition
+	Topic     model.TopicID
+	Partition model.Partition
+	// LeaderEpoch is NoLeaderEpoch for an inherited start: one that some leader has decided below metadata.version 32, and that
+	// the node has saved. It counts from any trusted member of the ISR.
 	LeaderEpoch model.LeaderEpoch
 	Start       model.Offset
 	// Erases says that a user asks for the deletion. A topic that was mirrored records that in model.MirroredLog.Erased, also below
@@ -36,15 +38,11 @@ func (c AdvanceLogStarts) Decide(image *meta.Image, _ Env) ([]meta.Record, any, 
 	decided := make(map[partitionKey]model.Offset, len(c.Changes))
 	for _, change := range c.Changes {
 		key := partitionKey{change.Topic, change.Partition}
-		p := findPartition(image, key)
-		if p == nil || p.Leader != c.Node || p.LeaderEpoch != change.LeaderEpoch {
-			continue
-		}
-		if change.Start <= decided[key] {
+		t := image.Topics.ByID(change.Topic)
+		if findPartition(image, key) == nil || !c.allows(t, change) || change.Start <= decided[key] {
 			continue
 		}
 		decided[key] = change.Start
-		t := image.Topics.ByID(change.Topic)
 		if change.Start > t.StartOf(change.Partition) {
 			records = append(records, &meta.LogStartRecord{Topic: t.ID, Index: change.Partition, Start: change.Start})
 		}
@@ -54,4 +52,14 @@ func (c AdvanceLogStarts) Decide(image *meta.Image, _ Env) ([]meta.Record, any, 
 		}
 	}
 	return records, LogStartsAdvanced{}, nil
+}
+
+// allows reports whether the node may make a change to a partition that exists.
+func (c AdvanceLogStarts) allows(t *meta.Topic, change LogStartChange) bool {
+	p := &t.Partitions[change.Partition]
+	if change.LeaderEpoch == model.NoLeaderEpoch {
+		// The starts of tiered and mirrored logs were always in the metadata. Their files also count evicted records and gaps.
+		return p.Trusts(c.Node) && !t.RemoteOf(change.Partition).Exists() && t.Mirror == nil
+	}
+	return p.Leader == c.Node && p.LeaderEpoch == change.LeaderEpoch
 }

@@ -40,3 +40,21 @@ func TestALogStartOnlyGrows(t *testing.T) {
 		t.Errorf("the undeleted partition starts at %d", start)
 	}
 }
+
+// A start from before metadata.version 32 counts from a follower too, but not from one that may have other records than the leader.
+func TestAnInheritedStartCountsFromATrustedReplica(t *testing.T) {
+	c := softDeletingCluster(t)
+	id := c.create(topicOf("t", 1, 3))[0].ID
+	replicas := c.image.Topics.ByID(id).Partitions[0].Replicas
+	follower, lost := replicas[1], replicas[2]
+	must[ReplicasMarkedLost](c, MarkReplicasLost{Node: lost, BrokerEpoch: c.image.Brokers.ByID(lost).Epoch, All: true})
+	for _, step := range []struct {
+		node        model.NodeID
+		start, want model.Offset
+	}{{lost, 9, 0}, {follower, 5, 5}, {replicas[0], 3, 5}} {
+		must[LogStartsAdvanced](c, AdvanceLogStarts{Node: step.node, Changes: []LogStartChange{{Topic: id, LeaderEpoch: model.NoLeaderEpoch, Start: step.start}}})
+		if start := c.image.Topics.ByID(id).StartOf(0); start != step.want {
+			t.Errorf("after node %d has reported %d, the partition starts at %d, want %d", step.node, step.start, start, step.want)
+		}
+	}
+}

@@ -32,6 +32,7 @@ import (
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/log/journal"
+	"github.com/chronik/chronik/internal/log/storage"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/node/broker"
 	"github.com/chronik/chronik/internal/platform/objstore"
@@ -79,6 +80,25 @@ func TestTheDataOfEveryReleaseOpens(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+// A follower of 0.3 that is killed soon after DeleteRecords has not saved the new start. The deletion holds, whichever replicas know it.
+func TestADeletionHoldsThatNotAllReplicasOfAnOldReleaseHaveSaved(t *testing.T) {
+	t.Parallel()
+	require.NotShort(t)
+	packed, err := os.ReadFile("../../../" + fixture.Path("0.3.0"))
+	require.NoError(t, err)
+	for _, unsaved := range [][]int{{1}, {2}, {3}, {1, 2}, {1, 3}, {2, 3}} {
+		files, err := fixture.Unpack(packed)
+		require.NoError(t, err)
+		d := storedBy(t, "0.3.0", files, fixture.Shape{Nodes: 3, Killed: true})
+		for _, id := range unsaved {
+			file := files[path.Join(d.shape.String(), fixture.NodeDir(id), storage.LogStartFile)]
+			require.Equal(t, bytes.Contains(file.Data, []byte("trimmed 0 2\n")), true)
+			file.Data = []byte("0\n0\n")
+		}
+		virtual.Run(t, fmt.Sprint("not saved by ", unsaved), d.opens)
 	}
 }
 

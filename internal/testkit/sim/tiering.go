@@ -47,6 +47,7 @@ func (p *process) beginTiering() {
 // followStart moves the start of a replica's log to where the metadata has it.
 func (p *process) followStart(i int, topic *meta.Topic, view *replica.View) {
 	h := p.replicas[i]
+	view.Decisions.Start = max(topic.StartOf(0), topic.RemoteOf(0).LocalStart)
 	// A leader refills its log from the store. In every third epoch it stands for one that goes on without the store.
 	if view.Leader == p.node.id() && view.LeaderEpoch%3 != 0 && replica.LacksRemote(h.log, topic.StartOf(0), topic.RemoteOf(0)) {
 		p.refill(i, topic)

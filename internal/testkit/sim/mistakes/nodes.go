@@ -33,6 +33,10 @@ func nodes() []Mistake {
 				`for _, d := range all {` + moveOwnStart + `}
 	all = nil`},
 		),
+		tested("inherited-start-ignored", "migrates the metadata of release 0.3 without the log starts that its replicas have saved",
+			"internal/node/nodetest", "TestADeletionHoldsThatNotAllReplicasOfAnOldReleaseHaveSaved",
+			Edit{partitionDir + "/inherited_starts.go", `if start == 0 {`, `if start >= 0 {`},
+		),
 		modelled("delete-by-stale-mark", "answers DeleteRecords on a new leader from a stale high watermark", "delete-answer",
 			Edit{partitionDir + "/log_start.go",
 				`if d.Before == model.NoOffset || d.Before > p.Offsets().HighWatermark {`, `if false {`},
