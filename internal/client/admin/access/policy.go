@@ -130,7 +130,7 @@ func (p Policy) WhyEmpty(b acl.Binding) string {
 	switch name, ok := b.Group(); {
 	case !ok:
 	case p.Groups == nil:
-		return "Groups count only in a chronik cluster with metadata.version 33."
+		return "This cluster does not know groups of users."
 	case len(p.Groups[name]) == 0 && !p.ReadsClaims:
 		return "The cluster lists nobody in this group, and no listener has " + ClaimSetting + "."
 	}

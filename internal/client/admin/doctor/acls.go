@@ -68,7 +68,7 @@ func checkUserGroups(f *Facts, out *findings) {
 		Remedy:  "Add the members with chronik user group add, or delete the ACLs.",
 	}
 	if f.UserGroups == nil {
-		finding.Remedy = "Once all nodes run this release, raise metadata.version with chronik cluster upgrade."
+		finding.Remedy = "Create the ACLs for each user instead, and delete those of the groups."
 	}
 	out.add(finding)
 }

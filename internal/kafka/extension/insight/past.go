@@ -9,7 +9,7 @@ import (
 
 // Past is the history and the saved offsets of a group, which may have been deleted. Both lists are newest first.
 type Past struct {
-	// KeepsOffsets is set by every node: it saves offsets for undo.
+	// KeepsOffsets is always set. The command line of the previous release offers an undo only if it is.
 	KeepsOffsets  bool           `json:"keeps_offsets"`
 	OffsetChanges []OffsetChange `json:"offset_changes"`
 	Changes       []Change       `json:"changes"`

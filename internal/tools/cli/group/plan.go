@@ -51,10 +51,10 @@ func (s session) applyPlan(ctx context.Context, planned *groups.Plan, dryRun boo
 
 // confirm asks for confirmation, with a warning if the change cannot be undone. If it can, undoing is a sentence that says how.
 func (s session) confirm(ctx context.Context, id, question string) (undoing string, err error) {
-	switch past, err := s.groups.Past(ctx, id); {
+	switch _, err := s.groups.Past(ctx, id); {
 	case err != nil && !errors.Is(err, groups.ErrNoPast):
 		return "", err
-	case past.KeepsOffsets:
+	case err == nil:
 		undoing = " `chronik group undo` can revert that for seven days."
 	default:
 		s.env.Notef("This cluster does not keep the old offsets, so there is no undo.")
