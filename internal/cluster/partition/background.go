@@ -45,6 +45,7 @@ func (s *Set) Run(ctx context.Context) error {
 		return nil
 	})
 	group.Go(func() error { s.Retention.runExpiration(ctx); return nil })
+	group.Go(func() error { s.Retention.runInheritedStarts(ctx); return nil })
 	group.Go(func() error { completeStartOvers(ctx, s.startOvers); return nil })
 	for _, d := range s.Dirs.all {
 		group.Go(func() error { s.Moves.run(ctx, d); return nil })

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/log/storage"
@@ -11,12 +12,19 @@ import (
 	"github.com/chronik/chronik/internal/platform/retry"
 )
 
-// Below metadata.version 32, a log's start was only in a file of each replica. The leader saved it at once and the followers later,
-// so after a kill they differ. A node that opens such logs for the first time has the controller record their starts, which are
-// called inherited. The highest then holds for all replicas (ADR 31).
+// inheritedStarts has the log starts that an old release has saved, and that the metadata may lack.
 //
-// After a crash between opening a log and that record, the start no longer counts as inherited. No record is lost then: a replica
-// that begins later than the others is copied again.
+// Below metadata.version 32, a log's start was only in a file of each replica. The leader saved it at once and the followers later,
+// so after a kill they differ. A node that opens such logs for the first time has the controller record their starts, and the highest
+// then holds for all replicas (ADR 31). A replica outside the ISR waits until it is back, which shows that the records it has deleted
+// are the leader's.
+//
+// If the node stops before that, the start no longer counts as inherited. No record is lost then: a replica that begins later than
+// the others is copied again.
+type inheritedStarts struct {
+	starts  sync.Map      // of partitionID to model.Offset
+	applied chan struct{} // signals that the metadata has changed
+}
 
 // findInheritedStarts notes the inherited starts, before any log is opened.
 func (l *LogDirs) findInheritedStarts() error {
@@ -31,43 +39,62 @@ func (l *LogDirs) findInheritedStarts() error {
 			}
 			// The label tells the log from that of a deleted topic with the same name.
 			if topic, err := storage.ReadTopicID(l.options.FS, d.dir(name)); err == nil {
-				l.inherited.Store(partitionID{topic, name.Partition}, start)
+				l.inherited.starts.Store(partitionID{topic, name.Partition}, start)
 			}
 		}
 	}
 	return nil
 }
 
-// allowInheritedStart keeps a replica from taking its inherited start for damage until the controller has answered.
-func (h *host) allowInheritedStart(to *placement) {
-	if start, ok := h.inherited.Load(to.id()); ok {
+// allow keeps a replica from taking its inherited start for damage.
+func (i *inheritedStarts) allow(to *placement) {
+	if start, ok := i.starts.Load(to.id()); ok {
 		to.view.Decisions.Start = max(to.view.Decisions.Start, start.(model.Offset))
 	}
 }
 
-// RecordInheritedStarts has the controller record the inherited starts. It is called after the first Apply, and before the node is
-// unfenced. It returns when they are committed, or ctx has ended.
-func (r *Retention) RecordInheritedStarts(ctx context.Context) error {
-	var changes []controller.LogStartChange
-	for key, start := range r.inherited.Range {
-		id := key.(partitionID)
-		changes = append(changes, controller.LogStartChange{
-			Topic: id.topic, Partition: id.partition, LeaderEpoch: model.NoLeaderEpoch, Start: start.(model.Offset),
-		})
-	}
-	for some := range slices.Chunk(changes, startsAtOnce) {
-		for {
-			attempt, cancel := context.WithTimeout(ctx, confirmWait)
-			_, err := r.options.Metadata.Submit(attempt, controller.AdvanceLogStarts{Node: r.node, Changes: some})
-			cancel()
-			if err == nil {
-				break
-			}
+// runInheritedStarts has the inherited starts recorded, until ctx ends.
+func (r *Retention) runInheritedStarts(ctx context.Context) {
+	for {
+		select {
+		case <-r.inherited.applied:
+		case <-ctx.Done():
+			return
+		}
+		for r.recordInheritedStarts(ctx) != nil {
 			if retry.Sleep(ctx, reportRetry) != nil {
-				return fmt.Errorf("record where the logs of an earlier release start: %w", err)
+				return
 			}
 		}
 	}
-	r.inherited.Clear()
+}
+
+// recordInheritedStarts submits the inherited starts of the open replicas that are in the ISR, and forgets those that the metadata
+// does not need.
+func (r *Retention) recordInheritedStarts(ctx context.Context) error {
+	image := r.image.Load()
+	var changes []controller.LogStartChange
+	for key, inherited := range r.inherited.starts.Range {
+		id := key.(partitionID)
+		p, t := r.table.find(id), image.Topics.ByID(id.topic)
+		if p == nil || t == nil {
+			continue
+		}
+		start := min(inherited.(model.Offset), p.log().StartOffset()) // a log that has diverged starts over at the leader's start
+		switch {
+		case !controller.LacksInheritedStart(t, id.partition, start):
+			r.inherited.starts.Delete(id)
+		case t.Partitions[id.partition].Trusts(r.node):
+			changes = append(changes, controller.LogStartChange{Topic: id.topic, Partition: id.partition, LeaderEpoch: model.NoLeaderEpoch, Start: start})
+		}
+	}
+	for some := range slices.Chunk(changes, startsAtOnce) {
+		attempt, cancel := context.WithTimeout(ctx, confirmWait)
+		_, err := r.options.Metadata.Submit(attempt, controller.AdvanceLogStarts{Node: r.node, Changes: some})
+		cancel()
+		if err != nil {
+			return err
+		}
+	}
 	return nil
 }

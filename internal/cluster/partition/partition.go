@@ -152,6 +152,7 @@ type transition struct {
 // It holds role exclusively, so no append is under way. First the log is made ready, which may wait for the disk; then the replica
 // takes the role.
 func (p *Partition) applyRole(to *placement) error {
+	p.set.inherited.allow(to)
 	p.role.Lock()
 	defer p.role.Unlock()
 	// The log gets its settings first, so that its cleaner has stopped by the time that anybody sees the topic as not compacted.

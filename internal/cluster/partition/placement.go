@@ -98,7 +98,6 @@ func (h *host) appendPlacements(all []placement, image *meta.Image, topic *meta.
 		if slices.Contains(topic.Partitions[number].Replicas, h.node) {
 			placed := placementOf(image, topic, number, &values)
 			placed.brokerEpoch, placed.err = brokerEpoch, err
-			h.allowInheritedStart(&placed)
 			all = append(all, placed)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -88,10 +87,9 @@ type host struct {
 	// debug is set if each append and acknowledgement is logged.
 	debug bool
 	// image is the newest that Apply has begun with.
-	image atomic.Pointer[meta.Image]
-	table table
-	// inherited has the log starts that the metadata may still lack; see inherited_starts.go.
-	inherited sync.Map // of partitionID to model.Offset
+	image     atomic.Pointer[meta.Image]
+	table     table
+	inherited inheritedStarts
 }
 
 // Set has the partitions on this node, and owns the parts that work on them. Apply and Close may be called by one goroutine at a
@@ -132,6 +130,7 @@ func NewSet(o Options) *Set {
 	}
 	h := &host{options: o, node: o.Node, logger: o.Logger, debug: o.Logger.Enabled(context.Background(), slog.LevelDebug), table: newTable()}
 	h.image.Store(new(meta.Image))
+	h.inherited.applied = make(chan struct{}, 1)
 	epochs := newNormalEpochs(h)
 	dirs := newLogDirs(h, epochs)
 	s := &Set{
@@ -229,6 +228,7 @@ func (s *Set) Apply(delta meta.Delta, image *meta.Image) {
 	}
 	s.Refills.announce()
 	signal(s.Cleaner.rescan)
+	signal(s.inherited.applied)
 }
 
 // RetryOffline calls apply with the partitions whose logs could not be made or opened, for as long as there are any, until ctx

@@ -58,8 +58,13 @@ func (c AdvanceLogStarts) Decide(image *meta.Image, _ Env) ([]meta.Record, any, 
 func (c AdvanceLogStarts) allows(t *meta.Topic, change LogStartChange) bool {
 	p := &t.Partitions[change.Partition]
 	if change.LeaderEpoch == model.NoLeaderEpoch {
-		// The starts of tiered and mirrored logs were always in the metadata. Their files also count evicted records and gaps.
-		return p.Trusts(c.Node) && !t.RemoteOf(change.Partition).Exists() && t.Mirror == nil
+		return p.Trusts(c.Node) && LacksInheritedStart(t, change.Partition, change.Start)
 	}
 	return p.Leader == c.Node && p.LeaderEpoch == change.LeaderEpoch
+}
+
+// LacksInheritedStart reports whether a start that a replica has saved shows a deletion which is not in the metadata. The starts of
+// tiered and mirrored logs always were, and their files also count evicted records and gaps.
+func LacksInheritedStart(t *meta.Topic, p model.Partition, start model.Offset) bool {
+	return start > t.StartOf(p) && !t.RemoteOf(p).Exists() && t.Mirror == nil
 }

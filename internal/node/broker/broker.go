@@ -322,9 +322,6 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.reportIncomplete(ctx); err != nil {
 		return err
 	}
-	if err := b.partitions.Retention.RecordInheritedStarts(ctx); err != nil {
-		return err
-	}
 	if err := b.dir.NoteBoot(); err != nil {
 		return err
 	}

@@ -99,7 +99,26 @@ func TestADeletionHoldsThatNotAllReplicasOfAnOldReleaseHaveSaved(t *testing.T) {
 			file.Data = []byte("0\n0\n")
 		}
 		virtual.Run(t, fmt.Sprint("not saved by ", unsaved), d.opens)
+		if len(unsaved) == 2 {
+			virtual.Run(t, fmt.Sprint("not saved by ", unsaved, ", which start first"), func(t *testing.T) { d.opensWithALateNode(t, unsaved) })
+		}
 	}
+}
+
+// opensWithALateNode starts two nodes, and the third when it has left the ISR. All then agree on the start of the topic "trimmed".
+func (d *releaseData) opensWithALateNode(t *testing.T, early []int) {
+	d.catchUp()
+	c := virtual.NewCluster(t, brokertest.StrictLogger(t), nil)
+	for i := range c.Nodes {
+		c.Nodes[i], c.Settings[i] = &virtual.Node{Disk: d.disk(t, fixture.NodeDir(i+1))}, d.settingsOf(i+1)
+	}
+	c.Start(early...)
+	first := c.Nodes[early[0]-1]
+	first.Client().Write("trimmed", "f")
+	trimmed := func() *meta.Topic { return first.Image().Topics.ByName("trimmed") }
+	require.Until(t, "the late node has left the ISR", func() bool { return len(trimmed().Partitions[0].ISR) == 2 })
+	c.Start(1 + 2 + 3 - early[0] - early[1])
+	require.Until(t, "the deletion holds", func() bool { return trimmed().StartOf(0) == 2 && len(trimmed().Partitions[0].ISR) == 3 })
 }
 
 // releaseData is the data of one shape in a release's fixture.

@@ -12,6 +12,7 @@ import (
 	"context"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -213,6 +214,8 @@ type Cluster struct {
 	Nodes [clusterSize]*Node
 	// Stores has the object store that each node gets at its next start.
 	Stores [clusterSize]objstore.Store
+	// Settings has what each node gets at its next start, after the settings of all.
+	Settings [clusterSize][]string
 
 	t        *testing.T
 	network  *inprocess.Network
@@ -243,7 +246,7 @@ func (c *Cluster) Start(ids ...int) {
 		if stopped := c.Nodes[id-1]; stopped != nil {
 			o.FS = stopped.Disk
 		}
-		c.Nodes[id-1] = launch(c.t, c.network, id, []int{1, 2, 3}, o, c.settings)
+		c.Nodes[id-1] = launch(c.t, c.network, id, []int{1, 2, 3}, o, slices.Concat(c.settings, c.Settings[id-1]))
 	}
 	for _, id := range ids {
 		c.Nodes[id-1].awaitReady()
