@@ -130,6 +130,22 @@ func TestAMigrationLocksNobodyOut(t *testing.T) {
 	requireStoredVersion(t, dir, meta.Required)
 }
 
+// Release 0.5 ignores process.roles. After a migration, it could no longer take over from nodes that refuse their role.
+func TestABrokerWithTheRoleOfAControllerMigratesNothing(t *testing.T) {
+	t.Parallel()
+	dir := t.TempDir()
+	writeOldData(t, vfs.OS(), dir, meta.Version5, 1, 1)
+	address := "127.0.0.1:" + brokertest.FreePort(t)
+	voter := []string{"raft.addr=" + address, "controller.quorum.voters=1@" + address, "cluster.ssl.required=false"}
+	err := brokertest.LaunchWith(t, dir, broker.Options{Logger: brokertest.Logger(t)}, append(voter, "process.roles=controller")...).Ended()
+	if err == nil || !strings.Contains(err.Error(), "write process.roles=broker,controller") {
+		t.Errorf("the start ends with %v", err)
+	}
+	requireStoredVersion(t, dir, meta.Version5)
+	brokertest.Start(t, dir, append(voter, "process.roles=broker,controller")...).Stop()
+	requireStoredVersion(t, dir, meta.Required)
+}
+
 // listenAsRelease05 answers handshakes as that release answers those of this one. The channel receives after each.
 func listenAsRelease05(t *testing.T, port string) <-chan struct{} {
 	t.Helper()

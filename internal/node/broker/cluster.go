@@ -124,5 +124,5 @@ func (b *Broker) chooseConfig() error {
 	if err := b.config.Refused(); err != nil {
 		return err
 	}
-	return b.checkNobodyIsLockedOut()
+	return b.checkMigration()
 }

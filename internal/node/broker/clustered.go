@@ -204,11 +204,15 @@ func (b *clustered) registration() controller.RegisterBroker {
 	return r
 }
 
+// errBrokerAsController refuses the role of a dedicated controller to a node that clients know as a broker.
+var errBrokerAsController = errors.New("process.roles is controller, but this node has been a broker, and may have replicas: " +
+	"write process.roles=broker,controller. " +
+	"To make it a controller, then empty it with chronik node drain ID, and start it with only the controller listener")
+
 // serve implements cluster: it returns once the controller lets the node serve.
 func (b *clustered) serve(ctx context.Context, running *stages) error {
 	if b.config.Cluster.ControllerOnly && len(b.registration().Endpoints) > 0 {
-		return errors.New("process.roles is controller, but this node has been a broker, and may have replicas: write process.roles=broker,controller. " +
-			"To make it a controller, then empty it with chronik node drain ID, and start it with only the controller listener")
+		return errBrokerAsController
 	}
 	running.start("member", b.member.Run)
 	running.start("producer-room", b.reportProducerRoom)

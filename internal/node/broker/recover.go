@@ -24,7 +24,7 @@ func (b *Broker) Recover(
 	if err != nil {
 		return "", err
 	}
-	if err := b.checkNobodyIsLockedOut(); err != nil { // a recovery migrates too
+	if err := b.checkMigration(); err != nil { // a recovery migrates too
 		return "", err
 	}
 	if err := b.openToRecover(); err != nil {

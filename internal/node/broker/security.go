@@ -6,7 +6,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"
-	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/node/server"
 	"github.com/chronik/chronik/internal/security/acl"
 	"github.com/chronik/chronik/internal/security/credential"
@@ -65,22 +64,6 @@ func (b *Broker) checkAccessInForce() error {
 		return errors.New("the cluster has ACLs, and without an authorizer this node would allow everything: set authorizer.class.name=" +
 			settings.StandardAuthorizer + " and super.users. " +
 			"To do without ACLs, then delete them with chronik acl delete --principal NAME, and remove both settings")
-	}
-	return nil
-}
-
-// checkNobodyIsLockedOut refuses to migrate metadata from before ACLs on a node that denies whatever no ACL allows. The releases
-// that wrote such metadata ignore the authorizer, so clients that work today would be refused. It changes no file.
-func (b *Broker) checkNobodyIsLockedOut() error {
-	if a := b.config.Authorizer; a == nil || a.AllowIfNoACL {
-		return nil
-	}
-	// Metadata that cannot be read is reported, or replaced, when the quorum is opened.
-	image, err := quorum.ReadImage(b.fs, b.config.DataDir, b.config.NodeID)
-	if err == nil && image.Version.NeedsMigration() && image.Version < meta.Version3 && image.Brokers.ByID(b.config.NodeID) != nil {
-		return fmt.Errorf("authorizer.class.name is set, and the data in %s has %s %s, which has no ACLs: after its migration, all "+
-			"clients but super.users would be refused. Nothing has been changed. Start the nodes with allow.everyone.if.no.acl.found=true, "+
-			"create the ACLs that your clients need, and then remove that setting", b.config.DataDir, meta.Feature, image.Version)
 	}
 	return nil
 }
