@@ -89,7 +89,7 @@ test: ## run the tests
 	$(CHECKED) go test -count=1 -vet=off -p 4 ./... ./test/...
 
 race: ## run the tests with the race detector: PACKAGES=folder
-	$(CHECKED) CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
+	$(CHECKED) CGO_ENABLED=1 CHRONIK_SLOW=1 go test -race -short -timeout 1h ./$(PACKAGES)/... $(if $(filter .,$(PACKAGES)),./test/...)
 
 format: ## format the sources
 	gofmt -w chroniktest cmd examples internal packaging test
@@ -110,9 +110,10 @@ lint: structure $(LINT) $(RUFF) $(MYPY) ## check the sources and the workflow (g
 	mvn --batch-mode --quiet --file testing/java/lint.xml test-compile
 	GOFLAGS=-trimpath go run github.com/rhysd/actionlint/cmd/actionlint@$(ACTIONLINT_VERSION) .github/workflows/*.yml
 
+# Without debug information the compiler is faster. The standard library keeps its flags, and so comes from the build cache.
 $(LINT):
 	@mkdir -p $(@D)
-	GOBIN=$(CURDIR)/.cache/bin go install -gcflags=all=-dwarf=false -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
+	GOBIN=$(CURDIR)/.cache/bin go install -gcflags=all=-dwarf=false -gcflags=std= -ldflags=-w github.com/golangci/golangci-lint/v2/cmd/golangci-lint@$(GOLANGCI_LINT_VERSION)
 	mv .cache/bin/golangci-lint $@
 
 $(RUFF):
