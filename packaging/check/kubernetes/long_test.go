@@ -29,6 +29,11 @@ func TestUpgradeFromThePreviousRelease(t *testing.T) {
 	c.Produce(t, "between")
 	r.rollOut("--set", "image.tag=")
 	c.Produce(t, "after")
+
+	t.Log("a full stop, as older releases need it")
+	r.run("delete", "statefulset", "chronik")
+	r.run("wait", "--for", "delete", "pod/chronik-0", "pod/chronik-1", "pod/chronik-2", "--timeout", "5m")
+	r.rollOut()
 	c.Holds(t, "before", "between", "after")
 }
 
