@@ -126,8 +126,12 @@ func (d *upgradeData) writeBatch(c *harness.Check, by *kgo.Client, topic string,
 func (d *upgradeData) trim(c *harness.Check, topic string, start int) {
 	var to kadm.Offsets
 	to.AddOffset(topic, 0, int64(start), -1)
-	deleted, err := d.admin.DeleteRecords(c.Ctx, to)
-	c.NoError(err)
+	// franz-go looks for the leader only three times, and after a rolling restart it may have that many dead connections.
+	var deleted kadm.DeleteRecordsResponses
+	c.Eventually(func() (err error) {
+		deleted, err = d.admin.DeleteRecords(c.Ctx, to)
+		return err
+	})
 	c.NoError(deleted.Error())
 }
 
