@@ -26,11 +26,6 @@ var up = sync.OnceValues(func() (string, error) {
 	if err != nil {
 		return "", err
 	}
-	ttl := "2"
-	if os.Getenv("CHRONIK_LONG") != "" {
-		ttl = "30" // as in a cluster that kubeadm makes
-	}
-	os.Setenv("DNS_TTL", ttl)
 	os.Setenv("HOME", dir)
 	os.Setenv("KUBECONFIG", dir+"/kubeconfig")
 	command := []string{"./up", dir}
@@ -58,7 +53,9 @@ type release struct {
 }
 
 // newRelease prepares a namespace that enforces the strictest Pod Security Standard, with some volumes.
+// Kubernetes takes minutes, so it skips the test without -long.
 func newRelease(t *testing.T, namespace string, volumes int) *release {
+	check.Long(t)
 	check.Begin(t)
 	dir, err := up()
 	check.Must(t, err)

@@ -134,7 +134,6 @@ func exchange(t *testing.T, client *kgo.Client, topic string, nodes int, value s
 }
 
 func TestOneGatewayForAllNodes(t *testing.T) {
-	check.Long(t)
 	r, keys := newRelease(t, "gateway", 4), t.TempDir()
 	r.defineRoutes("v1.6.3", "standard")
 	r.issue(keys, "nodes")

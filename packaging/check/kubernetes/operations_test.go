@@ -15,7 +15,6 @@ import (
 
 // The chart changes first and the image later, as for somebody who has set image.tag.
 func TestUpgradeFromThePreviousRelease(t *testing.T) {
-	check.Long(t)
 	r := newRelease(t, "previous", 4)
 	charts, _ := filepath.Glob(os.Getenv("CHECK_PREVIOUS") + "/chronik-*.tgz")
 	previous := &release{t, r.namespace, charts[0]}
@@ -38,7 +37,6 @@ func TestUpgradeFromThePreviousRelease(t *testing.T) {
 }
 
 func TestOperations(t *testing.T) {
-	check.Long(t)
 	r := newRelease(t, "operations", 4)
 	r.rollOut()
 	r.createTopic()
@@ -118,7 +116,6 @@ func (r *release) startSlowReassignment(c check.Cluster) {
 
 // The test does the work of a cloud's controller, and kube-proxy that of its load balancers.
 func TestSingleNodeBehindALoadBalancer(t *testing.T) {
-	check.Long(t)
 	r := newRelease(t, "single", 1)
 	check.Run(t, r.deploy("--set", "replicas=1,voters=1,external.type=LoadBalancer,external.allowAnonymous=true")...)
 	check.Await(t, "has no address yet", r.kubectl("logs", "chronik-0", "-c", "locate")...)
@@ -135,7 +132,6 @@ func TestSingleNodeBehindALoadBalancer(t *testing.T) {
 
 // The nodes get logins first, and TLS later. Each time, they first accept nodes without the new proof.
 func TestSecuringARunningCluster(t *testing.T) {
-	check.Long(t)
 	r := newRelease(t, "securing", 3)
 	r.rollOut()
 	r.createTopic()
