@@ -56,13 +56,16 @@ func (r *reservedSpace) note(op vfs.Op, full bool) (covered bool) {
 
 // refuseIfFull returns the error of an operation that finds no space, after a part of it if it is a write. Those that a node
 // cannot give up succeed, as they do with its ballast: it would wait for space with its mutexes held, which stops virtual time.
-func (w *world) refuseIfFull(n *node, op vfs.Op, reserved *reservedSpace) error {
+func (w *world) refuseIfFull(n *node, disk vfs.FS, op vfs.Op, reserved *reservedSpace) error {
 	full := n.fullness.Load() == exhausted
 	if covered := reserved.note(op, full); covered || !full || !storage.MayFailOnFullDisk(op) && op.Kind != vfs.OpPreallocate {
 		return nil
 	}
 	switch op.Kind {
 	case vfs.OpWrite:
+		if file, err := disk.Stat(op.Name); err == nil && op.Offset+op.Size <= file.Size {
+			return nil // recovery writes batches again in their places, which it cannot give up
+		}
 		w.count(writeFindsNoSpace)
 		return &vfs.ShortError{Bytes: int(op.Size / 2), Err: syscall.ENOSPC}
 	case vfs.OpCreate, vfs.OpPreallocate:

@@ -173,7 +173,7 @@ func (w *world) launchOn(n *node, disk *vfs.Mem) {
 	p := &process{disk: disk, store: w.store, outdated: n.outdated}
 	p.watch = &diskWatch{world: w, disk: disk, changes: map[logChange]bool{}}
 	reserved := new(reservedSpace)
-	faulty := vfs.NewFaulty(disk, func(op vfs.Op) error { return cmp.Or(p.beforeDiskOperation(op), w.refuseIfFull(n, op, reserved)) })
+	faulty := vfs.NewFaulty(disk, func(op vfs.Op) error { return cmp.Or(p.beforeDiskOperation(op), w.refuseIfFull(n, disk, op, reserved)) })
 	fs := sizedFS{faulty, uint64(w.cluster["volume-kib"]) << 10, &n.fullness}
 	var err error
 	p.Process, err = inprocess.NewProcess(w.network, broker.Options{

@@ -138,13 +138,16 @@ func (c *cluster) endThrottle() {
 	})
 }
 
-// healThrottles keeps removing throttles for five seconds, since an earlier request to set one may be decided late.
+// healThrottles keeps removing throttles until they are gone, and for at least five seconds, since an earlier request to set one may be
+// decided late.
 func (c *cluster) healThrottles() {
 	if !c.throttled {
 		return
 	}
 	end := c.w.now + 5*time.Second
-	c.submitUntil(alterThrottles(c.topics, nil, nil, nil), func(*meta.Image) bool { return c.w.now > end })
+	c.submitUntil(alterThrottles(c.topics, nil, nil, nil), func(image *meta.Image) bool {
+		return c.w.now > end && len(image.Configs.Of(brokerDefaults)) == 0
+	})
 }
 
 // alterThrottles returns the command that sets the throttled replicas of topics and the brokers' rate. A nil value
