@@ -16,11 +16,12 @@ type column struct {
 
 // advice says what the user of a library that fails an event should do, by the event's name.
 var advice = map[string]string{
-	"followers":       "Leave `client.rack` unset in these libraries, so that they fetch from the leader.",
-	"rack-networks":   "Leave these consumers' addresses out of `client.rack.networks`, so that they fetch from the leader.",
-	"cut-off-leader":  "The consumer goes on when the cut ends. If the cut lasts, stop the node that is cut off.",
-	"possible-loss":   "Create a new producer after a node has reported a [possible loss](../operate/damaged-disks.md#accept-a-possible-loss).",
-	"early-at-mirror": "Point these clients to the mirror only after its promotion or failover.",
+	"followers":         "Leave `client.rack` unset in these libraries, so that they fetch from the leader.",
+	"rack-networks":     "Leave these consumers' addresses out of `client.rack.networks`, so that they fetch from the leader.",
+	"offline-partition": "The consumer goes on when the partition is back.",
+	"cut-off-leader":    "The consumer goes on when the cut ends. If the cut lasts, stop the node that is cut off.",
+	"possible-loss":     "Create a new producer after a node has reported a [possible loss](../operate/damaged-disks.md#accept-a-possible-loss).",
+	"early-at-mirror":   "Point these clients to the mirror only after its promotion or failover.",
 }
 
 // noAdvice stands in for the advice of an event that has none yet. A test keeps it out of the manual.
