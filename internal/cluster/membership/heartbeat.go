@@ -88,7 +88,7 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 	defer cancel()
 	m.mu.Lock()
 	beat := controller.Heartbeat{
-		Node: m.o.Node, BrokerEpoch: m.mu.epoch,
+		Node: m.o.Node, BrokerEpoch: m.mu.epoch, Session: m.o.Session,
 		Applied: m.o.Quorum.Image().Index, Leave: m.mu.leaving, First: !m.mu.lease.Held(time.Now()),
 		Yielding: m.mu.yielding,
 	}

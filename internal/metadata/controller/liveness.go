@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"cmp"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -40,6 +41,8 @@ type brokerSession struct {
 	leaving  bool // it shuts down
 	fitness  fitnessSession
 	yield    yieldSession
+	// timeout is the broker's own broker.session.timeout.ms, or Timing.Session until the broker has told it.
+	timeout time.Duration
 	// heard is when the last heartbeat arrived, and silence the session timeout from then on. Only hear sets them.
 	heard    time.Time
 	silence  timeout.Timeout
@@ -54,6 +57,9 @@ type Heartbeat struct {
 	BrokerEpoch model.BrokerEpoch
 	// Applied is the index up to which the broker has applied the metadata log, including opening logs and taking roles.
 	Applied uint64
+	// Session is the broker's broker.session.timeout.ms, or 0. The broker's heartbeats and its lease follow that value, so the
+	// controller applies it to this broker, whatever its own file says.
+	Session time.Duration `json:",omitzero"`
 	// Leave requests a controlled shutdown.
 	Leave bool
 	// First is set if the broker holds no lease, and serves nothing until it gets an answer.
@@ -92,13 +98,14 @@ type HeartbeatAnswer struct {
 
 // hear begins a broker's session anew.
 func (s *Supervisor) hear(w *brokerSession, at time.Time) {
-	w.heard, w.silence = at, timeout.Start(at, s.timing.Session)
+	w.heard, w.silence = at, timeout.Start(at, w.timeout)
 }
 
 // HeartbeatArrived renews a broker's session before the quorum has confirmed the controller. If the confirmation is slow, the
 // broker gives up on the heartbeat, and a controller that stalls would then fence every broker. This grants no lease.
 func (s *Supervisor) HeartbeatArrived(now time.Time, h Heartbeat) {
 	if w := s.brokers[h.Node]; w != nil && w.epoch == h.BrokerEpoch && now.After(w.heard) {
+		w.timeout = cmp.Or(h.Session, w.timeout)
 		s.hear(w, now)
 	}
 }
@@ -117,6 +124,7 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	case Registered:
 	}
 	b, w := s.image.Brokers.ByID(h.Node), s.brokers[h.Node]
+	w.timeout = cmp.Or(h.Session, w.timeout)
 	if h.Yielding && w.fitness.disk == nil { // an earlier controller may have deposed it
 		w.yield.deposedIn, w.yield.owed, w.yield.returnUntil = s.image.Index, true, now.Add(s.timing.Prefer)
 	}
@@ -234,7 +242,7 @@ func (s *Supervisor) brokerChanged(now time.Time, node model.NodeID) {
 		delete(s.questions, node)
 		return
 	case w == nil || w.epoch != b.Epoch:
-		w = &brokerSession{epoch: b.Epoch}
+		w = &brokerSession{epoch: b.Epoch, timeout: s.timing.Session}
 		s.hear(w, now)
 		s.brokers[node] = w
 		s.setVerdict(node, Verdict{})

@@ -63,7 +63,7 @@ type Supervisor struct {
 
 // Timing holds a Supervisor's timeouts.
 type Timing struct {
-	// Session is how long a broker may go without a heartbeat before it is fenced.
+	// Session is how long a broker may go without a heartbeat before it is fenced, until it has told its own timeout (Heartbeat.Session).
 	Session time.Duration
 	// Retry is how long to wait before reissuing a command, question or probe that has had no effect.
 	Retry time.Duration

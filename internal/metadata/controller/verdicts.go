@@ -55,7 +55,7 @@ func (s *Supervisor) Verdicts() Verdicts { return s.verdicts }
 func (s *Supervisor) FencedAsStuck(now time.Time) (hung, stale []model.NodeID) {
 	for _, node := range slices.Sorted(maps.Keys(s.verdicts)) {
 		switch w := s.brokers[node]; {
-		case !w.fenced || now.Sub(w.heard) > s.timing.Session:
+		case !w.fenced || now.Sub(w.heard) > w.timeout:
 		case w.fitness.hangs():
 			hung = append(hung, node)
 		case s.verdicts[node].Stale:
@@ -266,7 +266,7 @@ func (f *fitnessSession) awaitsCheck(now time.Time) bool {
 func (s *Supervisor) wantedChecks(now time.Time) (disks, peers bool) {
 	for _, w := range s.brokers {
 		f := &w.fitness
-		runs := !w.fenced || now.Sub(f.at) <= s.timing.Session
+		runs := !w.fenced || now.Sub(f.at) <= w.timeout
 		disks = disks || runs && !f.slowDisk && f.disk != nil && f.disk.Troubled()
 		peers = peers || !w.fenced && (f.report.Silence || len(f.report.Unreached) > 0)
 	}
