@@ -54,7 +54,7 @@ func (m *Member) addFitness(beat *controller.Heartbeat) {
 		return
 	}
 	beat.Fitness = new(m.o.Fitness())
-	beat.Fitness.Stale = m.Verdict().Stale
+	beat.Fitness.Stale, beat.Fitness.Votes = m.Verdict().Stale, slices.Contains(m.o.Quorum.Members().Voters, m.o.Node)
 	beat.Fitness.Silence, beat.Fitness.Unreached = m.peers.report()
 }
 

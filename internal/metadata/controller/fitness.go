@@ -50,7 +50,7 @@ func (g Grade) String() string {
 // UnfitReplicasMax bounds Fitness.Replicas.
 const UnfitReplicasMax = 1000
 
-// Fitness is a broker's report of what its replicas cannot do. It is empty while the broker is well. The health of the disks and the
+// Fitness is a broker's report of what its replicas cannot do. It names no fault while the broker is well. The health of the disks and the
 // applied index belong to it too, but are fields of the Heartbeat.
 type Fitness struct {
 	// Grade applies to all of the broker's replicas, and Replicas lists those that are worse.
@@ -64,6 +64,8 @@ type Fitness struct {
 	Unreached []model.NodeID `json:",omitempty"`
 	// Stale repeats that of the last Verdict, which may have come from another controller.
 	Stale bool `json:",omitzero"`
+	// Votes is set by a voter of the metadata quorum. It could take over from a dedicated controller, and so is compared with that.
+	Votes bool `json:",omitzero"`
 }
 
 // UnfitReplica is a replica that is worse than the others of its broker.

@@ -1,6 +1,7 @@
 package controller
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -88,9 +89,9 @@ func (s *Supervisor) allHaveReported() bool {
 }
 
 // hangs reports whether the broker's disk hangs while those of others do not.
-func (f *fitnessSession) hangs() bool {
-	return f.slowDisk && f.disk != nil && f.disk.State == health.Hung
-}
+func (f *fitnessSession) hangs() bool { return f.slowDisk && f.diskIsHung() }
+
+func (f *fitnessSession) diskIsHung() bool { return f.disk != nil && f.disk.State == health.Hung }
 
 // judge takes the report in a heartbeat, and updates the broker's verdict. It is derived from the newest reports each time, and so
 // ends with its cause.
@@ -162,13 +163,27 @@ func (s *Supervisor) others(node model.NodeID) func(yield func(model.NodeID, *fi
 	}
 }
 
+// alike yields the nodes with which a node is compared: those that are up, and could do its work. For a broker those are the other
+// brokers, and for a dedicated controller the other voters. The two kinds usually have different storage, so if that of all brokers
+// stalls, each would be worse than the controllers, which cannot lead a partition.
+func (s *Supervisor) alike(node model.NodeID) iter.Seq[*fitnessSession] {
+	return func(yield func(*fitnessSession) bool) {
+		dedicated := s.image.Brokers.ByID(node).ControllerOnly()
+		for id, other := range s.others(node) {
+			if (s.image.Brokers.ByID(id).ControllerOnly() == dedicated || dedicated && other.report.Votes) && !yield(other) {
+				return
+			}
+		}
+	}
+}
+
 // hasWorseDisk returns the next value of fitnessSession.slowDisk.
 func (s *Supervisor) hasWorseDisk(h *Heartbeat, had bool) bool {
 	if h.Disk == nil || h.Disk.State == health.Fine {
 		return false
 	}
 	var disks []health.Report
-	for _, other := range s.others(h.Node) {
+	for other := range s.alike(h.Node) {
 		if other.disk != nil {
 			disks = append(disks, *other.disk)
 		}
@@ -208,8 +223,12 @@ func (s *Supervisor) isStale(h *Heartbeat, f *fitnessSession) bool {
 	return s.othersAreAhead(h.Node, f)
 }
 
+// othersAreAhead reports whether half of the others have applied what a broker waits for. Among brokers whose disks all hang, the one
+// that is ahead is no better: its sync has only happened to end first.
 func (s *Supervisor) othersAreAhead(node model.NodeID, f *fitnessSession) bool {
-	return s.halfOfOthers(node, func(other *fitnessSession) bool { return other.applied >= f.awaited })
+	return s.halfOfOthers(node, func(other *fitnessSession) bool {
+		return other.applied >= f.awaited && (!f.diskIsHung() || !other.diskIsHung())
+	})
 }
 
 // missesAnswers reports whether a broker's heartbeats arrive, and their answers do not. It then hears of no metadata either. Answers
@@ -219,10 +238,10 @@ func (s *Supervisor) missesAnswers(h *Heartbeat, f *fitnessSession) bool {
 		s.halfOfOthers(h.Node, func(other *fitnessSession) bool { return !other.at.IsZero() && other.leaseless == 0 })
 }
 
-// halfOfOthers reports whether something holds for at least half of the other brokers that are up, and for at least one.
+// halfOfOthers reports whether something holds for at least half of the nodes that are alike, and for at least one.
 func (s *Supervisor) halfOfOthers(node model.NodeID, holds func(*fitnessSession) bool) bool {
 	some, all := 0, 0
-	for _, other := range s.others(node) {
+	for other := range s.alike(node) {
 		all++
 		if holds(other) {
 			some++
