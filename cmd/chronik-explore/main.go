@@ -25,7 +25,7 @@ Examples:
         the default bounds, up to a million states
   chronik-explore -states 200000000 -minutes 60 -memory 16
         the same for an hour
-  chronik-explore -records 1 -crashes 1 -losses 0 -elections 1 -changes 1 -configs 0 -breaks 0 -states 100000000
+  chronik-explore -records 1 -crashes 1 -losses 0 -elections 1 -changes 1 -configs 0 -breaks 0 -rounds 0 -states 100000000
         smaller bounds, searched completely
   chronik-explore -relaxed -min-insync 1
         records acknowledged before they are synced, by the leader alone if need be
@@ -51,6 +51,7 @@ func run(args []string) int {
 	flags.IntVar(&bounds.Changes, "changes", bounds.Changes, "changes of the ISR")
 	flags.IntVar(&bounds.Configs, "configs", bounds.Configs, "changes of min.insync.replicas")
 	flags.IntVar(&bounds.Breaks, "breaks", bounds.Breaks, "connections that are replaced")
+	flags.IntVar(&bounds.Rounds, "rounds", bounds.Rounds, "requests of leaders for their followers' backing")
 	flags.IntVar(&bounds.InFlight, "in-flight", bounds.InFlight, "messages in flight from one broker to another")
 	flags.IntVar(&bounds.MinInsync, "min-insync", bounds.MinInsync, "min.insync.replicas at the start")
 	flags.BoolVar(&bounds.Relaxed, "relaxed", bounds.Relaxed, "flush.messages lets records be acknowledged before they are synced")

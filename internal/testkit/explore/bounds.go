@@ -16,6 +16,8 @@ type Bounds struct {
 	Delays int
 	// Breaks is how often a follower's connection is replaced while both ends run.
 	Breaks int
+	// Rounds is how often a leader asks another broker to back it, or returns that broker's promises.
+	Rounds int
 	// InFlight is how many messages may be in flight from one broker to another.
 	InFlight  int
 	MinInsync int // min.insync.replicas at the start
@@ -33,7 +35,7 @@ type Bounds struct {
 // Small returns the default bounds.
 func Small() Bounds {
 	return Bounds{
-		Records: 3, Crashes: 2, Losses: 1, Elections: 2, Changes: 2, Configs: 1, Delays: 2, Breaks: 1,
+		Records: 3, Crashes: 2, Losses: 1, Elections: 2, Changes: 2, Configs: 1, Delays: 2, Breaks: 1, Rounds: 1,
 		InFlight: 1, MinInsync: 2, States: 1_000_000, Bytes: 8 << 30,
 	}
 }

@@ -40,6 +40,14 @@ type operation struct {
 
 func (b *broker) up() bool { return b.machine != nil }
 
+func (b *broker) leads() bool {
+	if !b.up() {
+		return false
+	}
+	_, leads := b.machine.Leads()
+	return leads
+}
+
 // clone returns a mutable copy.
 func (b *broker) clone() *broker {
 	c := *b

@@ -30,14 +30,15 @@
 //   - MonotonicHighWatermark, NoAckedLoss and QuorumHoldsHighWatermark, when a leader commits. A record counts as
 //     acknowledged once it is committed. A broker that has lost data by a fault counts as a holder from then on, since
 //     its leader may not know; LeaderCompleteness catches the cases that matter.
+//   - BackedLeaderIsNewest, after every event: a leader that may serve without the controller has no successor.
 //   - EpochsNeverGoBack, when a broker applies metadata.
 //   - LogMatching, ReadsBelowHighWatermark and ReplicaInvariants (Replica.Check), after every event at a broker.
 //
 // # What is not modelled
 //
 //   - A power loss with nothing unsynced. It equals a killed process, except that the registration says unclean.
-//   - Time and leases. All events happen at one instant. A lagging follower and an unanswered proposal are events, and a
-//     lost Position is repeated by a new connection.
+//   - Time and the controller's leases. All events happen at one instant. A lagging follower, an unanswered proposal and the end of a
+//     follower's promise are events, and a lost Position is repeated by a new connection.
 //   - Unbounded queues. A queue holds Bounds.InFlight messages and then loses the oldest. An acknowledgement replaces
 //     the previous one of its stream, so none arrives after the next was sent, unless it could as well have arrived
 //     before. No message is duplicated, since a stream is ordered and the copy would be stale. Messages to a broker that

@@ -21,6 +21,8 @@ const (
 	unfences
 	configures
 	holds // postpones a lane
+	asksBacking
+	expires // the oldest promise
 )
 
 // event is a transition from a state. A state's events are always listed in the same order, so an index identifies one.
@@ -57,7 +59,7 @@ func (w *world) events(s *state, to []event) []event {
 		to = w.eventsReplica(s, b, to)
 		to = w.eventsCrash(s, b, to)
 	}
-	return w.eventsController(s, to)
+	return w.eventsBacking(s, w.eventsController(s, to))
 }
 
 func local(n model.NodeID, k kind, peer model.NodeID, arg uint32) event {
@@ -124,6 +126,7 @@ func (w *world) after(s state, e event) (state, *Violation) {
 	if v == nil {
 		w.trim(&s)
 		w.release(&s)
+		v = w.checkBacked(&s)
 	}
 	return s, v
 }
@@ -160,6 +163,10 @@ func (w *world) applyEvent(s state, e event) (state, *Violation) {
 	case holds:
 		s.held |= 1 << e.arg
 		s.spent.delays++
+	case asksBacking:
+		w.addRound(&s, roundKind(e.arg), n, model.NodeID(e.what.peer))
+	case expires:
+		s.backing = w.putBacking(w.backings.get(s.backing).rounds[1:])
 	case configures:
 		s.spent.configs++
 		w.commit(&s, w.meta.setMinInsync(int(e.arg)))
@@ -176,6 +183,7 @@ func (w *world) afterLocal(s *state, n model.NodeID, h brokerEvent) *Violation {
 	switch h.kind {
 	case starts:
 		w.commit(s, w.meta.register(w.newest(s), w.broker(s, n)))
+		w.addRound(s, restarted, model.NoNode, n)
 		h.arg = w.newest(s)
 		s.applied[n] = uint8(len(w.logs.get(s.log)) - 1)
 	case applies:

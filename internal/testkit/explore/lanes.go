@@ -169,12 +169,12 @@ func (w *world) dueOfController(s *state, to []due) []due {
 	}
 	v := w.meta.versions.get(newest)
 	for n := range model.NodeID(brokers) {
-		if c.answers[n] != 0 && !c.arrived[n] {
+		if c.answers[n] != 0 && !c.arrived[n] && !w.holdsAnswer(s, n) {
 			to = append(to, due{lane(laneAnswer, n, 0), event{kind: hears, node: uint8(n)}})
 		}
-		// A running broker is unfenced once it has synced the log that it found.
+		// A running broker is unfenced once it has synced the log that it found, and has learned that it is fenced.
 		r, b := v.image.Brokers.ByID(n), w.broker(s, n)
-		if r.Fenced && b.up() && b.epoch == r.Epoch && b.log.synced == b.log.EndOffset() {
+		if r.Fenced && b.up() && b.epoch == r.Epoch && b.log.synced == b.log.EndOffset() && b.machine.View().Members[n].Down {
 			to = append(to, due{lane(laneUnfence, n, 0), event{kind: unfences, node: uint8(n)}})
 		}
 	}

@@ -33,6 +33,10 @@ func planted() map[string]Bounds {
 	alive := func(elections, changes, delays int) Bounds {
 		return Bounds{Records: 1, Elections: elections, Changes: changes, Delays: delays, InFlight: 1, MinInsync: 1}
 	}
+	// A leader asks for backing, and is fenced.
+	backed := func(crashes, changes, delays int) Bounds {
+		return Bounds{Rounds: 2, Elections: 1, Crashes: crashes, Changes: changes, Delays: delays, InFlight: 1, MinInsync: 1}
+	}
 	// Processes are killed, and nothing is lost.
 	killed := Bounds{Records: 1, Crashes: 2, Elections: 1, Delays: 2, InFlight: 1, MinInsync: 1}
 	return map[string]Bounds{
@@ -56,6 +60,13 @@ func planted() map[string]Bounds {
 		"stale-stream-accepted": with(func(b *Bounds) { b.Delays, b.InFlight = 2, 2 }),
 		// The follower cuts, finds its leader again, and does not get back what it had.
 		"truncate-to-hw": {Records: 1, Elections: 1, Breaks: 1, Delays: 3, InFlight: 1, MinInsync: 1},
+
+		"backed-by-a-minority":      backed(0, 0, 1),
+		"backed-in-any-epoch":       backed(0, 0, 1),
+		"backed-by-the-current-isr": backed(0, 1, 2),
+		"promise-not-kept":          backed(0, 0, 1),
+		"promise-forgotten":         backed(1, 0, 1),
+		"promise-returned-early":    backed(0, 0, 1),
 
 		"answer-before-applied":      alive(2, 0, 2),
 		"last-record-epoch-compared": {Records: 2, Elections: 3, Delays: 2, InFlight: 1, MinInsync: 1},

@@ -15,7 +15,7 @@ func TestNoInvariantIsViolated(t *testing.T) {
 	relaxed := strict
 	relaxed.Relaxed, relaxed.MinInsync = true, 1
 	crowded := strict
-	crowded.InFlight, crowded.MinInsync, crowded.Delays = 3, 3, 4
+	crowded.InFlight, crowded.MinInsync, crowded.Delays, crowded.Rounds = 3, 3, 4, 0
 	for _, b := range []Bounds{strict, relaxed, crowded} {
 		r := Search(t.Context(), b, func(Result) {})
 		if r.Violation != nil {
@@ -43,6 +43,14 @@ func TestASmallSpaceIsSearchedToItsEnd(t *testing.T) {
 	}
 }
 
+// A leader that its followers back has no successor, in all states of two rounds, a fencing, a restart and a change of the ISR.
+func TestBackingIsSearchedToItsEnd(t *testing.T) {
+	b := Bounds{Rounds: 2, Crashes: 1, Elections: 1, Changes: 1, Delays: 1, InFlight: 1, MinInsync: 1, States: 1_000_000, Bytes: 1 << 30}
+	if r := Search(t.Context(), b, func(Result) {}); r.Violation != nil || !r.Complete {
+		t.Errorf("%+v", r)
+	}
+}
+
 // Raising any one bound adds states.
 func TestRaisingABoundAddsStates(t *testing.T) {
 	b := Bounds{Records: 1, Crashes: 1, InFlight: 1, MinInsync: 2, States: 100_000, Bytes: 1 << 30}
@@ -56,6 +64,7 @@ func TestRaisingABoundAddsStates(t *testing.T) {
 		"configs":   func(b *Bounds) { b.Configs++ },
 		"delays":    func(b *Bounds) { b.Delays++ },
 		"breaks":    func(b *Bounds) { b.Breaks++ },
+		"rounds":    func(b *Bounds) { b.Rounds++ },
 	} {
 		with := b
 		more(&with)

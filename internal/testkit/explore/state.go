@@ -14,6 +14,7 @@ type state struct {
 	channels [brokers][brokers]ref // messages in flight, by sender and receiver
 	control  ref
 	history  ref
+	backing  ref
 	log      ref            // the metadata log, from the oldest version that a broker is at
 	applied  [brokers]uint8 // each broker's index in it
 	spent    spent
@@ -22,7 +23,7 @@ type state struct {
 
 // spent counts how much of each bound is used up.
 type spent struct {
-	records, crashes, losses, elections, changes, configs, breaks, delays uint8
+	records, crashes, losses, elections, changes, configs, breaks, delays, rounds uint8
 }
 
 // hash identifies a state. Among n states, the chance of a collision is n²/2⁶⁵.
@@ -39,9 +40,9 @@ func (s *state) hash() uint64 {
 	mix(two(c[2][0], c[2][1]), two(s.history, s.log))
 	p := &s.spent
 	budget := [8]byte{p.records, p.crashes, p.losses, p.elections, p.changes, p.configs, p.breaks, p.delays}
-	place := [8]byte{s.applied[0], s.applied[1], s.applied[2]}
+	place := [8]byte{s.applied[0], s.applied[1], s.applied[2], p.rounds}
 	mix(binary.LittleEndian.Uint64(budget[:]), binary.LittleEndian.Uint64(place[:]))
-	mix(uint64(s.held), 0x8ebc6af09c88c6e3)
+	mix(uint64(s.held), 0x8ebc6af09c88c6e3^uint64(s.backing))
 	return h | 1 // 0 marks an empty slot in seen
 }
 
@@ -122,6 +123,7 @@ type world struct {
 	logs      table[[]ref] // of versions
 	controls  table[control]
 	histories table[history]
+	backings  table[*backing]
 	steps     map[stepKey]*outcome
 	all       []due // scratch space for the current state's due events
 }
@@ -173,6 +175,7 @@ func (w *world) begin() (state, *Violation) {
 	var s state
 	w.putQueue(nil)
 	s.control, s.history = w.putControl(control{}), w.putHistory(history{})
+	s.backing = w.putBacking(nil)
 	first := w.meta.begin(&w.bounds)
 	w.setLog(&s, []ref{first})
 	for n := range model.NodeID(brokers) {

@@ -69,6 +69,10 @@ func (w *world) describeEvent(s *state, e event) string {
 		return fmt.Sprintf("the controller unfences broker %d", e.node)
 	case configures:
 		return fmt.Sprintf("min.insync.replicas becomes %d", e.arg)
+	case asksBacking:
+		return describeRound(e)
+	case expires:
+		return "the oldest promise runs out"
 	case holds:
 		return "delay: " + describeLane(1<<e.arg)
 	default:

@@ -7,6 +7,8 @@ const (
 	followerGo = replicaDir + "/follower.go"
 	commitGo   = replicaDir + "/commit.go"
 	isrGo      = replicaDir + "/isr.go"
+	backingGo  = replicaDir + "/backing.go"
+	promisesGo = replicaDir + "/promises.go"
 )
 
 // commits returns the mistakes in the commit rule.
@@ -161,6 +163,24 @@ func clients() []Mistake {
 	return []Mistake{
 		simulated("lease-ignored", "serves clients after the lease from the controller has expired",
 			Edit{replicaDir + "/lease.go", `return now.Before(l.until)`, `return true`},
+		),
+		simulated("backed-by-a-minority", "serves without the controller although no majority of the ISR backs it",
+			Edit{backingGo, `return ends[len(ends)-isr.Majority(len(ends))]`, `return ends[len(ends)-isr.Majority(1)]`},
+		),
+		simulated("backed-in-any-epoch", "takes any broker that answers for a backer, whichever leader that follows",
+			Edit{backingGo, `from != nil && from.backs[l] {`, `from != nil {`},
+		),
+		simulated("backed-by-the-current-isr", "serves with the backing of the current ISR alone while an ISR change is pending",
+			Edit{backingGo, `if p := &r.lead.pending; p.open {`, `if p := &r.lead.pending; false {`},
+		),
+		simulated("promise-not-kept", "answers in an election while it backs the former leader",
+			Edit{promisesGo, `p.LeaderEpoch < election.Epoch && given.until.After(until) {`, `false {`},
+		),
+		simulated("promise-forgotten", "answers in an election at once after a restart",
+			Edit{promisesGo, `until = s.forgottenUntil`, `_ = s.forgottenUntil`},
+		),
+		simulated("promise-returned-early", "takes each request of a leader as the return of its earlier promises",
+			Edit{promisesGo, `p.round < r.ReliesOn`, `p.round < r.Round`},
 		),
 		simulated("read-above-hw", "lets consumers read above the high watermark",
 			Edit{simDir + "/serve.go", `hw := h.machine.HighWatermark()`, `hw := h.log.EndOffset()`},
