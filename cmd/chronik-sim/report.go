@@ -41,6 +41,8 @@ func statRows(s sim.Stats) []row {
 		{"unclean elections", s.UncleanElections},
 		{"  committed batches lost", s.UncleanlyLost},
 		{"brokers fenced", s.Fenced},
+		{"answers without a controller", s.Backed},
+		{"answers held for a promise", s.HeldAnswers},
 		{"leader elections", s.Elections},
 		{"log truncations", s.Truncations},
 		{"ISR changes proposed", s.Proposals},

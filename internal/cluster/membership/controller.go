@@ -147,12 +147,7 @@ func (f *ActiveController) Heartbeat(ctx context.Context, beat controller.Heartb
 	}
 	now := time.Now()
 	answer := f.mu.supervisor.Heartbeat(arrived, now, beat)
-	late := f.mu.supervisor.HasToHandOver()
-	if late {
-		f.o.Logger.Warn("The active controller hands over: it is too slow to reach the other voters, so nodes get no lease; check this node's network",
-			"took", now.Sub(arrived).Round(time.Millisecond))
-	}
-	if late || beat.Node == f.o.Node && f.mu.supervisor.Verdicts()[beat.Node].Grade != controller.Fit {
+	if beat.Node == f.o.Node && f.mu.supervisor.Verdicts()[beat.Node].Grade != controller.Fit {
 		f.o.Quorum.TransferLeadershipAvoiding(f.mu.supervisor.NoSuccessors())
 	}
 	f.performEffectsLocked(now)

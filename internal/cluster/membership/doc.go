@@ -6,6 +6,7 @@
 //	broker                                   active controller
 //	Member  ── heartbeat ──────────────────▶ ActiveController ── Confirm ── controller.Supervisor
 //	        ◀── response: lease, fenced ────
+//	Member  ── request for backing ─▶ other brokers, while that response is overdue
 //	Member  ◀── election question ────────── ActiveController
 //	        ── answer ─────────────────────▶
 //	Router  ── command ────────────────────▶ quorum.Submit
@@ -16,7 +17,7 @@
 //
 // # Goroutines and locks
 //
-// Member.Run owns the goroutines for heartbeats, checks of peers, election answers and ISR proposals. ActiveController runs on its
+// Member.Run owns the goroutines for heartbeats, backing, checks of peers, election answers and ISR proposals. ActiveController runs on its
 // callers' goroutines and on its timer; its lock is held while the Supervisor decides, and never during a wait. Each
 // lock here is a leaf, except for the queues of the quorum and the network, which never block.
 package membership

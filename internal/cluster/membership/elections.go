@@ -2,12 +2,16 @@ package membership
 
 import (
 	"context"
+	"math"
+	"slices"
 	"sync"
+	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // Partitions finds the partitions that this node holds.
@@ -17,7 +21,7 @@ type Partitions interface {
 }
 
 // electionAnswers batches the replicas' answers to the controller's election questions. All answers that are ready
-// at one moment are sent as one message.
+// at one moment are sent as one message. An answer is held back while this node backs the partition's former leader.
 type electionAnswers struct {
 	wake chan struct{} // capacity 1
 	mu   struct {
@@ -25,23 +29,49 @@ type electionAnswers struct {
 		asker model.NodeID // the controller that has asked last
 		items []controller.AnswerItem
 	}
+	promised struct {
+		sync.Mutex
+		replica.Promises
+	}
 }
 
-func (a *electionAnswers) run(ctx context.Context, send func(asker model.NodeID, items []controller.AnswerItem)) {
+func (a *electionAnswers) run(ctx context.Context, newest func() *meta.Image, send func(asker model.NodeID, items []controller.AnswerItem)) {
+	var held []controller.AnswerItem
+	var due <-chan time.Time
 	for {
 		select {
 		case <-a.wake:
+		case <-due:
 		case <-ctx.Done():
 			return
 		}
 		a.mu.Lock()
-		asker, items := a.mu.asker, a.mu.items
+		asker, items := a.mu.asker, slices.Concat(held, a.mu.items)
 		a.mu.items = nil
 		a.mu.Unlock()
-		if len(items) > 0 {
+		if items, held, due = a.holdBack(items, newest()); len(items) > 0 {
 			send(asker, items)
 		}
 	}
+}
+
+// holdBack splits answers into those that may be sent and those that a promise holds back. due fires when the first of those may go.
+func (a *electionAnswers) holdBack(items []controller.AnswerItem, image *meta.Image) (free, held []controller.AnswerItem, due <-chan time.Time) {
+	a.promised.Lock()
+	defer a.promised.Unlock()
+	now, soonest := time.Now(), time.Duration(math.MaxInt64)
+	for _, item := range items {
+		wait := a.promised.HeldUntil(replica.Leadership{Topic: item.Topic, Partition: item.Partition, Epoch: item.LeaderEpoch}, image).Sub(now)
+		if wait <= 0 {
+			free = append(free, item)
+			continue
+		}
+		held, soonest = append(held, item), min(soonest, wait)
+	}
+	if len(held) > 0 {
+		due = time.After(soonest)
+	}
+	return free, held, due
 }
 
 // Ask passes the controller's election questions to the local replicas.

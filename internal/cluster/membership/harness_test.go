@@ -226,6 +226,8 @@ func (n *node) request(ctx context.Context, from model.NodeID, kind peer.Kind, b
 		return n.member.HandleHeartbeat(ctx, body)
 	case KindConfirmedIndex:
 		return n.router.HandleConfirmedIndex(ctx)
+	case KindBacking:
+		return n.member.HandleBacking(from, body)
 	case KindIndex:
 		return n.router.HandleIndex(), nil
 	case KindQuorum:

@@ -89,7 +89,7 @@ func (m *Member) heartbeat(ctx context.Context) (wait time.Duration, err error) 
 	m.mu.Lock()
 	beat := controller.Heartbeat{
 		Node: m.o.Node, BrokerEpoch: m.mu.epoch, Session: m.o.Session,
-		Applied: m.o.Quorum.Image().Index, Leave: m.mu.leaving, First: !m.mu.lease.Held(time.Now()),
+		Applied: m.o.Quorum.Image().Index, Leave: m.mu.leaving, First: m.lapsedLocked() >= 0,
 		Yielding: m.mu.yielding,
 	}
 	m.mu.Unlock()
@@ -130,6 +130,12 @@ func (m *Member) applyHeartbeatResponse(sent time.Time, answer controller.Heartb
 	if !older {
 		m.mu.answered = sent
 		m.applyVerdictLocked(answer)
+		// An answer that has used up half of the lease does not end the backing, which would be needed again at once.
+		took := time.Since(sent)
+		m.overdue.Reset(m.o.leaseLength() - m.o.roundInterval() - took)
+		if took < m.o.leaseLength()/2 {
+			signal(m.inTime)
+		}
 	}
 	switch {
 	case answer.Removed:
@@ -144,8 +150,7 @@ func (m *Member) applyHeartbeatResponse(sent time.Time, answer controller.Heartb
 	default:
 		m.mu.lease.Renew(sent)
 		m.mu.heard = sent
-		close(m.mu.renewed)
-		m.mu.renewed = make(chan struct{})
+		m.noteRenewalLocked()
 		if !m.mu.unfenced {
 			m.mu.unfenced = true
 			close(m.unfenced)

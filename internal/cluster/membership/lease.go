@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 )
@@ -36,11 +37,31 @@ func (m *Member) Serving() bool {
 }
 
 // Accepting implements partition.Lease.
-func (m *Member) Accepting() bool {
+func (m *Member) Accepting(backed time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	now := time.Now()
-	return m.mu.lease.Held(now) || m.mu.lease.Lapsed(now) < m.grace()
+	return m.mu.lease.Lapsed(time.Now(), backed) < m.grace()
+}
+
+// Backs implements partition.Lease. A node that was told that it hangs has no backing, since the controller does not wait for it.
+func (m *Member) Backs(node model.NodeID, l replica.Leadership) time.Time {
+	alone := node == m.o.Node && m.Alone()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	switch {
+	case m.mu.hung:
+		return time.Time{}
+	case node != m.o.Node:
+		return m.mu.backing.Until(node, l)
+	case alone && m.overdueLocked():
+		return time.Now().Add(m.o.leaseLength())
+	}
+	return m.mu.backing.InTouchUntil()
+}
+
+// overdueLocked reports whether the controller, which has let this broker serve, has not answered for most of a lease.
+func (m *Member) overdueLocked() bool {
+	return m.mu.unfenced && time.Since(m.mu.answered) >= m.o.leaseLength()-m.o.roundInterval()
 }
 
 // Alone implements partition.Lease: it reports whether no other broker is unfenced. A broker whose port refuses
@@ -48,20 +69,44 @@ func (m *Member) Accepting() bool {
 func (m *Member) Alone() bool {
 	network, _ := m.o.Network.(interface{ Refused(node model.NodeID) bool })
 	for other := range m.o.Quorum.Image().Brokers.All() {
-		if other.ID != m.o.Node && !other.Fenced && (network == nil || !network.Refused(other.ID)) {
+		if other.ID != m.o.Node && !other.ControllerOnly() && !other.Fenced && (network == nil || !network.Refused(other.ID)) {
 			return false
 		}
 	}
 	return true
 }
 
-// OutOfTouch reports whether the controller has been silent for so long that other leaders may
-// have been elected for every partition that this node leads. A node that was told that it is
-// fenced is in touch, unless it is stuck, and so applies no metadata.
-func (m *Member) OutOfTouch() bool {
+// ControllerSilent reports whether no controller has answered for longer than an election of one takes.
+func (m *Member) ControllerSilent() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return (m.mu.hung || !m.mu.lease.Revoked()) && m.mu.lease.Lapsed(time.Now()) >= m.grace()
+	return !m.mu.lease.Revoked() && m.mu.lease.Lapsed(time.Now(), time.Time{}) >= m.grace()
+}
+
+// OutOfTouch reports whether neither a controller nor another broker has vouched for this node for so long that other leaders may
+// have been elected for every partition that it leads. A node that was told that it is fenced is in touch, unless it is stuck, and
+// so applies no metadata. So is a cluster's only broker, which has no successor.
+func (m *Member) OutOfTouch() bool {
+	m.mu.Lock()
+	hung, out := m.mu.hung, !m.mu.lease.Revoked() && m.lapsedLocked() >= m.grace()
+	m.mu.Unlock()
+	return hung || out && !m.isOnlyBroker()
+}
+
+func (m *Member) isOnlyBroker() bool {
+	brokers := m.o.Quorum.Image().Brokers.WithoutControllers()
+	return brokers.Len() == 1 && brokers.ByID(m.o.Node) != nil
+}
+
+// lapsedLocked returns how long ago both the lease and the last backing have ended; negative before that.
+func (m *Member) lapsedLocked() time.Duration {
+	return m.mu.lease.Lapsed(time.Now(), m.mu.backing.InTouchUntil())
+}
+
+// noteRenewalLocked wakes those who wait for the lease or for backing.
+func (m *Member) noteRenewalLocked() {
+	close(m.mu.renewed)
+	m.mu.renewed = make(chan struct{})
 }
 
 // Heard returns when a controller last renewed the lease; zero for never.
@@ -72,18 +117,18 @@ func (m *Member) Heard() time.Time {
 }
 
 // Await implements partition.Lease.
-func (m *Member) Await(ctx context.Context) bool {
+func (m *Member) Await(ctx context.Context, backedUntil func() time.Time) bool {
 	for {
 		m.mu.Lock()
-		now := time.Now()
-		held, left, renewed := m.mu.lease.Held(now), m.grace()-m.mu.lease.Lapsed(now), m.mu.renewed
+		lease, renewed := m.mu.lease, m.mu.renewed
 		m.mu.Unlock()
-		if held || left <= 0 {
-			return held
+		lapsed := lease.Lapsed(time.Now(), backedUntil())
+		if lapsed < 0 || lapsed >= m.grace() {
+			return lapsed < 0
 		}
 		select {
 		case <-renewed:
-		case <-time.After(left):
+		case <-time.After(m.grace() - lapsed):
 		case <-ctx.Done():
 			return false
 		}
@@ -101,38 +146,23 @@ func (m *Member) silentVoters() []model.NodeID {
 	return nodes
 }
 
-// watchLease reports when the lease has expired and the grace period is over.
+// watchLease reports when both the lease and all backing have expired, and the grace period is over.
 func (m *Member) watchLease(ctx context.Context) {
 	had := false
-	var lost time.Time // when the loss of the controller was logged; zero: it was not
 	for {
 		m.mu.Lock()
-		lapsed, fenced, renewed := m.mu.lease.Lapsed(time.Now()), m.mu.lease.Revoked(), m.mu.renewed
+		left, renewed := m.grace()-m.lapsedLocked(), m.mu.renewed
 		m.mu.Unlock()
-		if lapsed >= m.grace() {
-			if had && !fenced {
-				m.o.Logger.Warn("The active controller is unreachable: nothing is served until it is back",
-					"for", lapsed.Round(time.Millisecond), "silent", m.silentVoters())
-				lost = time.Now()
-			}
-			if had {
-				m.o.Lapsed()
-			}
-			had = false
-			select {
-			case <-renewed:
-			case <-ctx.Done():
-				return
-			}
-			continue
+		var expired <-chan time.Time
+		if left > 0 {
+			expired, renewed = time.After(left), nil
+		} else if had {
+			m.o.Lapsed()
 		}
-		had = true
-		if !lost.IsZero() {
-			m.o.Logger.Info("Contact with the active controller is restored", "after", time.Since(lost).Round(time.Millisecond))
-			lost = time.Time{}
-		}
+		had = left > 0
 		select {
-		case <-time.After(m.grace() - lapsed):
+		case <-expired:
+		case <-renewed:
 		case <-m.revoked:
 		case <-ctx.Done():
 			return

@@ -12,6 +12,8 @@ import (
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
+func notBacked() time.Time { return time.Time{} }
+
 // expireLease cuts a broker off until its lease has run out.
 func (c *cluster) expireLease(n *node) {
 	c.t.Helper()
@@ -31,16 +33,16 @@ func TestLeaseThatLapsesForAMoment(t *testing.T) {
 			t.Helper()
 			require.NoError(t, m.applyHeartbeatResponse(time.Now(), controller.HeartbeatAnswer{Known: true}))
 		}
-		if m.Serving() || m.Accepting() || m.Await(ctx) {
+		if m.Serving() || m.Accepting(time.Time{}) || m.Await(ctx, notBacked) {
 			t.Error("it serves before it has had a lease")
 		}
 		renew()
 		<-time.After(session - heartbeat)
-		if m.Serving() || !m.Accepting() {
-			t.Errorf("when the lease has just run out it serves: %t, and accepts: %t", m.Serving(), m.Accepting())
+		if m.Serving() || !m.Accepting(time.Time{}) {
+			t.Errorf("when the lease has just run out it serves: %t, and accepts: %t", m.Serving(), m.Accepting(time.Time{}))
 		}
 		awaited := make(chan bool, 1)
-		go func() { awaited <- m.Await(ctx) }()
+		go func() { awaited <- m.Await(ctx, notBacked) }()
 		<-time.After(m.grace() / 2)
 		renew()
 		if !<-awaited || !m.Serving() {
@@ -52,7 +54,7 @@ func TestLeaseThatLapsesForAMoment(t *testing.T) {
 		}
 		<-time.After(session - heartbeat)
 		require.NoError(t, m.applyHeartbeatResponse(time.Now(), controller.HeartbeatAnswer{Known: true, Fenced: true}))
-		if m.Accepting() || m.Await(ctx) {
+		if m.Accepting(time.Time{}) || m.Await(ctx, notBacked) {
 			t.Error("a broker that knows that it is fenced takes records")
 		}
 	})
@@ -82,27 +84,27 @@ func TestLeaseThatHasRunOut(t *testing.T) {
 		n := c.others()[0]
 		for round := range int32(2) {
 			c.expireLease(n)
-			if n.member.Await(context.Background()) {
+			if n.member.Await(context.Background(), notBacked) {
 				t.Error("it may answer without a lease")
 			}
-			if n.member.Accepting() || n.member.Serving() {
+			if n.member.Accepting(time.Time{}) || n.member.Serving() {
 				t.Error("it accepts what it cannot answer")
 			}
 			if !until(func() bool { return n.lapsed.Load() == round+1 }) {
 				t.Errorf("Lapsed was called %d times", n.lapsed.Load())
 			}
-			if n.member.Await(context.Background()) {
+			if n.member.Await(context.Background(), notBacked) {
 				t.Error("it may answer later without a lease")
 			}
 			c.w.isolate(n.id, false)
-			if !until(n.member.Serving) || !n.member.Await(context.Background()) {
+			if !until(n.member.Serving) || !n.member.Await(context.Background(), notBacked) {
 				t.Error("it does not serve when it is heard again")
 			}
 		}
 		c.expireLease(n)
 		ctx, cancel := context.WithCancel(context.Background())
 		cancel()
-		if n.member.Await(ctx) {
+		if n.member.Await(ctx, notBacked) {
 			t.Error("Await returns true with a cancelled context")
 		}
 	})

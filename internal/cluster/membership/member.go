@@ -50,12 +50,12 @@ type Options struct {
 	Streams Streams
 	// Waiting is called repeatedly while a start waits for other nodes. It may be nil.
 	Waiting func()
-	// Lapsed is called when the lease has expired and the grace period is over.
+	// Lapsed is called when the lease and all backing have expired, and the grace period is over.
 	Lapsed func()
 	Logger *slog.Logger
 }
 
-// Member is this broker's side of cluster membership: its registration, heartbeats and lease. It implements
+// Member is this broker's side of cluster membership: its registration, heartbeats, lease and backing. It implements
 // partition.Controller and partition.Lease.
 type Member struct {
 	o         Options
@@ -67,6 +67,8 @@ type Member struct {
 	mayStop   chan struct{}      // closed when the controller allows the shutdown
 	revoked   chan struct{}      // capacity 1: the lease has ended early, because the node is stuck
 	judged    chan struct{}      // capacity 1: the verdict has changed
+	overdue   *time.Timer        // fires when the controller's answer is overdue
+	inTime    chan struct{}      // capacity 1: an answer has come in time
 	peers     peerCheck
 	checking  atomic.Bool // checkRegistration is in progress
 	events    eventLogger // used only by the goroutine that applies metadata
@@ -74,7 +76,8 @@ type Member struct {
 	mu struct {
 		sync.Mutex
 		lease     replica.Lease
-		renewed   chan struct{}     // closed when the lease is renewed
+		backing   replica.Backing
+		renewed   chan struct{}     // closed when the lease or a backing is renewed
 		heard     time.Time         // when the heartbeat was sent that last renewed the lease
 		epoch     model.BrokerEpoch // 0: not registered yet
 		serves    bool              // the image says that the broker is not fenced
@@ -95,13 +98,15 @@ func New(o Options) *Member {
 	m := &Member{
 		o: o, beatNow: make(chan struct{}, 1), beatAfter: make(chan time.Duration, 1),
 		unfenced: make(chan struct{}), mayStop: make(chan struct{}), revoked: make(chan struct{}, 1),
-		judged: make(chan struct{}, 1),
+		judged: make(chan struct{}, 1), inTime: make(chan struct{}, 1), overdue: time.NewTimer(0),
 		events: newEventLogger(o.Node, o.Logger, o.Partitions),
 	}
 	m.peers.o, m.peers.changed, m.peers.wake = &m.o, m.heartbeatNow, make(chan struct{}, 1)
 	m.answers.wake, m.answers.mu.asker = make(chan struct{}, 1), model.NoNode
 	m.proposals.wake, m.proposals.mu.changes = make(chan struct{}, 1), make(map[partitionKey]controller.ISRChange)
-	m.mu.lease = replica.NewLease(o.leaseLength())
+	m.overdue.Stop() // until the first answer
+	m.answers.promised.Promises = replica.NewPromises(o.Node, time.Now(), o.leaseLength())
+	m.mu.lease, m.mu.backing = replica.NewLease(o.leaseLength()), replica.NewBacking(o.leaseLength())
 	m.mu.renewed = make(chan struct{})
 	return m
 }
@@ -191,6 +196,7 @@ func (m *Member) Run(ctx context.Context) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() error { return m.heartbeatLoop(ctx) })
 	g.Go(func() error { m.watchLease(ctx); return nil })
+	g.Go(func() error { m.keepBacking(ctx); return nil })
 	if m.o.Fitness != nil {
 		g.Go(func() error { m.peers.run(ctx); return nil })
 	}
@@ -198,7 +204,7 @@ func (m *Member) Run(ctx context.Context) error {
 		m.events.redundancy.run(ctx, m.o.Quorum.Image, func() int { return len(m.o.Quorum.Members().Voters) })
 		return nil
 	})
-	g.Go(func() error { m.answers.run(ctx, m.sendAnswers); return nil })
+	g.Go(func() error { m.answers.run(ctx, m.o.Quorum.Applied, m.sendAnswers); return nil })
 	g.Go(func() error { m.proposals.run(ctx, m.submitProposals); return nil })
 	return g.Wait()
 }
@@ -207,6 +213,7 @@ func (m *Member) Run(ctx context.Context) error {
 // broker, the next heartbeat is sent at once.
 func (m *Member) Applied(image *meta.Image) {
 	m.events.apply(image, time.Now())
+	signal(m.answers.wake) // the image may end the hold on an answer
 	b := image.Brokers.ByID(m.o.Node)
 	m.mu.Lock()
 	serves := b != nil && !b.Fenced && b.Epoch == m.mu.epoch

@@ -52,6 +52,7 @@ const (
 	KindSettle                                // from a node that stops: its applied index in 8 bytes → empty
 	KindSegment                               // package repair
 	KindMirrorJob                             // to a dedicated controller: package node/broker
+	KindBacking                               // replica.BackingRequest → replica.BackingAnswer
 )
 
 // commandResponse is the response to a forwarded command.

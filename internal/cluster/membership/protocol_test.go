@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 
+	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -42,6 +43,8 @@ func TestBytesOfMessages(t *testing.T) {
 		memberChangeResponse{Index: 1, Joined: &JoinResponse{Addresses: map[model.NodeID]string{1: "h:1"}}},
 		registrationStatus{Replaced: true}, registrationStatus{Removed: true},
 		memberChangeResponse{Refused: wire.Errorf(kerr.VoterNotFound, "no")},
+		replica.BackingRequest{BrokerEpoch: 1, Round: 3, ReliesOn: 2, Length: 4, Known: 5},
+		replica.BackingAnswer{Index: 1, Up: true, Leaderships: []replica.Leadership{{Topic: topic, Partition: 2, Epoch: 3}}},
 	} {
 		fmt.Fprintf(&b, "%T %s\n", v, encode(v))
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/chronik/chronik/internal/testkit/virtual"
 )
 
-// Each node is far away in turn, so one of them is the active controller then. It keeps that role unless the others' leases run out.
+// Each node is far away in turn, so one of them is the active controller then. The others' leases run out, and they go on by their backing.
 func TestADistantControllerFencesNobody(t *testing.T) {
-	for delay, handsOver := range map[time.Duration]bool{145 * time.Millisecond: false, 220 * time.Millisecond: true, 400 * time.Millisecond: true} {
+	for _, delay := range []time.Duration{145 * time.Millisecond, 220 * time.Millisecond, 400 * time.Millisecond} {
 		virtual.Run(t, fmt.Sprint(delay), func(t *testing.T) {
 			log := new(logtest.Buffer)
 			cluster := virtual.StartCluster(t, log.Logger(slog.LevelInfo), nil)
@@ -28,7 +28,7 @@ func TestADistantControllerFencesNobody(t *testing.T) {
 				}
 				cluster.SetDelay(node, 0)
 			}
-			if log.Count("Node is down") > 0 || log.Count("state=Leader") > elected != handsOver {
+			if log.Count("Node is down") > 0 || log.Count("state=Leader") > elected {
 				t.Error(log.String())
 			}
 		})

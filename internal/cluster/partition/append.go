@@ -154,12 +154,12 @@ func (p *Partition) replicate(
 // checkAccepting returns why the leader cannot accept records at the moment, or nil. A batch that could not be committed is refused
 // before it is written, so that the producer knows it to be absent.
 //
-// The lease is the node's permission to serve, which the controller renews at each heartbeat. A node without it may be cut off, and
-// another may lead by now, although this node's metadata does not say so. It still accepts records for about a second, in case the
-// lease is renewed, but acknowledges them only then (Pending.checkLease).
+// The lease is the node's permission to serve, which the controller renews at each heartbeat. Without it, a leader needs the backing
+// of its followers. One that has neither may be cut off, and another may lead by now, although this node's metadata does not say so. It
+// still accepts records for about a second, in case either is renewed, but acknowledges them only then (Pending.checkLease).
 func (p *Partition) checkAccepting(state *State, acks Acks) error {
 	lease := p.set.options.Lease
-	switch accepting := lease.Accepting(); {
+	switch accepting := lease.Accepting(time.Time{}) || lease.Accepting(p.backedUntil()); {
 	case !accepting && acks == AcksAll && state.MinInsync > 1 && lease.Alone():
 		// All other nodes are gone, so ErrNotLeader would send the client to look for a leader in vain.
 		return state.tooFewReplicas([]model.NodeID{p.set.node})
@@ -265,14 +265,14 @@ func (p *Pending) release() {
 	p.waiter = nil
 }
 
-// checkLease returns err, or ErrNotLeader if the node's lease has expired and is not renewed soon. Another node may be
+// checkLease returns err, or ErrNotLeader if the leader has neither lease nor backing, and gets none soon. Another node may be
 // the leader by now, and this one must not acknowledge what that one might not have. That holds also if there was nothing to
 // wait for: the leader accepts records for a moment after its lease has ended.
 func (p *Pending) checkLease(ctx context.Context, err error) error {
 	if err != nil || p.acks == AcksNone {
 		return err
 	}
-	if lease := p.partition.set.options.Lease; !lease.Serving() && !lease.Await(ctx) {
+	if q := p.partition; !q.serving() && !q.set.options.Lease.Await(ctx, q.backedUntil) {
 		return ErrNotLeader
 	}
 	return nil
@@ -290,7 +290,7 @@ func (p *Partition) WaitCommitted(ctx context.Context, end model.Offset) error {
 	}
 	pending := Pending{partition: p, acks: AcksAll, waiter: w}
 	err = pending.Wait(ctx)
-	if err == nil && !p.set.options.Lease.Serving() {
+	if err == nil && !p.serving() {
 		return ErrNotLeader // it has the lease, but its metadata is known to be outdated, and the caller may be reading
 	}
 	return err

@@ -235,7 +235,7 @@ func (p *Partition) outOfRange(asked model.Offset) error {
 }
 
 // check returns an error unless this node may answer as the partition's leader: in the epoch that the client knows,
-// with a valid lease and a healthy log.
+// with a lease or backing, and a healthy log.
 func (p *Partition) check(known model.LeaderEpoch) error {
 	if err := p.checkServing(p.state.Load(), known); err != nil {
 		return err
@@ -248,7 +248,7 @@ func (p *Partition) checkServing(state *State, known model.LeaderEpoch) error {
 	if err := state.checkLeader(known); err != nil {
 		return err
 	}
-	if !p.set.options.Lease.Serving() {
+	if !p.serving() {
 		return ErrNotLeader
 	}
 	return nil
@@ -263,7 +263,7 @@ func (p *Partition) checkRead(r Read) error {
 	if err := state.checkEpoch(r.Epoch); err != nil {
 		return err
 	}
-	if state.Leader == model.NoNode || !p.set.options.Lease.Serving() {
+	if state.Leader == model.NoNode || !p.set.inTouch() {
 		return ErrNotLeader
 	}
 	return p.failure()

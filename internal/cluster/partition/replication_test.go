@@ -234,12 +234,11 @@ func TestNextOfAClosedLogIsNothing(t *testing.T) {
 }
 
 // expiredLease is the lease of a node that may not serve.
-type expiredLease struct{}
+type expiredLease struct{ permanentLease }
 
-func (expiredLease) Serving() bool              { return false }
-func (expiredLease) Accepting() bool            { return true }
-func (expiredLease) Alone() bool                { return false }
-func (expiredLease) Await(context.Context) bool { return false }
+func (expiredLease) Serving() bool                                { return false }
+func (expiredLease) Alone() bool                                  { return false }
+func (expiredLease) Await(context.Context, func() time.Time) bool { return false }
 
 // A group coordinator that is cut off must not answer for committed offsets: another one may
 // have taken over and committed more.
@@ -289,7 +288,7 @@ func TestAnAppendWithNothingToWaitForNeedsTheLeaseToo(t *testing.T) {
 // outdatedLease is held by a node that has yet to apply the loss of its partitions.
 type outdatedLease struct{ expiredLease }
 
-func (outdatedLease) Await(context.Context) bool { return true }
+func (outdatedLease) Await(context.Context, func() time.Time) bool { return true }
 
 // A consumer is not sent a corrupt batch if other replicas have it intact: the segment is noted as damaged instead.
 func TestCorruptBatchesAreNotRead(t *testing.T) {

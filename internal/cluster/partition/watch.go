@@ -72,5 +72,5 @@ func (p *Partition) notifyLocked() {
 	clear(p.mu.watches)
 }
 
-// Serving reports whether the node's lease lets it answer clients. No Watch reports a change of that.
+// Serving reports whether the node's lease lets it answer for all partitions. No Watch reports the end of that, or of a backing.
 func (s *Set) Serving() bool { return s.options.Lease.Serving() }

@@ -9,7 +9,8 @@ import (
 // lasts longer. So a broker that was fenced for missing heartbeats never serves, even if its process was paused: the
 // lease is checked with each response, not by a timer.
 //
-// An expired lease changes no roles. If a heartbeat is answered before the broker is fenced, it continues as before.
+// An expired lease changes no roles. A leader then serves for as long as its followers back it (backing.go). If a heartbeat is
+// answered before the broker is fenced, it continues as before.
 type Lease struct {
 	length time.Duration
 	until  time.Time
@@ -31,8 +32,10 @@ func (l *Lease) Revoke() { l.until = time.Time{} }
 // Revoked reports whether the broker was told that it is fenced, or has never held the lease.
 func (l *Lease) Revoked() bool { return l.until.IsZero() }
 
-// Lapsed returns how long ago the lease expired; negative while it is held.
-func (l *Lease) Lapsed(now time.Time) time.Duration { return now.Sub(l.until) }
+// Lapsed returns how long ago both the lease and a backing that lasts until backed have expired; negative while either is held.
+func (l *Lease) Lapsed(now, backed time.Time) time.Duration {
+	return min(now.Sub(l.until), now.Sub(backed))
+}
 
 // Held reports whether the broker may serve now.
 func (l *Lease) Held(now time.Time) bool {

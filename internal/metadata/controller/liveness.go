@@ -21,6 +21,9 @@ import (
 // ends before a successor is elected. That keeps consumers and acks=1 from a stale leader. The controller does not wait for the lease of
 // a process that is gone, nor for that of a node whose disk hangs, which it tells in the answer to a heartbeat. No committed record
 // depends on leases, or on any clock: the replicas that have answered an election refuse the old leader's records.
+//
+// A leader that hears no controller goes on while its followers back it (replica/backing.go). The controller need not know that: those
+// followers hold their answers in an election back until the leader has stopped.
 
 // brokerSession is what the Supervisor knows about a registered broker in addition to its registration.
 //
@@ -62,7 +65,7 @@ type Heartbeat struct {
 	Session time.Duration `json:",omitzero"`
 	// Leave requests a controlled shutdown.
 	Leave bool
-	// First is set if the broker holds no lease, and serves nothing until it gets an answer.
+	// First is set if the broker has neither a lease nor backing, and serves nothing until it gets an answer.
 	First bool
 	// Disk is the health of the broker's worst disk. It may be nil.
 	Disk *health.Report `json:",omitempty"`
@@ -128,7 +131,6 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	if h.Yielding && w.fitness.disk == nil { // an earlier controller may have deposed it
 		w.yield.deposedIn, w.yield.owed, w.yield.returnUntil = s.image.Index, true, now.Add(s.timing.Prefer)
 	}
-	s.noteAnswer(arrived, now, &h, w)
 	verdict := s.judge(now, &h, w)
 	answer := HeartbeatAnswer{Known: true, Fenced: b.Fenced, Yield: w.fitness.slowDisk, Hung: s.mustBeFenced(now, h.Node, w)}
 	answer.Compare, answer.CheckPeers = s.wantedChecks(now)

@@ -29,7 +29,6 @@ type Supervisor struct {
 
 	brokers   map[model.NodeID]*brokerSession
 	verdicts  Verdicts
-	late      lateAnswers
 	elections map[partitionKey]*election
 	catchUps  map[partitionKey]*catchUp
 	// moves holds the reassignments that are ready for a step, with the time it was last submitted. handovers holds

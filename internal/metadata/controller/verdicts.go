@@ -24,7 +24,7 @@ type fitnessSession struct {
 	// awaited is the index of an image that the broker has to apply, and stalled for how long it has come no closer to that.
 	awaited uint64
 	stalled time.Duration
-	// leaseless is for how long the broker has been without a lease although it is not fenced: no answer arrives there.
+	// leaseless is for how long the broker has been without a lease or backing although it is not fenced: no answer arrives there.
 	leaseless time.Duration
 	// unreachedSince is the broker's first heartbeat since another could not reach it, or zero.
 	unreachedSince time.Time
@@ -231,10 +231,10 @@ func (s *Supervisor) othersAreAhead(node model.NodeID, f *fitnessSession) bool {
 	})
 }
 
-// missesAnswers reports whether a broker's heartbeats arrive, and their answers do not. It then hears of no metadata either. Answers
-// that the controller itself gives too late do not count against it.
+// missesAnswers reports whether a broker's heartbeats arrive, and their answers do not. It then hears of no metadata either. One
+// that other brokers back does not count, since it goes on serving: the controller may merely be far away.
 func (s *Supervisor) missesAnswers(h *Heartbeat, f *fitnessSession) bool {
-	return h.Fitness != nil && f.leaseless >= leaselessMax && f.at.Sub(s.late.last) > s.timing.Session &&
+	return h.Fitness != nil && f.leaseless >= leaselessMax &&
 		s.halfOfOthers(h.Node, func(other *fitnessSession) bool { return !other.at.IsZero() && other.leaseless == 0 })
 }
 

@@ -69,7 +69,7 @@ func readinessOf(image *meta.Image, node model.NodeID, incarnation model.Incarna
 	case self.Leaving:
 		r.Missing = append(r.Missing, "the broker is in a controlled shutdown")
 	case outOfTouch:
-		r.Missing = append(r.Missing, "no active controller answers: the metadata quorum is lost, or this node is cut off from it")
+		r.Missing = append(r.Missing, "no active controller answers, and no other broker: they are down, or this node is cut off from them")
 	}
 	if image != nil {
 		r.addOutOfSync(image, node)

@@ -55,7 +55,7 @@ type Options struct {
 	Full func() error
 	// Fitness returns why the node cannot lead, and whether it is ready all the same. It may be nil.
 	Fitness func() (reasons []string, ready bool)
-	// OutOfTouch reports whether the node has stopped serving because no active controller answers.
+	// OutOfTouch reports whether the node has stopped serving because it reaches neither a controller nor another broker.
 	OutOfTouch func() bool
 	Metrics    *metrics.Metrics
 	// ConnectionsMax bounds the connections that are open; 0: 64.

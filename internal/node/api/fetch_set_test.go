@@ -15,6 +15,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -119,10 +120,11 @@ func (c *sessionClient) fetch(t testing.TB) (records int64) {
 // switchedLease is a lease that a test ends and renews.
 type switchedLease struct{ lost atomic.Bool }
 
-func (l *switchedLease) Serving() bool              { return !l.lost.Load() }
-func (l *switchedLease) Accepting() bool            { return true }
-func (l *switchedLease) Await(context.Context) bool { return true }
-func (l *switchedLease) Alone() bool                { return false }
+func (l *switchedLease) Serving() bool                                    { return !l.lost.Load() }
+func (l *switchedLease) Accepting(time.Time) bool                         { return true }
+func (l *switchedLease) Await(context.Context, func() time.Time) bool     { return true }
+func (l *switchedLease) Backs(model.NodeID, replica.Leadership) time.Time { return time.Time{} }
+func (l *switchedLease) Alone() bool                                      { return false }
 
 // A session reads only some of its partitions. Whatever happens between its fetches, it must know what a fetch of all
 // partitions without a session is told, and count as much in the metrics.

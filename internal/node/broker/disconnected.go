@@ -10,10 +10,8 @@ import (
 // new leaders, or it has turned out to be alive.
 const suspectedFor = time.Second
 
-// ControllerSilent implements api.Others. It is false while the node is stuck. That also puts the node out of touch, and is reported as what it is.
-func (b *clustered) ControllerSilent() bool {
-	return b.member.OutOfTouch() && !b.stuck()
-}
+// ControllerSilent implements api.Others.
+func (b *clustered) ControllerSilent() bool { return b.member.ControllerSilent() }
 
 // OutOfTouch implements api.Others. It is true if the controller has been silent for long, and another node that
 // may be up could have newer metadata.

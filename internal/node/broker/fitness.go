@@ -95,6 +95,9 @@ func (b *Broker) fitnessReadiness() (reasons []string, ready bool) {
 	for _, a := range b.fitnessAlarms() {
 		reasons = append(reasons, a.Reason)
 	}
+	if b.member.ControllerSilent() && !b.member.OutOfTouch() {
+		reasons = append(reasons, "No active controller answers. The node goes on serving, but the metadata cannot change.")
+	}
 	return reasons, !b.member.Yielding() && !b.stuck()
 }
 

@@ -99,7 +99,7 @@ func (b *Broker) buildAdmin() error {
 		Image: b.quorum.Image, Quorum: b.quorum.Status, Partitions: b.describePartitions, DiskErr: b.diskErr, Full: b.diskFull, Metrics: m,
 		ConnectionsMax: b.files.admin(),
 		Fitness:        b.fitnessReadiness,
-		OutOfTouch:     b.cluster.ControllerSilent,
+		OutOfTouch:     func() bool { return b.member.OutOfTouch() && !b.stuck() }, // that is reported as what it is
 		Groups:         b.groups,
 		Changes:        b.handler.Changes,
 		Console:        console,

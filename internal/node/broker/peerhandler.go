@@ -57,6 +57,8 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 		return h.b.router.HandleConfirmedIndex(ctx)
 	case membership.KindHeartbeat:
 		return h.b.member.HandleHeartbeat(ctx, body)
+	case membership.KindBacking:
+		return h.b.member.HandleBacking(from, body)
 	case membership.KindSettle:
 		return nil, h.b.handleSettle(ctx, from, body)
 	case membership.KindPing:

@@ -58,6 +58,9 @@ func addressOf(machine int, port uint16) netip.AddrPort {
 // ClientAddress returns the address at which a node listens for clients.
 func ClientAddress(node int) string { return addressOf(node, clientPort).String() }
 
+// ClusterAddress returns the address at which a node listens for other nodes.
+func ClusterAddress(node int) string { return addressOf(node, clusterPort).String() }
+
 // LoginAddress returns an address for a node's second listener.
 func LoginAddress(node int) string { return addressOf(node, loginPort).String() }
 

@@ -198,6 +198,19 @@ func (c *singleLeaderPerEpoch) check(k *checkers, partition, node int, e model.L
 	c.leaders[e] = node
 }
 
+// checkBacked checks that a leader which serves by its followers' backing has no successor. Like leaseExclusive, that assumes clocks
+// which run at the same rate. An unclean election does not ask the followers.
+func (c *singleLeaderPerEpoch) checkBacked(k *checkers, partition, node int, e model.LeaderEpoch, what string) {
+	newest := e
+	for epoch := range c.leaders {
+		newest = max(newest, epoch)
+	}
+	if newest > e && !k.c.clocksDiffer() && k.partitions[partition].Unclean.elections == 0 {
+		k.fail("BackedLeaderIsNewest", "node %d %s of partition %d in epoch %d, and node %d has led in epoch %d",
+			node, what, partition, e, c.leaders[newest], newest)
+	}
+}
+
 // monotonicHighWatermark checks that the high watermark never decreases within an epoch.
 type monotonicHighWatermark struct {
 	marks map[model.LeaderEpoch]model.Offset

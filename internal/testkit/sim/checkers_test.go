@@ -299,6 +299,17 @@ func clusterExamples() []example {
 			},
 		},
 		{
+			"BackedLeaderIsNewest",
+			func(k *checkers, pc *partitionChecks) {
+				pc.SingleLeader.check(k, 0, 1, 4)
+				pc.SingleLeader.checkBacked(k, 0, 1, 4, "reads")
+			},
+			func(k *checkers, pc *partitionChecks) {
+				pc.SingleLeader.check(k, 0, 2, 6)
+				pc.SingleLeader.checkBacked(k, 0, 1, 4, "reads")
+			},
+		},
+		{
 			"ElectionSafety",
 			func(k *checkers, _ *partitionChecks) {
 				k.ElectionSafety.check(k, 1, 5)

@@ -14,7 +14,14 @@ import (
 // toController runs do on the node that this one believes to lead the metadata quorum.
 func (p *process) toController(do func(*process)) {
 	if leader := p.machine.Leader(); leader != model.NoNode {
-		p.sendTo(int(leader), do)
+		p.sendControl(int(leader), do)
+	}
+}
+
+// sendControl is sendTo for a message to or from the controller.
+func (p *process) sendControl(node int, do func(*process)) {
+	if p.c.net.carriesControl(p.node.index, node) {
+		p.sendTo(node, do)
 	}
 }
 
@@ -59,7 +66,7 @@ func (p *process) heartbeat() {
 	}
 	p.toController(func(dst *process) {
 		dst.handleHeartbeat(beat, func(answer controller.HeartbeatAnswer) {
-			dst.sendTo(from, func(now *process) {
+			dst.sendControl(from, func(now *process) {
 				if now == p {
 					p.heartbeatAnswered(sent, answer)
 				}
@@ -96,6 +103,9 @@ func (p *process) verdicts() controller.Verdicts {
 }
 
 func (p *process) heartbeatAnswered(sent time.Time, answer controller.HeartbeatAnswer) {
+	if sent.After(p.answered) {
+		p.answered = sent
+	}
 	switch {
 	case !answer.Known:
 	case answer.Fenced:
@@ -184,7 +194,7 @@ func (p *process) runSupervisor() {
 // sendQuestion asks a broker for the state of its replicas, for an election.
 func (p *process) sendQuestion(q controller.Question) {
 	from := p.node.index
-	p.sendTo(int(q.Node), func(dst *process) {
+	p.sendControl(int(q.Node), func(dst *process) {
 		if dst.registered && dst.brokerEpoch == q.BrokerEpoch {
 			dst.handleQuestions(from, q.Items)
 		}
@@ -226,12 +236,8 @@ func (p *process) sendAnswer(i int, h *hostedReplica, a replica.Answer) {
 	p.w.note(p.node.index, "partition %d: answers epoch %d with normal %d, end %d",
 		int64(i), int64(a.LeaderEpoch), int64(a.NormalEpoch), int64(a.End))
 	p.c.ambush(onAnswer, p.node, i)
-	p.sendTo(h.asker, func(dst *process) {
-		if dst.supervisor != nil {
-			dst.supervisor.Answer(dst.clock(), answer)
-			dst.runSupervisor()
-		}
-	})
+	p.heldAnswers = append(p.heldAnswers, heldAnswer{answer, h.asker})
+	p.sendHeldAnswers()
 }
 
 // connectionLost is called when the connection to a node has ended, which suggests that its process has died.

@@ -29,6 +29,7 @@ func faults() []fault {
 		{"one-way", (*cluster).blockOneWay},
 		{"split", (*cluster).split},
 		{"from-controller", (*cluster).cutFromController},
+		{"controllers-away", (*cluster).cutControllers},
 		{"broken-streams", (*cluster).breakStreams},
 		{"empty-disk", (*cluster).emptyDisk},
 		{"bit-rot", (*cluster).corruptBatch},
@@ -84,6 +85,7 @@ func (c *cluster) heal() {
 	c.w.note(-1, "all faults end")
 	c.net.loss, c.net.double, c.net.breaks, c.net.late, c.net.copies = 0, 0, 0, 0, 0
 	clear(c.net.lag)
+	clear(c.net.noController)
 	c.slowReads = 0
 	c.healThrottles()
 	for i, n := range c.nodes {

@@ -14,6 +14,8 @@ type network struct {
 	copies                      float64 // probability that an ISR proposal arrives again, seconds later
 	// blocked[from][to]: nothing gets through that way.
 	blocked [][]bool
+	// noController[node]: it neither sends nor gets messages of the metadata quorum or of the controller.
+	noController []bool
 	// late is the probability that a datagram takes up to 3 s. lag is the extra delay of Raft messages, by receiver.
 	late    float64
 	lag     []time.Duration
@@ -31,6 +33,7 @@ type stream struct {
 
 func newNetwork(c *cluster, nodes int) *network {
 	n := &network{w: c.w, c: c, lag: make([]time.Duration, nodes), blocked: make([][]bool, nodes), streams: make([][]stream, nodes)}
+	n.noController = make([]bool, nodes)
 	for i := range nodes {
 		n.blocked[i] = make([]bool, nodes)
 		n.streams[i] = make([]stream, nodes)
@@ -42,7 +45,14 @@ func (n *network) latency() time.Duration { return n.w.skewed(n.delay.min, n.del
 
 // raftMessage sends a datagram of the metadata quorum, which is subject to the receiver's lag.
 func (n *network) raftMessage(from, to int, do func(*process)) {
-	n.send(from, to, n.lag[to], do)
+	if n.carriesControl(from, to) {
+		n.send(from, to, n.lag[to], do)
+	}
+}
+
+// carriesControl reports whether messages of the metadata quorum and of the controller may pass between two nodes.
+func (n *network) carriesControl(from, to int) bool {
+	return !n.noController[from] && !n.noController[to]
 }
 
 // datagram runs do on whichever process the node has when the message arrives.

@@ -214,23 +214,14 @@ func (p *process) committed(i int, h *hostedReplica) {
 }
 
 // await calls done once everything below end is committed. It passes false if the node loses the leadership first, or
-// has no lease by then.
+// may not serve by then.
 func (p *process) await(h *hostedReplica, end model.Offset, done func(committed bool)) {
-	tell := func(committed bool) { done(committed && p.mayAcknowledge()) }
+	tell := func(committed bool) { done(committed && p.mayServe(h, "acknowledges a batch")) }
 	if h.machine.HighWatermark() >= end {
 		tell(true)
 		return
 	}
 	h.waiters = append(h.waiters, waiter{end: end, done: tell})
-}
-
-// mayAcknowledge reports whether the broker holds the lease that it needs to acknowledge a batch.
-func (p *process) mayAcknowledge() bool {
-	if !p.lease.Held(p.clock()) {
-		return false
-	}
-	p.c.checkers.LeaseExclusive.check(p.c.checkers, p.node.index, p.brokerEpoch, "acknowledges a batch")
-	return true
 }
 
 // send sends a message to another replica over the follower's stream.

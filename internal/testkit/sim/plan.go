@@ -3,6 +3,7 @@ package sim
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"time"
 )
@@ -111,6 +112,9 @@ func newPlan(rng *rand.Rand, calm bool) *plan {
 		return p
 	case 7, 8, 9, 10:
 		p.leaderAcks = true
+	case 11, 12:
+		p.onlyBacking(rng)
+		return p
 	}
 	for _, f := range faults() {
 		if rng.IntN(3) == 0 {
@@ -173,6 +177,15 @@ func (p *plan) onlyLeadersThatDie(rng *rand.Rand) {
 	p.pace, p.delayMax, p.slowReads = millis(rng, 100, 400), 5*time.Millisecond, 0
 	p.ambushes, p.ambushChance = 1<<onAppend|1<<onCommit|1<<onAgreed, pick(rng, 0.3, 0.6)
 	p.loss, p.double, p.breaks, p.late = 0, 0, 0, 0
+}
+
+// onlyBacking restricts the plan to leaders that lose the controller, and to the faults that try their followers' promises.
+func (p *plan) onlyBacking(rng *rand.Rand) {
+	p.nodes, p.voters, p.factor, p.minInsync = 5, 5, pick(rng, 2, 3, 3, 5), 1
+	p.pace, p.delayMax, p.every = 20*time.Millisecond, 5*time.Millisecond, 700*time.Millisecond
+	p.faults = slices.DeleteFunc(faults(), func(f fault) bool {
+		return !slices.Contains([]string{"controllers-away", "partition", "one-way", "kill", "metadata-lag", "hand-over"}, f.name)
+	})
 }
 
 // onlySlowReads restricts the plan to five nodes and ambushRead. Other faults would only get in its way.

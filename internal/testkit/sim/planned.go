@@ -163,7 +163,7 @@ func (p *process) produceAlone(i int, b record.Batch, done func()) {
 	}
 	b = h.log.appendLeader(b, storage.Append{LeaderEpoch: epoch})
 	h.alone = append(h.alone, waiter{end: b.NextOffset(), done: func(acknowledged bool) {
-		if acknowledged && p.mayAcknowledge() {
+		if acknowledged && p.mayServe(h, "acknowledges a batch") {
 			p.c.checkers.partitions[i].PlannedWork.acknowledged(p.c, b)
 		}
 		done()

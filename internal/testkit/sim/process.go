@@ -41,6 +41,13 @@ type process struct {
 	leaving     bool
 	stop        stopPhase
 
+	answered       time.Time // when the last heartbeat that was answered was sent
+	backing        replica.Backing
+	asksForBacking bool
+	promises       replica.Promises
+	heldAnswers    []heldAnswer
+	promiseAlarm   alarm
+
 	replicas   []*hostedReplica // by partition; nil if the node has no replica
 	syncQueued bool
 
@@ -106,6 +113,8 @@ func newProcess(n *node) *process {
 		incarnation: c.newID(),
 		image:       new(meta.Image),
 		lease:       replica.NewLease(c.timing.lease),
+		backing:     replica.NewBacking(c.timing.lease),
+		promises:    replica.NewPromises(n.id(), c.w.clock().Add(n.clockAhead), c.timing.lease),
 		replicas:    make([]*hostedReplica, len(c.topics)),
 		gate:        throttle.NewGate[throttleKey](),
 	}
@@ -132,6 +141,7 @@ func (p *process) begin() {
 	}
 	p.ticker.began = p.w.now - p.w.between(0, quorum.TickInterval)
 	p.every(p.w.between(0, p.c.timing.heartbeat), p.c.timing.heartbeat, p.heartbeat)
+	p.every(0, p.c.timing.lease/4, p.keepBacking)
 	p.every(0, 300*time.Millisecond, p.maybeRegister)
 	if p.c.store != nil {
 		p.beginTiering()

@@ -3,6 +3,7 @@ package sim
 import (
 	"bytes"
 	"cmp"
+	"math/rand/v2"
 	"reflect"
 	"slices"
 	"strings"
@@ -58,6 +59,32 @@ func TestSeedsViolateNoInvariant(t *testing.T) {
 	}
 	if len(missing) > 0 {
 		t.Errorf("%d runs, and no %v", len(all), missing)
+	}
+}
+
+// With all controllers away and no other fault, every leader goes on acknowledging.
+func TestLeadersGoOnWhileTheControllersAreAway(t *testing.T) {
+	for seed := uint64(1); seed <= seedsOr(5, 50); seed++ {
+		restore := seedRaftRandomness(seed)
+		w := &world{rng: rand.New(rand.NewPCG(seed, 1))}
+		pl := newPlan(w.rng, true)
+		pl.nodes, pl.voters = max(pl.nodes, 3), 3 // a sole voter would go on as the controller
+		pl.pace, pl.faultsEnd = 40*time.Millisecond, 30*time.Second
+		c, acked := newCluster(w, pl), 0
+		w.after(5*time.Second, func() { c.net.noController = slices.Repeat([]bool{true}, pl.nodes) })
+		for second := 6 * time.Second; second < 25*time.Second; second += time.Second {
+			w.after(second, func() {
+				if c.stats.Acked == acked {
+					t.Errorf("seed %d: nothing was acknowledged in the second before %s", seed, second)
+				}
+				acked = c.stats.Acked
+			})
+		}
+		c.runRecovering(c.run)
+		restore()
+		if c.checkers.violation != nil || c.stats.Backed == 0 {
+			t.Errorf("seed %d: %v, %+v", seed, c.checkers.violation, c.stats)
+		}
 	}
 }
 

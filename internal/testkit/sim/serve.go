@@ -97,7 +97,7 @@ func (p *process) accepts(h *hostedReplica) (model.LeaderEpoch, bool) {
 		return model.NoLeaderEpoch, false
 	}
 	epoch, leads := h.machine.Leads()
-	return epoch, leads && p.lease.Lapsed(p.clock()) < leaseGrace
+	return epoch, leads && p.lease.Lapsed(p.clock(), p.backedUntil(h)) < leaseGrace
 }
 
 // write appends a batch as the leader, and tells done whether it was committed. ok is false if the process has died.
@@ -121,10 +121,9 @@ func (p *process) write(i int, h *hostedReplica, b record.Batch, as storage.Appe
 // fetch reads for a consumer, from a leader or a follower (KIP-392).
 func (p *process) fetch(i int, from model.Offset) (batches []record.Batch, ok bool) {
 	h := p.replicas[i]
-	if h == nil || !p.lease.Held(p.clock()) {
+	if h == nil || !p.mayServe(h, "serves a read") {
 		return nil, false
 	}
-	p.c.checkers.LeaseExclusive.check(p.c.checkers, p.node.index, p.brokerEpoch, "serves a read")
 	hw := h.machine.HighWatermark()
 	for _, b := range h.log.from(from, 10) {
 		if b.NextOffset() > hw {

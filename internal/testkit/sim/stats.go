@@ -16,6 +16,8 @@ type Stats struct {
 	Elections              int // of partition leaders
 	Controllers            int
 	Fenced                 int
+	Backed                 int // answers to clients without the controller's lease
+	HeldAnswers            int // in elections, for a promise
 	Yields                 int // of leaders that were not fit
 	Truncations            int // that removed batches
 	Proposals, ISRChanges  int

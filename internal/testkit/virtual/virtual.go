@@ -212,6 +212,8 @@ const clusterSize = 3
 // Cluster is a cluster of three nodes. Its arrays are indexed by id - 1.
 type Cluster struct {
 	Nodes [clusterSize]*Node
+	// Controller is nil unless the cluster has a dedicated controller.
+	Controller *Node
 	// Stores has the object store that each node gets at its next start.
 	Stores [clusterSize]objstore.Store
 	// Settings has what each node gets at its next start, after the settings of all.
@@ -221,12 +223,14 @@ type Cluster struct {
 	network  *inprocess.Network
 	logger   *slog.Logger
 	settings []string
+	peers    []int // the nodes that begin the cluster together
 }
 
 // NewCluster returns a cluster with an object store, none of whose nodes is started.
 func NewCluster(t *testing.T, logger *slog.Logger, store objstore.Store, settings ...string) *Cluster {
 	return &Cluster{
 		Stores: [...]objstore.Store{store, store, store}, t: t, network: inprocess.NewNetwork(latency), logger: logger, settings: settings,
+		peers: []int{1, 2, 3},
 	}
 }
 
@@ -246,7 +250,7 @@ func (c *Cluster) Start(ids ...int) {
 		if stopped := c.Nodes[id-1]; stopped != nil {
 			o.FS = stopped.Disk
 		}
-		c.Nodes[id-1] = launch(c.t, c.network, id, []int{1, 2, 3}, o, slices.Concat(c.settings, c.Settings[id-1]))
+		c.Nodes[id-1] = launch(c.t, c.network, id, c.peers, o, slices.Concat(c.settings, c.Settings[id-1]))
 	}
 	for _, id := range ids {
 		c.Nodes[id-1].awaitReady()
