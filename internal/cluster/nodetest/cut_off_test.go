@@ -2,6 +2,7 @@ package nodetest_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 	"time"
 
@@ -26,8 +27,8 @@ func cutOff(cluster *virtual.Cluster, node int, cut bool) {
 }
 
 // brokersListed asks a node for Metadata once, as the given client library, and counts the brokers in the answer.
-func brokersListed(t *testing.T, node *virtual.Node, library string, topics []kmsg.MetadataRequestTopic) (int, error) {
-	client := node.Client(kgo.SoftwareNameAndVersion(library, "1"))
+func brokersListed(t *testing.T, node *virtual.Node, library string, topics []kmsg.MetadataRequestTopic, more ...kgo.Opt) (int, error) {
+	client := node.Client(append(more, kgo.SoftwareNameAndVersion(library, "1"))...)
 	defer client.Close()
 	response, err := (&kmsg.MetadataRequest{Topics: topics}).RequestWith(t.Context(), client.SeedBrokers()[0])
 	if err != nil {
@@ -48,7 +49,7 @@ func TestWhomACutOffNodeTurnsAway(t *testing.T) {
 			return err != nil
 		})
 		for library, topics := range map[string][]kmsg.MetadataRequestTopic{
-			"librdkafka": named, "confluent-kafka-python": named, "kafka-python": named, "sarama": nil, "aiokafka": {},
+			"librdkafka": named, "billing": named, "kafka-python": named, "sarama": nil, "aiokafka": {},
 		} {
 			if _, err := brokersListed(t, cluster.Nodes[2], library, topics); err != nil {
 				t.Errorf("%s: %v", library, err)
@@ -58,7 +59,7 @@ func TestWhomACutOffNodeTurnsAway(t *testing.T) {
 }
 
 // librdkafka gets its Metadata from the node that it is connected to, and so would never learn of that node's successor.
-func TestACutOffLeaderTurnsLibrdkafkasProducerAway(t *testing.T) {
+func TestACutOffLeaderTurnsAnyProducerAway(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
 		cluster.Client().EnsureTopicOn("t", [][]int32{{3, 1, 2}})
@@ -73,33 +74,32 @@ func TestACutOffLeaderTurnsLibrdkafkasProducerAway(t *testing.T) {
 		require.NoError(t, produce(1, "librdkafka")) // NOT_LEADER_OR_FOLLOWER, from a node that knows the leader
 		cutOff(cluster, 3, true)
 		defer cutOff(cluster, 3, false)
-		require.Until(t, "librdkafka is turned away", func() bool { return produce(3, "librdkafka") != nil })
-		require.NoError(t, produce(3, "kafka-python"))
+		require.Until(t, "a renamed librdkafka is turned away", func() bool { return produce(3, "billing") != nil })
 	})
 }
 
 // librdkafka's transactions can hang once a broker has left the list, which with Kafka does not happen in a short pause.
-func TestLibrdkafkaSeesASilentBrokerForAsLongAsWithKafka(t *testing.T) {
+func TestClientsSeeASilentBrokerForAsLongAsWithKafka(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
-		listed := func(library string) int {
-			n, _ := brokersListed(t, cluster.Nodes[0], library, nil)
+		listed := func(clientID string) int {
+			n, _ := brokersListed(t, cluster.Nodes[0], "billing", nil, kgo.ClientID(clientID))
 			return n
 		}
 		cutOff(cluster, 3, true)
-		require.Until(t, "the node is fenced", func() bool { return listed("apache-kafka-java") == 2 })
+		require.Until(t, "the node is fenced", func() bool { return listed("chronik") == 2 })
 		fenced := time.Now()
-		require.Until(t, "librdkafka is told", func() bool { return listed("librdkafka") == 2 })
+		require.Until(t, "applications are told", func() bool { return listed("app") == 2 })
 		if virtualTime := time.Since(fenced); virtualTime < 8*time.Second || virtualTime > 10*time.Second {
-			t.Errorf("librdkafka is told after %v", virtualTime)
+			t.Errorf("applications are told after %v", virtualTime)
 		}
 
 		cutOff(cluster, 3, false)
-		require.Until(t, "the node is back", func() bool { return listed("apache-kafka-java") == 3 })
+		require.Until(t, "the node is back", func() bool { return listed("chronik") == 3 })
 		cluster.Stop(3)
-		require.Until(t, "the node is fenced", func() bool { return listed("apache-kafka-java") == 2 })
-		if n := listed("librdkafka"); n != 2 {
-			t.Errorf("after a graceful stop, librdkafka sees %d brokers", n)
+		require.Until(t, "the node is fenced", func() bool { return listed("chronik") == 2 })
+		if n := listed("app"); n != 2 {
+			t.Errorf("after a graceful stop, applications see %d brokers", n)
 		}
 	})
 }
@@ -137,10 +137,10 @@ func TestACutOffCoordinatorAnswersACommit(t *testing.T) {
 }
 
 // A librdkafka transaction can hang after three answers without a coordinator, which Kafka does not give in a short outage.
-func TestLibrdkafkaFindsACoordinatorThroughoutAShortOutage(t *testing.T) {
+func TestClientsFindACoordinatorThroughoutAShortOutage(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
 		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
-		client := cluster.Client(kgo.SoftwareNameAndVersion("librdkafka", "1"))
+		client := cluster.Client(kgo.SoftwareNameAndVersion("billing", "1"))
 		askEachNode := func() error {
 			for _, node := range client.SeedBrokers() {
 				response, err := (&kmsg.FindCoordinatorRequest{CoordinatorKeys: []string{"g"}}).RequestWith(t.Context(), node)
@@ -165,6 +165,36 @@ func TestLibrdkafkaFindsACoordinatorThroughoutAShortOutage(t *testing.T) {
 				require.NoError(t, askEachNode())
 			}
 		}
+	})
+}
+
+// After NOT_COORDINATOR from the node that then turns out to be the coordinator, a librdkafka consumer that calls assign never starts.
+func TestOffsetFetchIsNotDeniedByTheNodeThatIsNamed(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		cluster := virtual.StartCluster(t, brokertest.Logger(t), nil)
+		client := cluster.Client(kgo.SoftwareNameAndVersion("billing", "1"))
+		require.Eventually(t, func() error { _, err := client.Admin.FetchOffsets(t.Context(), "g"); return err })
+		coordinator := int(client.Admin.FindGroupCoordinators(t.Context(), "g")["g"].NodeID)
+		ask := func(node int) (answer, failure error) {
+			fetch := &kmsg.OffsetFetchRequest{Groups: []kmsg.OffsetFetchRequestGroup{{Group: "g", MemberEpoch: -1}}}
+			response, err := fetch.RequestWith(t.Context(), client.SeedBrokers()[node-1])
+			if err != nil {
+				return nil, err
+			}
+			return kerr.ErrorForCode(response.Groups[0].ErrorCode), nil
+		}
+		if answer, err := ask(coordinator%3 + 1); !errors.Is(answer, kerr.NotCoordinator) {
+			t.Errorf("another node answers %v, %v", answer, err)
+		}
+		cutOff(cluster, coordinator, true)
+		defer cutOff(cluster, coordinator, false)
+		require.Until(t, "the isolated coordinator resets the connection", func() bool {
+			answer, err := ask(coordinator)
+			if errors.Is(answer, kerr.NotCoordinator) {
+				t.Fatal(answer)
+			}
+			return err != nil
+		})
 	})
 }
 

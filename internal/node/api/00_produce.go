@@ -1,17 +1,16 @@
 package api
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
-	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
 	"github.com/chronik/chronik/internal/kafka/wire"
@@ -28,7 +27,8 @@ import (
 // Versions: v7 zstd; v8 record errors and message (KIP-467); v9 flexible; v10 leader hints (KIP-951); v12 transactions without
 // AddPartitionsToTxn (KIP-890); v13 topic ids (KIP-516).
 // Divergence: acks=-1 waits until a quorum of the in-sync replicas (ISR) has fsynced the batch. Kafka waits for all in-sync
-// replicas, but not for an fsync. acks=1 waits for the leader's fsync.
+// replicas, but not for an fsync. acks=1 waits for the leader's fsync. A node that is cut off from the other nodes resets the
+// connection in place of NOT_LEADER_OR_FOLLOWER, unless it has stored a part of the request.
 //
 // A transaction's first batch in a partition waits until the transaction coordinator has verified that the partition belongs to
 // the transaction (KIP-890). Later requests on the same connection wait too. From v12 on, this check also adds the partition to
@@ -192,20 +192,8 @@ func (c call) appendPartition(
 		}
 	}
 	a.Origin, a.Acks, a.Epoch = producers.FromClient, acks, model.NoLeaderEpoch
-	a.User, a.Numbering = &c.Conn.Principal, numberingOf(c.Software(), c.ClientID)
+	a.User, a.Numbering = &c.Conn.Principal, habitsOf(c.Request).numbering
 	return p.Append(records, a)
-}
-
-// numberingOf says how a client's library gives out sequence numbers. Sarama reuses none from 1.61.1 on, and says "dev" if it does not
-// know its release. KafkaJS, and Sarama with a low Config.Version, name no software, and are known only by their default client ids.
-func numberingOf(software server.Software, clientID string) producers.Numbering {
-	switch name := cmp.Or(software.Name, clientID); {
-	case software.Name == "apache-kafka-java":
-		return producers.NumbersNeverReused
-	case name == "kafkajs", name == "sarama" && (software.Version == "dev" || nodeinfo.CompareVersions(software.Version, "v1.61.1") < 0):
-		return producers.NumbersOftenReused
-	}
-	return producers.NumbersRarelyReused
 }
 
 // checkProducedBatch validates what the Produce version requires of the records. The log checks the rest.
@@ -239,7 +227,8 @@ func (h *Handler) finishProduce(
 		if a.err != nil {
 			failed = true
 			if codeOf(a.err) == kerr.NotLeaderForPartition {
-				if isLibrdkafka(req.Software()) && h.OutOfTouch() { // it would ask only this node, which names itself, for ever
+				// The client might ask only this node, which names itself, for ever. But a reset would lose acknowledgements.
+				if !slices.ContainsFunc(p.appends, func(a produceAppend) bool { return a.err == nil }) && h.OutOfTouch() {
 					return nil, errIsolated
 				}
 				h.awaitLeader(ctx, req.Received, a.name)

@@ -152,6 +152,7 @@ type fetch struct {
 	handler     *Handler
 	request     *kmsg.FetchRequest
 	rack        string // the consumer's; see clientRack
+	habits      habits
 	partitions  *fetchSet
 	results     []fetchResult // of the partitions that are active
 	cold        *storage.ColdReader
@@ -323,7 +324,7 @@ func (f *fetch) readPartition(ctx context.Context, t *fetchPartition, left int) 
 	if len(read.Batches) > 0 {
 		out.RecordBatches = read.Batches
 	}
-	if result.lent != nil || hasRecords(read.Batches) || isOwnReader(f.req) {
+	if result.lent != nil || hasRecords(read.Batches) || f.habits.readsRawLog {
 		f.bytes += result.recordBytes()
 	} else if len(read.Batches) > 0 {
 		// An empty batch does not end the wait, or a client that does not move past it would fetch without a pause. It is copied,

@@ -4,8 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
@@ -32,9 +30,9 @@ import (
 // auto-created topic is ready in the same response, where Kafka says LEADER_NOT_AVAILABLE or UNKNOWN_TOPIC_OR_PARTITION.
 
 func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest) (kmsg.Response, error) {
-	// A request that names no topic is answered: clients begin with one, and may know no other node yet. chronik's own programs
-	// would report the stale answer as the cluster's state.
-	if len(r.Topics) > 0 || isOwnReader(c.Request) {
+	// A request that names no topic is answered: clients begin with one, and may know no other node yet.
+	client := habitsOf(c.Request)
+	if len(r.Topics) > 0 || client.reportsState {
 		if err := c.turnAwayIfIsolated(); err != nil {
 			return nil, err
 		}
@@ -56,7 +54,7 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 		return nil, err
 	}
 	v := metadataView{call: c, request: r, serving: map[model.NodeID]bool{}}
-	for _, b := range h.reachableBrokers(c.image, c.Conn, c.Software()) {
+	for _, b := range h.reachableBrokers(c.image, c.Conn, client) {
 		v.serving[b.node] = true
 		out := kmsg.NewMetadataResponseBroker()
 		out.NodeID, out.Host, out.Port, out.Rack = int32(b.node), b.endpoint.Host, int32(b.endpoint.Port), b.rack
@@ -91,23 +89,15 @@ func (h *Handler) metadata(ctx context.Context, c call, r *kmsg.MetadataRequest)
 	return resp, nil
 }
 
-// turnAwayIfIsolated returns an error, which resets the connection, if this node is isolated. The client then asks another.
-//
-// Two libraries get Kafka's stale answer instead. If all nodes reset their requests, as when they are all cut off from each other,
-// a new librdkafka consumer does not join its group for minutes, and kafka-python 3 raises the error from poll.
+// turnAwayIfIsolated returns an error, which resets the connection, if this node is isolated and the client then asks another.
 func (c call) turnAwayIfIsolated() error {
-	if client := c.Software(); isLibrdkafka(client) || client.Name == "kafka-python" || !c.h.OutOfTouch() {
-		return nil
+	if habitsOf(c.Request).retriesLookups && c.h.OutOfTouch() {
+		return errIsolated
 	}
-	return errIsolated
+	return nil
 }
 
 var errIsolated = fmt.Errorf("%w: this node is isolated from the others, and its metadata may be stale", server.ErrReset)
-
-// isLibrdkafka reports whether a client is librdkafka, or a library that is built on it.
-func isLibrdkafka(client server.Software) bool {
-	return strings.Contains(client.Name, "rdkafka") || strings.HasPrefix(client.Name, "confluent-kafka")
-}
 
 // metadataView has what is needed to describe the topics of one Metadata request.
 type metadataView struct {
@@ -138,19 +128,14 @@ func (c call) requestedTopics(r *kmsg.MetadataRequest) (topics []*meta.Topic) {
 	return topics
 }
 
-// reachableBrokers lists the unfenced brokers that serve the listener of conn, by id. If there is none, as while all nodes stop, it
-// lists this node: after an empty list librdkafka forgets all brokers, also its bootstrap list.
-//
-// librdkafka also gets the brokers that have fallen silent within silentBrokerShown, as from Kafka. librdkafka can go on using
-// a group's coordinator that has left the list, and its transactions then hang. Other clients gain from avoiding such a broker at once.
-func (h *Handler) reachableBrokers(image *meta.Image, conn *server.ConnInfo, client server.Software) []brokerAddress {
-	stillShown := func(b *meta.Broker) bool {
-		return isLibrdkafka(client) && !b.Leaving && time.Since(time.UnixMilli(h.FencedSince(b.ID).Time)) < silentBrokerShown
-	}
+// reachableBrokers lists the brokers that serve the listener of conn, by id: the unfenced ones, and those that Kafka would still
+// show. If there is none, as while all nodes stop, it lists this node: after an empty list librdkafka forgets all brokers, also its
+// bootstrap list.
+func (h *Handler) reachableBrokers(image *meta.Image, conn *server.ConnInfo, client habits) []brokerAddress {
 	var all, self []brokerAddress
 	for b := range image.Brokers.All() {
 		switch endpoint, ok := h.endpoint(image, b, conn); {
-		case ok && (!b.Fenced || stillShown(b)):
+		case ok && (!b.Fenced || !client.reportsState && h.stillShown(b)):
 			all = append(all, brokerAddress{node: b.ID, endpoint: endpoint, rack: rackOf(b)})
 		case ok && b.ID == h.Node:
 			self = []brokerAddress{{node: b.ID, endpoint: endpoint, rack: rackOf(b)}}

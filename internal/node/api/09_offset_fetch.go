@@ -3,14 +3,13 @@ package api
 import (
 	"context"
 	"slices"
-	"time"
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
-	"github.com/chronik/chronik/internal/platform/retry"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/security/acl"
 )
 
@@ -24,7 +23,8 @@ import (
 // v10 topic ids (KIP-848).
 // Divergence: in v2–v7, a retriable error of the group is also set on each partition. The tagged fields 10000 and 10001 of a
 // group ask for its lag, now or over time, or for its history and earlier offsets. Field 10002 of the response has the lag of
-// partitions without an offset.
+// partitions without an offset. A node that may become the coordinator answers COORDINATOR_LOAD_IN_PROGRESS, or resets the
+// connection if it is cut off from the other nodes.
 
 const (
 	offsetFetchGroupsSince = 8
@@ -32,41 +32,42 @@ const (
 )
 
 func (h *Handler) offsetFetch(ctx context.Context, c call, r *kmsg.OffsetFetchRequest) (kmsg.Response, error) {
-	caughtUp := false
-	resp := group.EachOffsetFetch(r, func(g kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
-		// A topic that this node does not know may just have been undeleted, with its offsets.
-		if !caughtUp && slices.ContainsFunc(g.Topics, c.isUnknownTopic) {
+	caughtUp, isolated := false, false
+	catchUp := func() {
+		if !caughtUp {
 			c, caughtUp = c.withImage(h.committedImage(ctx)), true
 		}
+	}
+	resp := group.EachOffsetFetch(r, func(g kmsg.OffsetFetchRequestGroup) kmsg.OffsetFetchResponseGroup {
+		if slices.ContainsFunc(g.Topics, c.isUnknownTopic) {
+			catchUp() // the topic may just have been undeleted, with its offsets
+		}
 		out := c.fetchOffsets(ctx, g, r.RequireStable)
-		for out.ErrorCode == kerr.NotCoordinator.Code && c.awaitsCoordinating(ctx, g.Group) {
-			out = c.fetchOffsets(ctx, g, r.RequireStable)
+		if out.ErrorCode == kerr.NotCoordinator.Code {
+			catchUp() // another node may have named this one before this one has heard of it
+			if h.mayBecomeCoordinator(g.Group) {
+				out.ErrorCode, isolated = kerr.CoordinatorLoadInProgress.Code, h.OutOfTouch()
+			}
 		}
 		return out
 	})
+	if isolated {
+		return nil, errIsolated
+	}
 	c.addInsight(ctx, r.Groups, resp.Groups)
 	return resp, nil
 }
 
-// coordinatingPause is how long a request waits before it asks again whether this node has become a group's coordinator.
-const coordinatingPause = 5 * time.Millisecond
-
-// awaitsCoordinating pauses and returns true if this node is about to become a group's coordinator, for up to catchUpMax after the
-// request's arrival. Another node may send a client here before this node has heard that __consumer_offsets exists. After
-// NOT_COORDINATOR, librdkafka asks again only if it finds another coordinator, so a consumer that calls assign would wait for ever.
-func (c call) awaitsCoordinating(ctx context.Context, id string) bool {
-	if time.Since(c.Received) >= catchUpMax {
-		return false
-	}
-	topic := c.h.Image().Topics.ByName(group.OffsetsTopic)
+// mayBecomeCoordinator reports whether this node leads a group's partition by its metadata, or is a replica while nobody leads it.
+// Such a node must not answer NOT_COORDINATOR. librdkafka would ask again only if it found another coordinator, so a consumer that
+// calls assign would wait for ever (confluentinc/librdkafka#5586).
+func (h *Handler) mayBecomeCoordinator(id string) bool {
+	topic := h.Image().Topics.ByName(group.OffsetsTopic)
 	if topic == nil {
-		topic = c.h.committedImage(ctx).Topics.ByName(group.OffsetsTopic)
-	}
-	if topic == nil || topic.Partitions[coordinator.PartitionFor(id, len(topic.Partitions))].Leader != c.h.Node {
 		return false
 	}
-	defer resumeStopwatch(ctx)
-	return retry.Sleep(ctx, coordinatingPause) == nil
+	p := &topic.Partitions[coordinator.PartitionFor(id, len(topic.Partitions))]
+	return p.Leader == h.Node || p.Leader == model.NoNode && slices.Contains(p.Replicas, h.Node)
 }
 
 // isUnknownTopic reports whether a topic is missing from the call's image, or denied to the client.

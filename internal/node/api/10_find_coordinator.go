@@ -24,7 +24,7 @@ import (
 // group, and of __transaction_state for a transactional id. The internal topic is created when it is first needed.
 // Versions: v1 key types; v3 flexible; v4 several keys (KIP-699); v6 keys of __share_group_state, "group:topicId:partition",
 // which need CLUSTER_ACTION (KIP-932).
-// Divergence: all partitions of a share group have the same coordinator. A node that is cut off from the other nodes resets the
+// Divergence: all partitions of a share group have the same coordinator. A node that is cut off from the other nodes may reset the
 // connection, as for Metadata.
 
 func (h *Handler) findCoordinator(ctx context.Context, c call, r *kmsg.FindCoordinatorRequest) (kmsg.Response, error) {
@@ -90,15 +90,12 @@ func (h *Handler) locateCoordinator(ctx context.Context, c call, keyType int8, k
 	id := partitionID{topic.ID, int(coordinator.PartitionFor(key, len(topic.Partitions)))}
 	image = h.awaitElections(ctx, c.Received, image, maps.All(map[partitionID]*meta.Partition{id: id.in(image)}))
 	leader := model.NoNode
-	if p := id.in(image); p != nil {
+	switch p := id.in(image); {
+	case p == nil:
+	case habitsOf(c.Request).reportsState:
 		leader = p.Leader
-	}
-	// Kafka goes on naming a coordinator that has fallen silent, and a librdkafka transaction can hang for good after three answers
-	// without one. So for librdkafka this node stands in for as long, and answers NOT_COORDINATOR.
-	if leader == model.NoNode && isLibrdkafka(c.Software()) {
-		if _, recent := h.recentLeader(id); recent {
-			leader = h.Node
-		}
+	default:
+		leader = h.shownCoordinator(image, id, p)
 	}
 	broker := image.Brokers.ByID(leader)
 	if broker == nil {

@@ -51,6 +51,6 @@ func (c call) telemetryClient(id telemetry.InstanceID) telemetry.Client {
 	return telemetry.Client{
 		Instance: id, User: c.Conn.Principal.String(), ID: c.ClientID, Address: c.Conn.Address(),
 		SoftwareName: cmp.Or(software.Name, unknown), SoftwareVersion: cmp.Or(software.Version, unknown),
-		Disconnected: c.Connection().Done(),
+		StarIsPrefix: habitsOf(c.Request).starIsPrefix, Disconnected: c.Connection().Done(),
 	}
 }

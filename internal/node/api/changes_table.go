@@ -3,7 +3,6 @@ package api
 import (
 	"context"
 	"slices"
-	"strings"
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
@@ -82,11 +81,4 @@ func (h *Handler) isRoutine(req *server.Request, kreq kmsg.Request) bool {
 		return r.TransactionalID == nil || r.ProducerID != int64(model.NoProducerID)
 	}
 	return false
-}
-
-// isTool reports whether a client id is the default of a program for administration: chronik's own, those built on
-// Java's Admin (Kafka's scripts among them), kafka-ui and rpk.
-func isTool(clientID string) bool {
-	return slices.Contains([]string{"chronik", "chronik-console", "rpk"}, clientID) ||
-		strings.HasPrefix(clientID, "adminclient-") || strings.HasPrefix(clientID, "kafka-ui-admin")
 }

@@ -45,17 +45,7 @@ func (f *fetch) preferredReplica(t *fetchPartition) (model.NodeID, bool) {
 
 // mayBeRedirected reports whether leaders send a consumer like this one to followers.
 func (f *fetch) mayBeRedirected() bool {
-	return f.handler.RackAware && f.rack != "" && f.request.Version >= fetchSinceRack && (f.request.Rack != "" || mayRedirectUnasked(f.req))
-}
-
-// mayRedirectUnasked reports whether a client that has named no rack may be sent to a follower. These may not:
-//
-//   - Libraries that do not name themselves (KIP-511, which is as old as redirects). KafkaJS is one: it waits for minutes for a
-//     follower that has restarted.
-//   - chronik's own readers, of any release. They do not follow a redirect, and a mirror would take its empty response for
-//     records that the source lacks.
-func mayRedirectUnasked(req *server.Request) bool {
-	return !isOwnReader(req) && req.Software().Name != ""
+	return f.handler.RackAware && f.rack != "" && f.request.Version >= fetchSinceRack && (f.request.Rack != "" || !f.habits.staysAtLeader)
 }
 
 const (

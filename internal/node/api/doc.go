@@ -9,5 +9,5 @@
 // A request passes login.go on a SASL listener, then quotas.go and authorize.go, and only then
 // reaches its handler. The table has the rights that each API asks for.
 //
-// The header of each API's file says where chronik differs from Kafka.
+// The header of each API's file says where chronik differs from Kafka. habits.go has all answers that depend on a client's name.
 package api

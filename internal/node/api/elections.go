@@ -150,6 +150,12 @@ func (h *Handler) recentLeader(id partitionID) (last timeline.Leader, recent boo
 	return h.LastLeader(id.topic, model.Partition(id.index), time.Now().Add(-silentBrokerShown))
 }
 
+// stillShown reports whether a fenced broker has fallen silent within silentBrokerShown. Kafka would not have fenced it yet, and
+// librdkafka depends on that: it keeps a group's coordinator that has left the list of brokers, and its transactions then hang.
+func (h *Handler) stillShown(b *meta.Broker) bool {
+	return time.Since(h.FellSilent(b.ID)) < silentBrokerShown
+}
+
 // shownLeader returns the leader that clients are told of, and its epoch. During an election that is the previous one. If that has
 // stopped, or the topic has just been undeleted, it is a candidate. Either answers NOT_LEADER_OR_FOLLOWER, which all clients retry.
 func (h *Handler) shownLeader(image *meta.Image, id partitionID, p *meta.Partition) (model.NodeID, model.LeaderEpoch) {
@@ -165,6 +171,19 @@ func (h *Handler) shownLeader(image *meta.Image, id partitionID, p *meta.Partiti
 		return last.Node, last.Epoch
 	}
 	return candidates[0], p.LeaderEpoch
+}
+
+// shownCoordinator returns the coordinator that clients are told of: the leader that Metadata names, or else the previous one for as
+// long as Kafka would name it. After three answers without a coordinator, a librdkafka transaction can hang for good.
+func (h *Handler) shownCoordinator(image *meta.Image, id partitionID, p *meta.Partition) model.NodeID {
+	if leader, _ := h.shownLeader(image, id, p); leader != model.NoNode {
+		return leader
+	}
+	last, recent := h.recentLeader(id)
+	if b := image.Brokers.ByID(last.Node); recent && b != nil && (!b.Fenced || h.stillShown(b)) {
+		return last.Node
+	}
+	return model.NoNode
 }
 
 // probeLeaders probes the leaders other than this node, so that one that has just died is suspected.

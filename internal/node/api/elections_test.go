@@ -103,6 +103,46 @@ func TestPreviousLeaderIsShownWhileAnElectionCanSucceed(t *testing.T) {
 	})
 }
 
+// Node 2 coordinates, and is fenced together with node 3, so that nobody can be elected.
+func TestAFencedCoordinatorIsShownOnlyWhileKafkaWouldShowIt(t *testing.T) {
+	fenced := func(image *meta.Image, leaving bool) *meta.Image {
+		var records []meta.Record
+		for _, id := range []model.NodeID{2, 3} {
+			records = append(records, &meta.BrokerChangeRecord{ID: id, Epoch: image.Brokers.ByID(id).Epoch, Fenced: true, Leaving: leaving})
+		}
+		image, err := image.After(records, image.Index+1)
+		require.NoError(t, err)
+		return image
+	}
+	led, offline := ledBy(t, 2, 4), ledBy(t, model.NoNode, 5)
+	for name, c := range map[string]struct {
+		images []*meta.Image
+		shown  bool
+	}{
+		"it has fallen silent":  {[]*meta.Image{led, fenced(offline, false)}, true},
+		"it has shut down":      {[]*meta.Image{led, fenced(offline, true)}, false},
+		"it has not served yet": {[]*meta.Image{fenced(led, false), fenced(offline, false)}, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			line := timeline.New(1)
+			h := &Handler{Node: 1, Others: deadNodes{}, LastLeader: line.LastLeader, FellSilent: line.FellSilent}
+			var image *meta.Image
+			for _, next := range c.images {
+				line.Apply(time.Now(), meta.Diff(image, next), next)
+				image = next
+			}
+			for _, shown := range []bool{c.shown, false} {
+				want := map[bool]model.NodeID{true: 2, false: model.NoNode}[shown]
+				got, listed := h.shownCoordinator(image, replicated, replicated.in(image)), h.stillShown(image.Brokers.ByID(2))
+				if got != want || listed != shown {
+					t.Errorf("%s: the coordinator is %d, want %d; node 2 is listed: %v", name, got, want, listed)
+				}
+				<-time.After(silentBrokerShown + time.Millisecond)
+			}
+		})
+	}
+}
+
 // While all nodes stop, librdkafka would forget every broker, and the Java client wants the controller among the listed ones.
 func TestMetadataListsABrokerAndNamesAListedController(t *testing.T) {
 	for _, c := range []struct{ fenced, listed []model.NodeID }{
@@ -116,9 +156,9 @@ func TestMetadataListsABrokerAndNamesAListedController(t *testing.T) {
 			image, err = image.After([]meta.Record{&meta.RegisterBrokerRecord{Broker: b}}, image.Index+1)
 			require.NoError(t, err)
 		}
-		h := &Handler{Node: 1, ControllerID: func() model.NodeID { return 2 }}
+		h := &Handler{Node: 1, ControllerID: func() model.NodeID { return 2 }, FellSilent: timeline.New(1).FellSilent}
 		var listed []model.NodeID
-		for _, b := range h.reachableBrokers(image, &server.ConnInfo{Listener: "L"}, server.Software{}) {
+		for _, b := range h.reachableBrokers(image, &server.ConnInfo{Listener: "L"}, habits{}) {
 			listed = append(listed, b.node)
 		}
 		if controller := h.controllerID(image); !slices.Equal(listed, c.listed) || !slices.Contains(listed, controller) {

@@ -1,12 +1,9 @@
 package api
 
 import (
-	"slices"
-
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/record"
-	"github.com/chronik/chronik/internal/node/server"
 )
 
 // Logs have many more batches without records than Kafka's: for a producer's last batches, an emptied segment or leader epoch, and
@@ -17,19 +14,10 @@ import (
 // For example, a log has records at offsets 0 and 7, and empty batches at 1, 2 to 6, 8 and 9. A fetch at 0 returns 0, 7 and 9. A
 // fetch at 1 returns 7 and 9, however few bytes it asks for.
 
-// isOwnReader reports whether a request comes from one of chronik's programs, of any release. They get the log as it is, since
-// mirrors and backups copy the empty batches too.
-func isOwnReader(req *server.Request) bool {
-	return slices.Contains([]string{"chronik", "chronik-console", "chronik-http", "chronik-mirror"}, req.ClientID)
-}
-
-// kafkaGoFetchVersion is the version with which kafka-go's reader fetches, without a session.
-const kafkaGoFetchVersion = 10
-
 // takesLastEmptyBatch reports whether the client gets an empty batch at the end of a log. kafka-go's reader must not, and stays
 // behind that batch until the next record. So does any client that fetches as it does.
 func (f *fetch) takesLastEmptyBatch() bool {
-	return f.request.Version != kafkaGoFetchVersion || f.request.SessionEpoch != finalSessionEpoch
+	return !f.habits.rewindsAtEmptyBatch || f.request.SessionEpoch != finalSessionEpoch
 }
 
 // emptyRun says that a log has no records from a fetch's offset up to end. A fetch that waits goes on from there, since the object
@@ -42,7 +30,7 @@ type emptyRun struct {
 // removeEmptyBatches removes the batches without records from a read, in place. If that leaves nothing although the log goes on, it
 // returns the offset at which to read again, and otherwise model.NoOffset.
 func (f *fetch) removeEmptyBatches(read *partition.ReadResult) (again model.Offset) {
-	if isOwnReader(f.req) {
+	if f.habits.readsRawLog {
 		return model.NoOffset
 	}
 	kept, next := 0, model.NoOffset

@@ -17,7 +17,7 @@ func (h *Handler) newFetch(req *server.Request, r *kmsg.FetchRequest) *fetch {
 		f = new(fetch)
 		f.growBuffer, f.onWritten = f.grow, f.finish
 	}
-	f.handler, f.memory, f.req, f.request = h, req.RecordMemory(), req, r
+	f.handler, f.memory, f.req, f.request, f.habits = h, req.RecordMemory(), req, r, habitsOf(req)
 	return f
 }
 

@@ -13,7 +13,6 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/coordinator/share"
-	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/producers"
@@ -46,8 +45,8 @@ type Services struct {
 	CatchUp func(ctx context.Context) *meta.Image
 	// LastLeader is timeline.Timeline.LastLeader.
 	LastLeader func(topic model.TopicID, partition model.Partition, since time.Time) (timeline.Leader, bool)
-	// FencedSince is timeline.Timeline.Node.
-	FencedSince func(model.NodeID) nodeinfo.Since
+	// FellSilent is timeline.Timeline.FellSilent.
+	FellSilent func(model.NodeID) time.Time
 	Others
 	// Controller takes commands that change the metadata.
 	Controller Controller

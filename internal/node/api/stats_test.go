@@ -72,7 +72,7 @@ func TestStatsOfRefusedProduce(t *testing.T) {
 	image := topics(t, 1)
 	h := New(Services{
 		Image: func() *meta.Image { return image }, Partitions: noPartitions{}, TopicNames: noPartitions{},
-		Retention: noPartitions{}, Moves: noMoves{},
+		Retention: noPartitions{}, Moves: noMoves{}, Others: others{},
 		CatchUp: func(context.Context) *meta.Image { return image },
 	})
 	r := kmsg.NewPtrProduceRequest()

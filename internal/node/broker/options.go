@@ -160,7 +160,7 @@ func (b *Broker) apiServices() api.Services {
 	c := b.config
 	return api.Services{
 		Node: c.NodeID, Logger: b.logger, Stopping: b.stopping, Image: b.quorum.Image, AwaitImage: b.quorum.Await,
-		CatchUp: b.router.CatchUp, LastLeader: b.timeline.LastLeader, FencedSince: b.timeline.Node,
+		CatchUp: b.router.CatchUp, LastLeader: b.timeline.LastLeader, FellSilent: b.timeline.FellSilent,
 		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
 		TopicNames: b.partitions.Dirs, Retention: b.partitions.Retention, Moves: b.partitions.Moves,
 		Partitions: b.partitions, Producers: b.producers, Groups: b.groups,

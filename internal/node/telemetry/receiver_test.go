@@ -40,7 +40,7 @@ func newNode(t *testing.T) *node {
 func newClient(user string) Client {
 	return Client{
 		Instance: model.NewUUID(), User: user, ID: "app", SoftwareName: "kgo", Address: netip.MustParseAddrPort("192.0.2.1:7"),
-		Disconnected: make(chan struct{}),
+		StarIsPrefix: true, Disconnected: make(chan struct{}),
 	}
 }
 

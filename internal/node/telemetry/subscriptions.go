@@ -29,6 +29,8 @@ type Client struct {
 	User, ID                      string
 	SoftwareName, SoftwareVersion string
 	Address                       netip.AddrPort
+	// StarIsPrefix says that the client takes * for a prefix, and the empty prefix for all metrics.
+	StarIsPrefix bool
 	// Disconnected is closed when the request's connection has ended.
 	Disconnected <-chan struct{}
 }
@@ -87,7 +89,7 @@ func (r *rules) subscriptionOf(c *Client) Subscription {
 	s.Metrics = slices.Compact(s.Metrics)
 	if slices.Contains(s.Metrics, allMetrics) {
 		s.Metrics = []string{allMetrics}
-		if c.SoftwareName == "kgo" { // franz-go takes * for a prefix, and the empty one for all metrics
+		if c.StarIsPrefix {
 			s.Metrics[0] = ""
 		}
 	}

@@ -21,6 +21,7 @@ type Timeline struct {
 	image    *meta.Image
 	watching int64
 	nodes    map[model.NodeID]nodeinfo.Since
+	silent   map[model.NodeID]time.Time      // see FellSilent
 	marks    map[partitionKey]nodeinfo.Marks // has no zero values
 	previous map[partitionKey]Leader         // of the partitions without a leader
 }
@@ -40,7 +41,7 @@ type partitionKey struct {
 func New(self model.NodeID) *Timeline {
 	return &Timeline{
 		self: self, image: new(meta.Image), nodes: make(map[model.NodeID]nodeinfo.Since), marks: make(map[partitionKey]nodeinfo.Marks),
-		previous: make(map[partitionKey]Leader),
+		previous: make(map[partitionKey]Leader), silent: make(map[model.NodeID]time.Time),
 	}
 }
 
@@ -64,8 +65,13 @@ func (t *Timeline) Apply(at time.Time, delta meta.Delta, image *meta.Image) {
 		switch was, is := old.Brokers.ByID(id), image.Brokers.ByID(id); {
 		case is == nil:
 			delete(t.nodes, id)
+			delete(t.silent, id)
 		case was == nil || was.Fenced != is.Fenced:
 			t.nodes[id] = now
+			delete(t.silent, id)
+			if is.Fenced && was != nil && !was.Leaving && !is.Leaving {
+				t.silent[id] = at
+			}
 		}
 	}
 	for _, topic := range delta.Deleted {
@@ -141,6 +147,14 @@ func (t *Timeline) Node(id model.NodeID) nodeinfo.Since {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.nodes[id]
+}
+
+// FellSilent returns when this node saw a node being fenced without a controlled shutdown. It is zero if that node serves, has shut
+// down, or has not served yet.
+func (t *Timeline) FellSilent(id model.NodeID) time.Time {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.silent[id]
 }
 
 // Partition returns since when a partition is offline, under-replicated or being reassigned.

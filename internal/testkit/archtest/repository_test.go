@@ -30,6 +30,7 @@ func TestRepository(t *testing.T) {
 		{"no sleeping tests", Sleeps},
 		{"one package starts nodes", Launchers},
 		{"one table has the notes of mirrors", RawMirrorNotes},
+		{"one table knows clients by name", ClientNames},
 		{"an ordinary partition reads without the optional features", FeaturesInPartition},
 		{"one function quotes commands", PastedCommands},
 		{"no unfinished work", UnfinishedWork},

@@ -245,6 +245,12 @@ func TestRawMirrorNotesAreFound(t *testing.T) {
 	finds(t, RawMirrorNotes(tree), "internal/mirror/a.go:2", "internal/mirror/a.go:3")
 }
 
+func TestClientNamesOutsideTheTableAreFound(t *testing.T) {
+	const text = "package api\nvar a = id == \"kafkajs\"\nvar b = c.Software().Name\nvar c = isLibrdkafka\nvar d = \"upgrade sarama to 1.61\"\n"
+	tree := load(t, "internal/node/api/a.go", text, "internal/node/api/a_test.go", text, habitsFile, text, "internal/tools/a.go", text)
+	finds(t, ClientNames(tree), "api/a.go:2", "api/a.go:3", "api/a.go:4")
+}
+
 func TestFeaturesInTheGeneralCodeOfPartitionAreFound(t *testing.T) {
 	const dir, mirror = partitionDir + "/", "package partition\nvar a = state.Mirror\n"
 	finds(t, FeaturesInPartition(load(t,

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"github.com/chronik/chronik/internal/client"
+	"github.com/chronik/chronik/internal/node/api"
 	"github.com/chronik/chronik/internal/testkit/inprocess"
 )
 
@@ -35,10 +36,54 @@ const clientID = "model"
 
 // requester sends one request at a time and never retries, because the model has to know of each attempt.
 type requester struct {
-	id    string // the client id, if it is not the usual one
-	host  *inprocess.Host
-	conns [inprocess.Machines]net.Conn
-	to    [inprocess.Machines]*process // at the other end of conns
+	id   string // the client id, if it is not the usual one
+	host *inprocess.Host
+	// plain has the connections that name no library. They take Produce, since the model's producers have their own way to give out
+	// sequence numbers, and the requests with a chosen id. Each connection in drawn appears as a client of its own.
+	plain, drawn [inprocess.Machines]connection
+}
+
+// connection is a requester's connection to a node.
+type connection struct {
+	net.Conn
+	to *process // at the other end; nil: there is no connection
+	as api.KnownClient
+}
+
+// drawClient returns a row of the nodes' table of clients' habits, or a library that has none. So the observer sees the answers to each.
+func (w *world) drawClient() api.KnownClient {
+	all := append(api.KnownClients(), api.KnownClient{Software: "unknown"})
+	drawn := w.nextNumber() + uint64(time.Since(w.began).Milliseconds()) // the time differs between seeds
+	return all[drawn%uint64(len(all))]
+}
+
+// connect returns the connection that takes a request to a node.
+func (w *world) connect(n *node, req kmsg.Request) (*connection, error) {
+	plain := w.client.id != "" || req.Key() == kmsg.Produce.Int16()
+	c := &w.client.drawn[n.id]
+	if plain {
+		c = &w.client.plain[n.id]
+	}
+	if c.to == n.process {
+		return c, nil
+	}
+	conn, err := w.client.host.Dial(context.Background(), inprocess.ClientAddress(n.id))
+	if err != nil {
+		return nil, err
+	}
+	*c = connection{Conn: w.observer.Wrap(conn)}
+	if !plain {
+		c.as = w.drawClient()
+	}
+	if c.as.Software != "" {
+		versions := &kmsg.ApiVersionsRequest{Version: 3, ClientSoftwareName: c.as.Software, ClientSoftwareVersion: "v1.0.0"}
+		if _, err := exchange(c, clientID, versions); err != nil {
+			c.Close()
+			return nil, err
+		}
+	}
+	c.to = n.process
+	return c, nil
 }
 
 // ask sends a request to a node. The error is errNotSent, errNoAnswer, or the response's top-level error code.
@@ -46,19 +91,15 @@ func ask[Response kmsg.Response](w *world, n *node, version int16, req kmsg.Requ
 	if n == nil || !n.process.Serving() {
 		return none, errNotSent
 	}
-	c := w.client
-	if c.to[n.id] != n.process {
-		conn, err := c.host.Dial(context.Background(), inprocess.ClientAddress(n.id))
-		if err != nil {
-			return none, errNotSent
-		}
-		c.conns[n.id], c.to[n.id] = w.observer.Wrap(conn), n.process
+	c, err := w.connect(n, req)
+	if err != nil {
+		return none, errNotSent
 	}
 	req.SetVersion(version)
-	body, err := exchange(c.conns[n.id], cmp.Or(c.id, clientID), req)
+	body, err := exchange(c, cmp.Or(w.client.id, c.as.ID, clientID), req)
 	if err != nil {
-		c.conns[n.id].Close()
-		c.to[n.id] = nil
+		c.Close()
+		c.to = nil
 		return none, fmt.Errorf("%w from node %d: %w", errNoAnswer, n.id, err)
 	}
 	resp := req.ResponseKind()

@@ -214,6 +214,8 @@ func (p placement) same(other placement) bool {
 
 // inSync returns the topics if all nodes agree on them, each partition has a leader, and all replicas are in the ISR.
 func (w *world) inSync() ([]kmsg.MetadataResponseTopic, error) {
+	w.client.id = "chronik" // others are shown a fenced node for a while
+	defer func() { w.client.id = "" }()
 	var topics []kmsg.MetadataResponseTopic
 	for i, n := range w.nodes {
 		resp, err := w.metadata(n)

@@ -91,9 +91,10 @@ func (v *View) Topic(ctx context.Context, node int, topic string) ([]Partition, 
 	return partitions, nil
 }
 
-// Brokers returns the number of brokers in the cluster with the given bootstrap addresses.
+// Brokers returns the number of brokers that serve in the cluster with the given bootstrap addresses. It asks as chronik's command
+// line does, to which a node does not list the brokers that have just fallen silent.
 func Brokers(ctx context.Context, addr string) (int, error) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(addr, ",")...), kgo.DialTimeout(requestTimeout))
+	client, err := kgo.NewClient(kgo.SeedBrokers(strings.Split(addr, ",")...), kgo.DialTimeout(requestTimeout), kgo.ClientID("chronik"))
 	if err != nil {
 		return 0, err
 	}
