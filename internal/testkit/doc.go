@@ -3,6 +3,7 @@
 //   - sim drives the pure state machines of whole clusters in one event loop, with virtual time and faults. A seed
 //     determines the whole run (docs/internals/simulator.md). sim/mistakes plants bugs to show that tests find them.
 //   - explore visits every state that three replicas can reach within bounds.
+//   - scripts runs the worked examples of replication and elections, step by step.
 //   - inprocess connects nodes in memory, and kills them. The model test builds on it.
 //   - embedded is the cluster for the tests of applications, behind the package chroniktest and "chronik-server dev --test".
 //   - kafkadir writes the directories of a stopped Kafka, for the tests of their adoption.

@@ -19,7 +19,7 @@ import (
 // Each wait has a limit, except those for the answers without which no election is possible (rules 1 and 4).
 func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeID) *member {
 	t := s.tally(e)
-	e.handover.next = nil
+	e.handover.next, e.ruling = nil, Ruling{}
 	if !t.enough || !t.unconfirmed {
 		e.wait = nil
 	}
@@ -27,47 +27,69 @@ func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeI
 	switch {
 	// 1. An unclean election takes the best log among its candidates, after a short wait for all of them.
 	case len(candidates) > 0:
-		return s.bestCandidate(now, e, candidates)
+		return e.by(1, s.bestCandidate(now, e, candidates))
 	// 2. A handover waits for the former leader. Only that knows what it has acknowledged with acks=1.
 	case t.former == nil && s.awaitsFormerLeader(now, e):
-		return nil
+		return e.by(2, nil)
 	// 3. Wait a moment for all members that are up, so that among equal logs the first wins, and not the fastest.
 	case len(t.silent) > 0 && s.waitsUntil(now, e.opened.Add(t.answerTimeout(e))):
-		return nil
+		return e.by(3, nil)
 	// 4. Wait for n − m + 1 answers. Fewer may all lack a committed record.
 	case !t.enough:
-		return nil
+		return e.by(4, nil)
 	// 5. If there are enough answers only with an unconfirmed one, wait a while for the rest of the ISR, even for members that are down.
 	case t.unconfirmed && s.awaitsMembersAfterCrash(now, e):
-		return nil
+		return e.by(5, nil)
 	// 6. With an unconfirmed answer only the best log is safe. Rules 7 and 8 pass it over, by counting on each disk to be whole.
 	case t.unconfirmed:
-		winner = best(t.answered)
+		winner = e.by(6, best(t.answered))
 	// 7. A preferred leader election takes the first replica, if that has all that may be committed.
 	case t.preferred != nil && e.hasAllCommitted(t.preferred):
-		winner = t.preferred
+		winner = e.by(7, t.preferred)
 	// 8. If enough members have answered that are not leaving, take the best of them. After a failure this is the usual case.
 	case len(t.staying) >= s.answersNeeded(e):
-		winner = best(t.staying)
+		winner = e.by(8, best(t.staying))
 	// 9. Before electing one that is leaving, wait briefly if rule 8 may yet apply. The answers, or the repeated question, lead back here.
 	case best(t.answered).leaving && t.mayStay >= s.answersNeeded(e) && now.Before(e.opened.Add(s.timing.Retry)):
-		return nil
+		return e.by(9, nil)
 	// 10. Take the best log.
 	default:
-		winner = best(t.answered)
+		winner = e.by(10, best(t.answered))
 	}
 	switch {
 	// 11. The winner stands, unless that endangers what a former leader has acknowledged with acks=1, and that can still pass it on.
 	case t.former == nil, e.keepsAcknowledged(t.former, winner), s.givesUpOn(now, e, t.former):
-		return winner
+		return e.by(11, winner)
 	// 12. Wait briefly for the members that have not answered. They may have those records.
 	case len(t.silent) > 0 && s.waitsUntil(now, e.opened.Add(unfitLeaderWait)):
-		return nil
+		return e.by(12, nil)
 	// 13. Elect the former leader again, so that its successor can catch up.
 	default:
 		e.handover.next = e.planCatchUp(now, t.former, e.intendedSuccessor(t.former, winner))
-		return t.former
+		return e.by(13, t.former)
 	}
+}
+
+// Ruling names the rules that have had their say in an election, by their numbers in choose. Rule is one of 1 to 10. LastWord is one
+// of 11 to 13, or 0 if Rule has not led there. For example, {8, 11} is a plain failover, and {4, 0} a wait for more answers.
+type Ruling struct{ Rule, LastWord int }
+
+// by notes that a rule has applied, and returns its winner.
+func (e *election) by(rule int, winner *member) *member {
+	if e.ruling.Rule == 0 {
+		e.ruling.Rule = rule
+	} else {
+		e.ruling.LastWord = rule
+	}
+	return winner
+}
+
+// Ruling returns the latest Ruling of a partition's election, or the zero value if no election is open.
+func (s *Supervisor) Ruling(p PartitionRef) Ruling {
+	if e := s.elections[partitionKey{p.Topic, p.Partition}]; e != nil {
+		return e.ruling
+	}
+	return Ruling{}
 }
 
 // tally sorts the members of the ISR that may lead by their answers. Those that are fenced or lost are left out.

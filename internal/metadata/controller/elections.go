@@ -133,7 +133,8 @@ type election struct {
 	unclean   uncleanState
 	wait      *memberWait // nil while rule 5 does not apply
 	handover  handover
-	deferred  bool // it is in Supervisor.deferred
+	ruling    Ruling // of the last call of choose
+	deferred  bool   // it is in Supervisor.deferred
 }
 
 // member is what an election knows about one replica. It is reset when the replica can no longer be asked.

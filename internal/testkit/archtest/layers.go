@@ -30,7 +30,7 @@ func layers() [][]string {
 		folder("node", "audit change httpserver server telemetry timeline validate", "httpapi registry", "api", "config metrics", "admin adopt", "broker"),
 		folder("tools", "flaghelp kubernetes nodes setup", "bench cli localcluster"),
 		folder("testkit", "inprocess lazygc logtest minio require", "embedded fixture kafkadir observer testclient",
-			"archtest brokertest modeltest monthtest sim sweep virtual", "explore"),
+			"archtest brokertest modeltest monthtest scripts sim sweep virtual", "explore"),
 		[][]string{{"chroniktest", "cmd", "examples", "packaging", "test"}},
 	)
 }
