@@ -58,7 +58,7 @@ type cluster struct {
 }
 
 // setup has the arguments of the verb cluster.
-type setup struct{ replicas, minInsync, leader, records int }
+type setup struct{ brokers, replicas, minInsync, leader, records int }
 
 // begin makes a new cluster. All its replicas are in sync, normal in firstEpoch, and have the same committed records.
 func (c *cluster) begin(s setup) {
@@ -69,15 +69,16 @@ func (c *cluster) begin(s setup) {
 	}
 	c.decide(controller.InitCluster{ID: "scripted"})
 	var ids []model.NodeID
-	for i := range s.replicas {
+	for i := range max(s.brokers, s.replicas) {
 		n := &node{c: c, id: model.NodeID(i + 1), normal: model.NoLeaderEpoch, runs: 1, up: true}
+		n.leases = newLeases(n.id, start.Add(-time.Hour))
 		registration := n.registration()
 		registration.Fenced = false
 		c.decide(registration)
 		c.nodes, ids = append(c.nodes, n), append(ids, n.id)
 	}
 	c.decide(controller.CreateTopics{Topics: []controller.CreateTopic{{
-		Name: topicName, Partitions: -1, ReplicationFactor: -1, Assignments: map[model.Partition][]model.NodeID{0: ids},
+		Name: topicName, Partitions: -1, ReplicationFactor: -1, Assignments: map[model.Partition][]model.NodeID{0: ids[:s.replicas]},
 		Configs: map[string]*string{"min.insync.replicas": new(strconv.Itoa(s.minInsync))},
 	}}})
 	if c.image.Topics.ByName(topicName) == nil {
@@ -152,15 +153,20 @@ func (c *cluster) pass(length time.Duration, running bool) {
 // nextTimer returns the timer that is due first.
 func (c *cluster) nextTimer() (at time.Time, fire func()) {
 	at, fire = c.heartbeatAt, c.heartbeats
-	for _, n := range c.nodes {
-		if n.ticks && n.tickAt.Before(at) {
-			at, fire = n.tickAt, n.tick
+	consider := func(due time.Time, do func()) {
+		if !due.IsZero() && due.Before(at) {
+			at, fire = due, do
 		}
 	}
+	for _, n := range c.nodes {
+		consider(n.tickAt, n.tick)
+		consider(n.roundAt, n.askRound)
+		consider(n.permittedUntil, n.notePermission)
+		consider(n.heldUntil, n.releaseAnswer)
+	}
 	if c.supervisor != nil {
-		if due, ok := c.supervisor.NextTick(); ok && due.Before(at) {
-			at, fire = due, c.tickSupervisor
-		}
+		due, _ := c.supervisor.NextTick()
+		consider(due, c.tickSupervisor)
 	}
 	return at, fire
 }

@@ -32,10 +32,10 @@ type process struct {
 	// replica is nil until the node has applied its registration, whose broker epoch is epoch.
 	replica *replica.Replica
 	epoch   model.BrokerEpoch
-	applied uint64
-	// tickAt is when the replica's timer is due, if ticks is set.
+	// image is the newest metadata that the node has applied.
+	image *meta.Image
+	// tickAt is when the replica's timer is due, or zero.
 	tickAt time.Time
-	ticks  bool
 	// diskWork has the effects that wait for the disk, in order.
 	diskWork []replica.Effect
 	// waiting has the batches whose producer has no answer yet.
@@ -43,6 +43,8 @@ type process struct {
 	// stopping is when the node was told to stop, or zero. leaves is set once it has asked the controller to take over.
 	stopping time.Time
 	leaves   bool
+
+	leases
 }
 
 func (n *node) registration() controller.RegisterBroker {
@@ -58,7 +60,7 @@ func (n *node) registration() controller.RegisterBroker {
 }
 
 func (n *node) start() {
-	n.up = true
+	n.up, n.leases = true, newLeases(n.id, n.c.now)
 	n.runs++
 	n.heartbeat()
 }
@@ -99,8 +101,11 @@ func (n *node) heartbeat() {
 		return
 	}
 	n.leaves = n.leaves || n.mayLeave()
-	answer := c.supervisor.Heartbeat(c.now, c.now, controller.Heartbeat{Node: n.id, BrokerEpoch: n.epoch, Applied: n.applied, Leave: n.leaves})
+	beat := controller.Heartbeat{Node: n.id, BrokerEpoch: n.epoch, Applied: n.image.Index, Leave: n.leaves}
+	answer := c.supervisor.Heartbeat(c.now, c.now, beat)
 	c.afterSupervisorEvent()
+	n.heartbeatAnswered(answer)
+	n.acknowledge()
 	if answer.MayStop {
 		n.end(false)
 	}
@@ -111,13 +116,13 @@ func (n *node) mayLeave() bool {
 	return !n.stopping.IsZero() && (n.replica.Settled() || n.c.now.Sub(n.stopping) >= settleTimeout)
 }
 
-// apply applies the metadata. A node that is fenced or stops then sends a heartbeat at once, since it waits for the controller.
+// apply applies the metadata. A node that has no lease yet, or stops, then sends a heartbeat at once, since it waits for the controller.
 func (n *node) apply(image *meta.Image) {
 	b := image.Brokers.ByID(n.id)
-	if b.Incarnation != n.registration().Incarnation || image.Index <= n.applied {
+	if b.Incarnation != n.registration().Incarnation || n.image != nil && image.Index <= n.image.Index {
 		return
 	}
-	n.applied = image.Index
+	n.image = image
 	if n.replica == nil {
 		n.epoch = b.Epoch
 		n.replica = replica.New(replica.Options{
@@ -137,7 +142,8 @@ func (n *node) apply(image *meta.Image) {
 	}
 	n.replica.Apply(view, n.c.now)
 	n.afterEvent(nil)
-	if b.Fenced || n.leaves {
+	n.releaseAnswer()
+	if b.Fenced || n.lease.Revoked() || n.leaves {
 		n.heartbeat()
 	}
 }
@@ -184,13 +190,14 @@ func (n *node) afterEvent(incoming []model.LeaderEpoch) {
 	if err := n.replica.Check(); err != nil {
 		n.c.fail("node %d: %w", n.id, err)
 	}
+	n.notePermission()
 	n.acknowledge()
 	for _, follower := range n.c.nodes {
 		if m, ok := n.replica.Next(follower.id); ok && n.replica.Sent(follower.id, m, n.log.EndOffset()) {
 			n.sendToReplica(follower, m, slices.Clone(n.log.records[m.End:]))
 		}
 	}
-	n.tickAt, n.ticks = n.replica.NextTick(n.c.now)
+	n.tickAt, _ = n.replica.NextTick(n.c.now)
 }
 
 func (n *node) perform(e replica.Effect, incoming []model.LeaderEpoch) {
@@ -217,8 +224,7 @@ func (n *node) perform(e replica.Effect, incoming []model.LeaderEpoch) {
 		c.printMessage(outcomes, n.id, controllerID, describeProposal(change))
 		c.send(n.id, controllerID, func() { c.proposed(n.id, epoch, change) })
 	case replica.Reply:
-		c.printMessage(outcomes, n.id, controllerID, describeAnswer(e.Answer))
-		c.send(n.id, controllerID, func() { c.answered(n.id, epoch, e.Answer) })
+		n.answer(e.Answer)
 	default:
 		c.fail("node %d has the effect %+v, although no log is trimmed or damaged", n.id, e)
 	}

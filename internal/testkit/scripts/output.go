@@ -21,6 +21,14 @@ const (
 	everything
 )
 
+// routineIf returns the detail of a line that is routine only if it repeats an earlier one.
+func routineIf(repeats bool) detail {
+	if repeats {
+		return everything
+	}
+	return outcomes
+}
+
 // ruleNames has a line for each rule of controller/election_rules.go, by its number.
 var ruleNames = [...]string{
 	1:  "an unclean election takes the best of its candidates",
@@ -109,6 +117,9 @@ func (c *cluster) printState() {
 }
 
 func (n *node) describe() string {
+	if !slices.Contains(n.c.image.Topics.ByName(topicName).Partitions[0].Replicas, n.id) {
+		return "has no replica"
+	}
 	text := "log " + describeLog(n.log.records)
 	if n.log.synced < n.log.EndOffset() {
 		text += fmt.Sprintf(", fsynced to end %d", n.log.synced)

@@ -13,12 +13,15 @@ type batch struct {
 	acksAll   bool
 }
 
-// produce appends a producer's batch, if the node leads and has enough replicas in sync.
+// produce appends a producer's batch, if the node serves as the leader, and has enough replicas in sync.
 func (n *node) produce(count int, acksAll bool) {
 	epoch, leads := n.replica.Leads()
 	switch view := n.replica.View(); {
 	case !leads:
 		n.print(outcomes, "refuses the batch: it does not lead")
+		return
+	case !n.serves():
+		n.print(outcomes, "refuses the batch: it may have a successor")
 		return
 	case acksAll && len(view.ISR()) < view.MinInsync:
 		n.print(outcomes, "refuses the batch: too few replicas are in sync")
@@ -33,8 +36,11 @@ func (n *node) produce(count int, acksAll bool) {
 	n.afterEvent(nil)
 }
 
-// acknowledge answers for the batches that have got as far as their acks ask.
+// acknowledge answers for the batches that have got as far as their acks ask, if the node serves.
 func (n *node) acknowledge() {
+	if !n.serves() {
+		return
+	}
 	n.waiting = slices.DeleteFunc(n.waiting, func(b batch) bool {
 		reached := n.replica.Acknowledgeable()
 		if b.acksAll {

@@ -123,3 +123,17 @@ func TestALostCommitIsAnError(t *testing.T) {
 	require.NoError(t, c.do("run", nil))
 	require.Equal(t, fmt.Sprint(c.broken), "a clean election has lost offsets 10-11 (acks=all)")
 }
+
+// Nor this: the followers forget their promises, and so elect a successor while the leader counts on their backing.
+func TestTwoLeadersThatServeAreAnError(t *testing.T) {
+	c := new(cluster)
+	c.begin(setup{replicas: 3, minInsync: 2, leader: 1})
+	require.NoError(t, c.do("cut", []string{"1", "controller"}))
+	require.NoError(t, c.do("run", []string{"1.79s"}))
+	require.NoError(t, c.do("cut", []string{"1", "2", "3"}))
+	for _, n := range c.nodes[1:] {
+		n.promises = newLeases(n.id, c.began).promises
+	}
+	require.NoError(t, c.do("run", []string{"100ms"}))
+	require.Equal(t, fmt.Sprint(c.broken), "nodes 2 and 1 serve at the same time")
+}

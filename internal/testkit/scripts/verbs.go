@@ -53,7 +53,9 @@ func (c *cluster) do(verb string, args []string) error {
 // doCluster begins a new example, as in "cluster replicas=3 leader=2".
 func (c *cluster) doCluster(args []string) error {
 	s := setup{replicas: 3, minInsync: 1, leader: 1}
-	fields := map[string]*int{"replicas": &s.replicas, "min.insync.replicas": &s.minInsync, "leader": &s.leader, "records": &s.records}
+	fields := map[string]*int{
+		"brokers": &s.brokers, "replicas": &s.replicas, "min.insync.replicas": &s.minInsync, "leader": &s.leader, "records": &s.records,
+	}
 	for _, arg := range args {
 		name, text, _ := strings.Cut(arg, "=")
 		value, err := strconv.Atoi(text)
