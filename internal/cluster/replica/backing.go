@@ -22,6 +22,8 @@ import (
 //  4. A controller returns, does not reach node 1, and fences it. Node 2 applies that, and holds its answer in the election back.
 //  5. Node 1 asks again, and learns that node 2 backs it no longer. It stops serving, and says so in its next request.
 //  6. That ends node 2's promise, and node 2 answers. Had node 1 been cut off from node 2 as well, the promise would have run out.
+//
+// In testkit/scripts/testdata, backing.txt and backing_election.txt run this example and the other cases.
 
 // Leadership is a partition in one leader epoch.
 type Leadership struct {

@@ -21,6 +21,8 @@ import (
 //	3. A's own fsync ends (Synced)                        12  12  10   12   the producer is answered
 //	4. C acknowledges                                     12  12  12   12
 //
+// testkit/scripts/testdata/commit.txt runs this example.
+//
 // The leader sends before its own fsync has ended, so a commit takes about one fsync and one round trip. Kafka would wait for step
 // 4. Not waiting has a price: after step 3, C is in the ISR and lacks a committed record. So the controller cannot elect just any
 // member of the ISR. It first asks enough of them to meet one of every quorum (isr.ElectionAnswers), and compares their logs.

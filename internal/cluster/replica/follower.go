@@ -19,7 +19,7 @@ import (
 //  5. The leader sends Data from 10 on. The follower appends it, and acknowledges after each fsync.
 //
 // If the leader's log does not have the follower's last epoch, it answers Diverged in step 2. The follower then truncates that
-// epoch, and begins again at step 1.
+// epoch, and begins again at step 1. testkit/scripts/testdata/follower.txt runs both cases.
 
 // followerState is the state of a follower.
 type followerState struct {

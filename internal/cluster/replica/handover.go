@@ -16,6 +16,8 @@ import (
 //   - It is stopping, or all followers in the ISR are down: until the record is on a majority. The next election may be held without
 //     this replica.
 //   - The controller has asked for a catch-up: until the catch-up ends. The successor could not catch up with a running producer.
+//
+// In testkit/scripts/testdata, handover.txt has an example of a catch-up, and handover_stop.txt one of a stop.
 
 // leaderAcks is what a replica knows about the records that it acknowledges as a leader without a commit. It outlasts the leader
 // epoch, since the next election asks for it, and is discarded when another replica leads.

@@ -21,6 +21,8 @@ import (
 //  1. Node 3 dies. The leader may not drop it yet (safeToShrink). An election in {1, 2} takes one answer, which could be node 2's.
 //  2. Node 2 acknowledges 10. The leader proposes {1, 2}, and until it sees the result, commits only by a quorum of both sets.
 //  3. Node 3 returns. It joins once it has all that may be committed (mayJoin), so the larger set's majority has that too.
+//
+// testkit/scripts/testdata/isr.txt runs this example.
 
 // pendingISR is a proposed ISR that may already be in force. It ends only when metadata with a newer partition epoch is
 // applied. The controller bumps that epoch for every proposal that is not outdated, even if it refuses the ISR, so

@@ -13,10 +13,12 @@ import (
 // choose returns the member to elect, or nil if the election has to wait. elections.go explains the terms. candidates is empty
 // unless an unclean election is necessary and allowed.
 //
-// A member is leaving if it had better not lead, for example because its node is stopping. Its answer counts all the same.
+// A member is reluctant if it had better not lead, for example because its node is stopping. Its answer counts all the same. The other
+// members are willing.
 //
 // The first of rules 1 to 10 that applies decides. If it names a winner, the first of rules 11 to 13 that applies has the last word.
 // Each wait has a limit, except those for the answers without which no election is possible (rules 1 and 4).
+// testkit/scripts/README.md says which script shows each rule at work.
 func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeID) *member {
 	t := s.tally(e)
 	e.handover.next, e.ruling = nil, Ruling{}
@@ -46,11 +48,11 @@ func (s *Supervisor) choose(now time.Time, e *election, candidates []model.NodeI
 	// 7. A preferred leader election takes the first replica, if that has all that may be committed.
 	case t.preferred != nil && e.hasAllCommitted(t.preferred):
 		winner = e.by(7, t.preferred)
-	// 8. If enough members have answered that are not leaving, take the best of them. After a failure this is the usual case.
-	case len(t.staying) >= s.answersNeeded(e):
-		winner = e.by(8, best(t.staying))
-	// 9. Before electing one that is leaving, wait briefly if rule 8 may yet apply. The answers, or the repeated question, lead back here.
-	case best(t.answered).leaving && t.mayStay >= s.answersNeeded(e) && now.Before(e.opened.Add(s.timing.Retry)):
+	// 8. If enough willing members have answered, take the best of them. After a failure this is the usual case.
+	case len(t.willing) >= s.answersNeeded(e):
+		winner = e.by(8, best(t.willing))
+	// 9. Before electing one that is reluctant, wait briefly if rule 8 may yet apply. The answers, or the repeated question, lead back here.
+	case best(t.answered).reluctant && t.mayBeWilling >= s.answersNeeded(e) && now.Before(e.opened.Add(s.timing.Retry)):
 		return e.by(9, nil)
 	// 10. Take the best log.
 	default:
@@ -94,13 +96,13 @@ func (s *Supervisor) Ruling(p PartitionRef) Ruling {
 
 // tally sorts the members of the ISR that may lead by their answers. Those that are fenced or lost are left out.
 type tally struct {
-	// answered and silent have and have not answered, in ISR order. staying has answered, and is not leaving.
-	answered, silent, staying []*member
-	// mayStay counts those that are not leaving, whether they have answered or not.
-	mayStay int
+	// answered and silent have and have not answered, in ISR order. willing has answered, and is not reluctant.
+	answered, silent, willing []*member
+	// mayBeWilling counts those that are not reluctant, whether they have answered or not.
+	mayBeWilling int
 	// enough is set if there are n − m + 1 answers, and unconfirmed if any answer is unconfirmed.
 	enough, unconfirmed bool
-	// preferred is the first replica, if this is a preferred leader election and that is among staying.
+	// preferred is the first replica, if this is a preferred leader election and that is among willing.
 	preferred *member
 	// former is the result of election.formerLeader.
 	former *member
@@ -109,25 +111,25 @@ type tally struct {
 // tally returns an election's tally, which is valid until the next call.
 func (s *Supervisor) tally(e *election) tally {
 	room := &s.tallyRoom
-	t, p := tally{former: e.formerLeader(), answered: room[0][:0], silent: room[1][:0], staying: room[2][:0]}, e.state()
+	t, p := tally{former: e.formerLeader(), answered: room[0][:0], silent: room[1][:0], willing: room[2][:0]}, e.state()
 	for i := range e.inSync() {
 		m := &e.members[i]
 		if !mayLead(s.image, p, m.node) {
 			continue
 		}
-		if !m.leaving {
-			t.mayStay++
+		if !m.reluctant {
+			t.mayBeWilling++
 		}
 		if !m.answered {
 			t.silent = append(t.silent, m)
 			continue
 		}
 		t.answered, t.unconfirmed = append(t.answered, m), t.unconfirmed || m.answer.Unconfirmed
-		if !m.leaving {
-			t.staying = append(t.staying, m)
+		if !m.reluctant {
+			t.willing = append(t.willing, m)
 		}
 	}
-	t.enough, t.preferred = len(t.answered) >= s.answersNeeded(e), e.preferredAmong(t.staying)
+	t.enough, t.preferred = len(t.answered) >= s.answersNeeded(e), e.preferredAmong(t.willing)
 	return t
 }
 
@@ -159,15 +161,15 @@ func (s *Supervisor) waitsUntil(now, deadline time.Time) bool {
 	return s.waitsFor(now, new(timeout.At(deadline)))
 }
 
-// best returns the member with the best log. Among equals it prefers one that is not leaving, the fittest, and the first.
+// best returns the member with the best log. Among equals it prefers one that is willing, the fittest, and the first.
 func best(answered []*member) *member {
 	winner := answered[0]
 	for _, m := range answered[1:] {
 		order := compareLogs(&m.answer, &winner.answer)
-		if order == 0 && winner.leaving == m.leaving {
+		if order == 0 && winner.reluctant == m.reluctant {
 			order = cmp.Compare(winner.grade, m.grade)
 		}
-		if order > 0 || order == 0 && winner.leaving && !m.leaving {
+		if order > 0 || order == 0 && winner.reluctant && !m.reluctant {
 			winner = m
 		}
 	}
@@ -230,7 +232,7 @@ func (s *Supervisor) awaitsFormerLeader(now time.Time, e *election) bool {
 	}
 	for i := range e.inSync() {
 		m := &e.members[i]
-		suspected := m.node == h.former || !h.known && (p.PreferFirst || m.leaving)
+		suspected := m.node == h.former || !h.known && (p.PreferFirst || m.reluctant)
 		if !suspected || m.answered || !mayLead(s.image, p, m.node) {
 			continue
 		}
@@ -346,8 +348,8 @@ func (e *election) hasAllCommitted(candidate *member) bool {
 // intendedSuccessor returns the preferred replica if the election is held for its sake, and otherwise the winner.
 func (e *election) intendedSuccessor(former, winner *member) *member {
 	p := e.state()
-	i := slices.IndexFunc(e.inSync(), func(m member) bool { return m.node == p.Replicas[0] && m.answered && !m.leaving })
-	if !p.PreferFirst || former.leaving || i < 0 {
+	i := slices.IndexFunc(e.inSync(), func(m member) bool { return m.node == p.Replicas[0] && m.answered && !m.reluctant })
+	if !p.PreferFirst || former.reluctant || i < 0 {
 		return winner
 	}
 	return &e.members[i]
@@ -364,7 +366,7 @@ func (e *election) keepsAcknowledged(former, winner *member) bool {
 	case winner != successor && (!has(successor) || e.handover.before != nil):
 		return false // the preferred replica has lost to a producer
 	case winner == former:
-		return !former.leaving || led.Acknowledged <= led.HighWatermark
+		return !former.reluctant || led.Acknowledged <= led.HighWatermark
 	case led.Acknowledged <= led.HighWatermark:
 		return true
 	}

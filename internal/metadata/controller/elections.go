@@ -59,6 +59,8 @@ import (
 // Suppose that node 3 commits one record in step 5, and dies before node 1 has truncated. Then node 1 answers (4, 12), and node 2
 // answers (6, 11). Node 2 wins by its normal epoch although its log is shorter, and so the committed offset 10 is kept.
 //
+// testkit/scripts/testdata/election.txt runs both.
+//
 // # Where that argument is not enough
 //
 //   - acks=1 is acknowledged before the commit, as node 1's last two records may have been. A leader that fails loses such
@@ -144,10 +146,10 @@ type member struct {
 	asked    time.Time
 	answered bool
 	answer   AnswerItem
-	// leaving is set if it had better not lead: its broker is shutting down, a reassignment is about to remove it, or fitter
-	// replicas can decide without it.
-	leaving bool
-	grade   Grade // how unfit it is to lead; see fitness.go
+	// reluctant is set if it had better not lead: its broker is leaving (shutting down), a reassignment is about to remove it, or
+	// fitter replicas can decide without it.
+	reluctant bool
+	grade     Grade // how unfit it is to lead; see fitness.go
 }
 
 func (e *election) state() *meta.Partition { return &e.topic.Partitions[e.partition] }
@@ -326,7 +328,7 @@ func (s *Supervisor) ask(now time.Time, e *election, candidates []model.NodeID) 
 			continue
 		}
 		grade, passedOver := s.gradeIn(e, m.node)
-		m.epoch, m.grade, m.leaving = w.epoch, grade, passedOver || w.leaving || p.Replaced() && slices.Contains(p.Removing, m.node)
+		m.epoch, m.grade, m.reluctant = w.epoch, grade, passedOver || w.leaving || p.Replaced() && slices.Contains(p.Removing, m.node)
 		if m.answered {
 			continue
 		}

@@ -19,6 +19,8 @@ import (
 //	the former leader leads again, and delays its acknowledgements (a catch-up)
 //
 // None of this is in the metadata. A new controller forgets a catch-up, and whatever began the handover begins it again.
+//
+// testkit/scripts/testdata/handover.txt goes through these steps with an example.
 
 const (
 	// formerLeaderWait is how long a handover waits for the answer of a former leader that stays unfenced. After that it has failed.
@@ -78,7 +80,7 @@ func (e *election) planCatchUp(now time.Time, former, successor *member) *catchU
 	if c := e.handover.before; c != nil {
 		next.firstBegan, next.successes = c.firstBegan, c.successes
 	}
-	if next.successes < catchUpsMax && (former.leaving || next.preferFirst) {
+	if next.successes < catchUpsMax && (former.reluctant || next.preferFirst) {
 		return next
 	}
 	return nil
