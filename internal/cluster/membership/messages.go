@@ -21,7 +21,7 @@ const (
 	KindQuorum                                // empty → quorum.Status
 	KindIndex                                 // empty → the index of the newest applied image
 	KindStarted                               // message: empty; the receiver connects back at once
-	KindPing                                  // empty → Member.PingAnswer
+	KindPing                                  // empty → empty
 	KindJoin                                  // to any node: JoinRequest → memberChangeResponse
 	KindMembers                               // to the controller: memberChange → memberChangeResponse
 	KindLoadReport                            // empty → balance.Report

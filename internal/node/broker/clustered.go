@@ -34,7 +34,6 @@ type clustered struct {
 	controller   *membership.ActiveController
 	disconnected sync.Map // model.NodeID → when it was last found unreachable
 	pinger       *membership.Pinger
-	outage       *membership.Outage
 }
 
 const (
@@ -135,7 +134,6 @@ func (b *clustered) quorumOptions(o *quorum.Options) {
 func (b *clustered) newMember() (*membership.Router, *membership.Member) {
 	c := b.config.Cluster
 	b.pinger = membership.NewPinger(b.network, b.suspect)
-	b.outage = &membership.Outage{Node: b.config.NodeID, Network: b.network}
 	b.controller = membership.NewActiveController(membership.ActiveControllerOptions{
 		Node: b.config.NodeID, Timing: controller.Timing{
 			// No lease of an earlier controller outlasts this (quorum.Machine.Confirm).

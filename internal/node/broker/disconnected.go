@@ -13,20 +13,8 @@ const suspectedFor = time.Second
 // ControllerSilent implements api.Others.
 func (b *clustered) ControllerSilent() bool { return b.member.ControllerSilent() }
 
-// OutOfTouch implements api.Others. It is true if the controller has been silent for long, and another node that
-// may be up could have newer metadata.
-func (b *clustered) OutOfTouch() bool {
-	if !b.member.OutOfTouch() {
-		return false
-	}
-	image := b.quorum.Image()
-	for other := range image.Brokers.All() {
-		if other.ID != b.config.NodeID && !other.Fenced && !b.network.Refused(other.ID) {
-			return b.stuck() || !b.outage.General(image)
-		}
-	}
-	return false
-}
+// OutOfTouch implements api.Others. A node is not isolated if no other broker may be up, since its clients have nowhere else to go.
+func (b *clustered) OutOfTouch() bool { return b.member.OutOfTouch() && !b.member.Alone() }
 
 // Suspected implements api.Others.
 func (b *clustered) Suspected(node model.NodeID) bool {

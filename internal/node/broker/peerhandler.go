@@ -62,7 +62,7 @@ func (h peerHandler) Request(ctx context.Context, from model.NodeID, kind peer.K
 	case membership.KindSettle:
 		return nil, h.b.handleSettle(ctx, from, body)
 	case membership.KindPing:
-		return h.b.member.PingAnswer(), nil
+		return nil, nil
 	case membership.KindRegistration:
 		return h.b.router.HandleRegistrationCheck(from, body)
 	case membership.KindJoin:
