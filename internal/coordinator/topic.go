@@ -7,12 +7,10 @@ type Topic struct {
 	Name string
 	Keys KeyType
 
-	// Partitions, ReplicationFactor and Configs are for the topic's creation, when a client
+	// Partitions and Configs are for the topic's creation, when a client
 	// first asks for a coordinator.
 	Partitions model.Partition
-	// ReplicationFactor is lowered if the cluster has fewer nodes.
-	ReplicationFactor int16
-	Configs           map[string]string
+	Configs    map[string]string
 
 	// Coordinator is told which of the topic's partitions this node leads.
 	Coordinator Elections

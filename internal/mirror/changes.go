@@ -26,7 +26,6 @@ import (
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/reverse/steps"
 	"github.com/chronik/chronik/internal/mirror/site"
-	"github.com/chronik/chronik/internal/mirror/source"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 
@@ -89,7 +88,7 @@ func (s *Service) check(ctx context.Context, j *job) (*mirrorjob.CheckResult, er
 	}
 	defer m.Close()
 	result, err := check.Run(ctx, m, *j.Check, check.Node{Disks: s.options.FreeBytes, Logins: s.options.Logins()}, j.report)
-	if _, sealErr := source.Seal(s.options.SecretKey, j.Login); err == nil && sealErr != nil {
+	if _, sealErr := s.seal(j.Login); err == nil && sealErr != nil {
 		result.Findings = slices.Insert(result.Findings, 0, mirrorjob.Finding{
 			Severity: mirrorjob.Problem, Kind: "cluster", Text: "The login cannot be stored", Remedy: sealErr.Error(),
 		})
@@ -106,7 +105,7 @@ func (s *Service) create(ctx context.Context, j *job) (*mirrorjob.CreateResult, 
 	} else {
 		spec.Rights = cmp.Or(spec.Rights, model.RightsDefault)
 	}
-	login, err := source.Seal(s.options.SecretKey, j.Login)
+	login, err := s.seal(j.Login)
 	if err != nil {
 		return nil, err
 	}
@@ -159,7 +158,7 @@ func (s *Service) update(ctx context.Context, m *site.Mirror, j *job) error {
 	command := controller.AlterMirror{Mirror: m.Name, Spec: next.Spec, SetLogin: j.Update.ReplacesLogin()}
 	err := s.checkSpec(next.Spec)
 	if err == nil && command.SetLogin {
-		if command.Login, err = source.Seal(s.options.SecretKey, j.Login); err == nil {
+		if command.Login, err = s.seal(j.Login); err == nil {
 			err = s.checkSource(ctx, &next, j.Login)
 		}
 	}

@@ -1,14 +1,19 @@
 package mirror
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
 	"net"
 
+	"github.com/twmb/franz-go/pkg/kerr"
+
 	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/client/schemaclient"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
+	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/note"
 	"github.com/chronik/chronik/internal/mirror/site"
@@ -16,12 +21,43 @@ import (
 	"github.com/chronik/chronik/internal/schema/rest"
 )
 
+// allowed returns the URLs that the cluster's settings let mirrors call.
+func (s *Service) allowed() source.Allowed {
+	cluster := s.Governing.In(s.Image()).Static
+	allowed := source.Allowed{TokenURLs: settings.SplitList(cluster["org.apache.kafka.sasl.oauthbearer.allowed.urls"])}
+	if list, given := cluster["mirror.schema.registry.allowed.urls"]; given {
+		allowed.RegistryURLs = append([]string{}, settings.SplitList(list)...)
+	}
+	return allowed
+}
+
+// checkTokenURL refuses a login whose token endpoint the cluster does not allow, or this node, if it has a list of its own.
+func (s *Service) checkTokenURL(login mirrorjob.Login) error {
+	if err := s.allowed().CheckLogin(login); err != nil || len(s.options.Allowed.TokenURLs) == 0 {
+		return err
+	}
+	return s.options.Allowed.CheckLogin(login)
+}
+
+// seal encodes a login for the metadata. It refuses to encrypt one with a key that the brokers do not have.
+func (s *Service) seal(login mirrorjob.Login) ([]byte, error) {
+	key, lacked := s.options.SecretKey, s.Image().CheckNeeded(s.Node, settings.MirrorSecretKey)
+	if lacked != nil {
+		key = ""
+	}
+	sealed, err := source.Seal(key, login)
+	if err != nil && lacked != nil {
+		return nil, wire.Errorf(kerr.InvalidRequest, "%s", lacked)
+	}
+	return sealed, err
+}
+
 // storedLogin returns a mirror's login, unless this node may not call its token endpoint. A login that an older
 // release has stored unchecked goes on working with a warning, since an upgrade must not stop a standby.
 func (s *Service) storedLogin(m *meta.Mirror) (mirrorjob.Login, error) {
 	login, err := source.Open(s.options.SecretKey, m.Login)
 	if err == nil && note.TokenURLChecked.Of(m) {
-		err = s.options.Allowed.CheckLogin(login)
+		err = s.checkTokenURL(login)
 	}
 	return login, err
 }
@@ -38,7 +74,7 @@ func noteSafeguards(ctx context.Context, m *site.Mirror, login mirrorjob.Login, 
 // loginWarnings reports a stored login whose token endpoint is called although it is not allowed.
 func (s *Service) loginWarnings(m *meta.Mirror) []mirrorjob.Condition {
 	login, err := s.storedLogin(m) // if that fails, so does connecting, which the status shows
-	if refusal := s.options.Allowed.CheckLogin(login); err == nil && refusal != nil {
+	if refusal := s.checkTokenURL(login); err == nil && refusal != nil {
 		return []mirrorjob.Condition{{Kind: "login", Text: "its stored login is still used, but " + refusal.Error()}}
 	}
 	return nil
@@ -85,7 +121,7 @@ func (s *Service) connectRegistry(m *meta.Mirror) (rest.Transport, error) {
 func (s *Service) registryAt(url string, login mirrorjob.Login) (rest.Transport, error) {
 	e, err := source.Registry(url, login)
 	if err == nil {
-		err = s.options.Allowed.CheckRegistry(url)
+		err = cmp.Or(s.allowed().CheckRegistry(url), s.options.Allowed.CheckRegistry(url))
 	}
 	if err != nil {
 		return nil, err
@@ -108,7 +144,7 @@ func (s *Service) openWithLogin(ctx context.Context, mirror *meta.Mirror, login 
 	}
 	o, err := s.optionsFor(mirror.Spec.Source, login)
 	if err == nil {
-		err = s.options.Allowed.CheckLogin(login)
+		err = s.checkTokenURL(login)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("--source-config: %w", err)

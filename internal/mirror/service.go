@@ -36,10 +36,10 @@ type Options struct {
 	Groups             *site.Groups
 	// Registry is the transport to this cluster's schema registry. Its requests have all permissions.
 	Registry rest.Transport
-	// Static has the node's settings, and SecretKey is mirror.secret.key.
-	Static    map[string]string
+	// Settings gives the settings that govern the cluster, and SecretKey is this node's mirror.secret.key.
+	Settings  meta.ClusterSettings
 	SecretKey string
-	// Allowed has the URLs that mirrors may call.
+	// Allowed has the URLs that this node's own file lets mirrors call. The cluster's lists apply too.
 	Allowed source.Allowed
 	Audit   site.Auditor
 	// Logins says which users this node can authenticate.
@@ -98,7 +98,7 @@ func New(o Options) *Service {
 	s := &Service{options: o, changed: make(chan struct{}, 1)}
 	s.Cluster = &site.Cluster{
 		Node: o.Relay.Node, Image: o.Relay.Image, AwaitImage: o.Relay.AwaitImage, Submit: o.SubmitHere, Groups: o.Groups,
-		Static: o.Static, Connect: s.connect, Audit: o.Audit, Logger: o.Logger,
+		Governing: o.Settings, Connect: s.connect, Audit: o.Audit, Logger: o.Logger,
 		Newest: o.Relay.Newest, Registry: o.Registry, ConnectRegistry: s.connectRegistry,
 		Leaders: fetch.New(fetch.Options{
 			Relay: o.Relay, Submit: o.Submit, Connect: s.connect, Dir: o.Dir, FS: o.FS, Logger: o.Logger,

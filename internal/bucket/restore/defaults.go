@@ -37,7 +37,7 @@ type defaults struct {
 func newDefaults(p *point.Point, cluster *meta.Image, static map[model.NodeID]map[string]string, now time.Time) *defaults {
 	d := &defaults{point: p, now: now, source: make(map[string]string), here: make(map[string]string)}
 	nodes := []model.NodeID{model.NoNode}
-	for i, b := range p.Image.Brokers.Sorted() {
+	for i, b := range p.Image.Brokers.WithoutControllers().Sorted() {
 		nodes = append(nodes[:i], b.ID)
 	}
 	for _, name := range point.RetentionSettings() {

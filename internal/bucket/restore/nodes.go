@@ -84,7 +84,7 @@ var errDamaged = errors.New("an object cannot be read")
 // staticDefaults asks each node for the defaults of its configuration.
 func (s *Service) staticDefaults(ctx context.Context, cluster *meta.Image) (map[model.NodeID]map[string]string, error) {
 	all := make(map[model.NodeID]map[string]string)
-	for b := range cluster.Brokers.All() {
+	for b := range cluster.Brokers.WithoutControllers().All() {
 		resp, err := s.call(ctx, b.ID, request{Defaults: true})
 		if err != nil {
 			return nil, fmt.Errorf("node %d: %w", b.ID, err)

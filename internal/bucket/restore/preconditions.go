@@ -171,7 +171,7 @@ func checkNotOwn(sources []meta.BucketSource, own string) error {
 // The point's own policies do not count, since its topics may be older than they are.
 func (p *plan) checkPolicies(cluster *meta.Image) error {
 	own := p.image.Configs.TopicPolicies()
-	check := controller.NewPolicyCheck(cluster, nil)
+	check := controller.NewPolicyCheck(cluster, meta.ClusterSettings{})
 	check.Ignores = func(here topicpolicy.Policy) bool { return maps.Equal(here.Rules(), own.ByPrefix(here.Prefix).Rules()) }
 	check.Defaults = p.defaults.layers
 	for _, t := range p.topics {

@@ -394,5 +394,5 @@ func (s *Service) lagMax(image *meta.Image) time.Duration { return s.remoteValue
 
 // remoteValues returns the settings of the cluster that image describes, assuming that its nodes have this node's static settings.
 func (s *Service) remoteValues(image *meta.Image) settings.RemoteValues {
-	return settings.Layers{BrokerDefault: image.Configs.Of(meta.Resource{Type: meta.BrokerResource}), Static: s.Static}.RemoteValues()
+	return s.Settings.In(image).RemoteValues()
 }

@@ -44,7 +44,9 @@ type Options struct {
 	Copier func() *tiering.Copier
 	// Secret is remote.restore.secret.key.
 	Secret string
-	Static map[string]string
+	// Static has this node's own settings, and Settings those that govern the cluster.
+	Static   map[string]string
+	Settings meta.ClusterSettings
 	// Dir is the data directory, in FS.
 	FS  vfs.FS
 	Dir string

@@ -100,10 +100,10 @@ func (w *pointWriter) newRound(image *meta.Image, sched schedule, began model.Ti
 	inv := w.inventory
 	maps.DeleteFunc(inv.Partitions, func(id model.TopicID, _ []point.Partition) bool { return image.Topics.ByID(id) == nil })
 	// Leaders report invalid settings.
-	defaults, _ := image.TopicLayers(new(meta.Topic), w.Relay.Node, w.Static).TopicValues()
+	defaults, _ := w.Settings.In(image).TopicValues()
 	for topic := range image.Topics.All() {
 		values := defaults
-		if layers := image.TopicLayers(topic, w.Relay.Node, w.Static); len(layers.Topic) > 0 {
+		if layers := w.Settings.OfTopic(image, topic); len(layers.Topic) > 0 {
 			values, _ = layers.TopicValues()
 		}
 		coverage := coverageOf(&values, topic)
@@ -287,7 +287,8 @@ func (r *round) point(after *meta.Image) *point.Point {
 	p := &point.Point{
 		Name: r.name, Image: &image, Partitions: make(map[model.TopicID][]point.Partition, image.Topics.Len()),
 		Tails: r.inventory.TailsOf(nil), HeldBack: r.heldBack(),
-		History: r.inventory.History.With(newest, image.Bucket.Oldest, r.schedule.RestoreRetention), Defaults: point.DefaultsOf(r.Static),
+		History:  r.inventory.History.With(newest, image.Bucket.Oldest, r.schedule.RestoreRetention),
+		Defaults: point.DefaultsOf(r.Settings.In(r.image).Static),
 	}
 	p.Defaults[point.RestoreRetention] = fmt.Sprint(r.schedule.RestoreRetention.Milliseconds())
 	for _, e := range r.entries {

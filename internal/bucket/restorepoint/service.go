@@ -45,9 +45,9 @@ type Options struct {
 	Owner *tiering.Folder
 	// URL is remote.storage.url.
 	URL string
-	// Static has the broker settings from startup.
-	Static map[string]string
-	// Secret is remote.restore.secret.key.
+	// Settings gives the settings that govern the cluster.
+	Settings meta.ClusterSettings
+	// Secret is this node's remote.restore.secret.key.
 	Secret string
 	Logger *slog.Logger
 }
@@ -103,10 +103,18 @@ type schedule struct {
 
 func (s *Service) scheduleIn(image *meta.Image) schedule {
 	return schedule{
-		RemoteValues: image.TopicLayers(new(meta.Topic), s.Relay.Node, s.Static).RemoteValues(),
+		RemoteValues: s.Settings.In(image).RemoteValues(),
 		active:       s.Quorum.Leader() == s.Relay.Node && !image.Bucket.Restoring(),
 		owned:        max(len(rules.Folders(image))-1, 0),
 	}
+}
+
+// secretIn returns the secret that encrypts the users. It is "", which leaves the users out, if the brokers have another one.
+func (s *Service) secretIn(image *meta.Image) string {
+	if image.CheckNeeded(s.Relay.Node, settings.RestoreSecretKey) != nil {
+		return ""
+	}
+	return s.Secret
 }
 
 // pause sleeps for length, or until new metadata changes the schedule.

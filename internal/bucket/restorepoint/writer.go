@@ -10,6 +10,7 @@ import (
 	"github.com/chronik/chronik/internal/bucket/restorepoint/point"
 	"github.com/chronik/chronik/internal/bucket/restorepoint/rules"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/platform/objstore"
 )
@@ -103,6 +104,9 @@ func (w *pointWriter) attempt(ctx context.Context, sched schedule, began time.Ti
 
 // write runs one round, uploads the resulting point, and commits the point's key to the metadata.
 func (w *pointWriter) write(ctx context.Context, sched schedule) error {
+	if err := w.Relay.Image().CheckNeeded(w.Relay.Node, settings.StoreEncryption, settings.StoreKeyID); err != nil {
+		return err
+	}
 	if err := w.prepare(ctx); err != nil {
 		return err
 	}
@@ -127,7 +131,8 @@ func (w *pointWriter) write(ctx context.Context, sched schedule) error {
 	if err := w.Owner.Confirm(ctx); err != nil {
 		return err
 	}
-	bytes, err := p.Write(ctx, w.Store(p.Folder), w.Secret)
+	secret := w.secretIn(image)
+	bytes, err := p.Write(ctx, w.Store(p.Folder), secret)
 	if err == nil {
 		err = w.Owner.CheckMarker(ctx) // the point may have gone into an empty mount point
 	}
@@ -147,7 +152,7 @@ func (w *pointWriter) write(ctx context.Context, sched schedule) error {
 	} else if is == 0 && was > 0 {
 		w.Logger.Info("Restore points hold no partition back any more")
 	}
-	if w.Secret == "" && !w.warnedOfUsers && len(image.Users.Names()) > 0 {
+	if secret == "" && !w.warnedOfUsers && len(image.Users.Names()) > 0 {
 		w.warnedOfUsers = true
 		w.Logger.Warn("Restore points leave the users out, because nothing would encrypt their keys; " +
 			"give all nodes the same remote.restore.secret.key")

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -13,8 +14,10 @@ import (
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/throttle"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/balance"
 	"github.com/chronik/chronik/internal/metadata/controller"
+	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 	"github.com/chronik/chronik/internal/platform/printable"
 )
@@ -33,12 +36,10 @@ const (
 // Options configure Run.
 type Options struct {
 	Node model.NodeID
-	// Interval is the time between two surveys of the nodes.
-	Interval time.Duration
-	// BytesPerSecond limits what a node sends or receives for reassignments.
-	BytesPerSecond int64
-	Quorum         *quorum.Quorum
-	Network        membership.Network
+	// Settings gives the balancer.* settings.
+	Settings meta.ClusterSettings
+	Quorum   *quorum.Quorum
+	Network  membership.Network
 	// Verdicts says which nodes are not fit to lead. They count as down, so nothing is balanced meanwhile. It may be nil.
 	Verdicts func() controller.Verdicts
 	// Report returns this node's own load.
@@ -51,6 +52,7 @@ type Options struct {
 // balancer is the state of Run. It is reset whenever this node is not the active controller.
 type balancer struct {
 	o            *Options
+	values       settings.BalancerValues
 	planner      *balance.Balancer // nil while another node is the controller
 	older, newer *balance.Survey
 	nextSurvey   time.Time
@@ -59,34 +61,51 @@ type balancer struct {
 	unacked      bool // a node has not acknowledged the last throttle
 }
 
-// Run checks the cluster every interval, and more often while replicas move, until ctx ends.
+// Run balances the cluster whenever balancer.enable is set, until ctx ends. It begins anew when its settings change.
 func Run(ctx context.Context, o Options) error {
-	b := balancer{o: &o}
-	timer := time.NewTimer(o.Interval)
+	for ctx.Err() == nil {
+		b := balancer{o: &o, values: o.Settings.In(o.Quorum.Image()).BalancerValues()}
+		values := b.values
+		unchanged, end := context.WithCancel(ctx)
+		var running sync.WaitGroup
+		if values.Enable {
+			running.Go(func() { b.run(unchanged) })
+		}
+		if _, err := o.Quorum.Await(ctx, func(i *meta.Image) bool { return o.Settings.In(i).BalancerValues() != values }); err != nil {
+			<-ctx.Done() // if the quorum has stopped, it says why
+		}
+		end()
+		running.Wait()
+	}
+	return ctx.Err()
+}
+
+// run checks the cluster every interval, and more often while replicas move, until ctx ends.
+func (b *balancer) run(ctx context.Context) {
+	timer := time.NewTimer(b.values.Interval)
 	defer timer.Stop()
 	for {
 		select {
 		case <-timer.C:
 			timer.Reset(b.step(ctx))
 		case <-ctx.Done():
-			return ctx.Err()
+			return
 		}
 	}
 }
 
 // step surveys the nodes if that is due, acts on balance.Balancer's decision, and returns the time until the next step.
 func (b *balancer) step(ctx context.Context) time.Duration {
-	o := b.o
 	if b.o.Quorum.Leader() != b.o.Node {
-		*b = balancer{o: o}
-		return o.Interval
+		*b = balancer{o: b.o, values: b.values}
+		return b.values.Interval
 	}
 	if b.planner == nil {
-		b.planner = balance.NewBalancer(o.BytesPerSecond, o.Interval)
+		b.planner = balance.NewBalancer(b.values.BytesPerSecond, b.values.Interval)
 	}
 	surveyed := false
 	if !time.Now().Before(b.nextSurvey) {
-		b.nextSurvey = time.Now().Add(o.Interval)
+		b.nextSurvey = time.Now().Add(b.values.Interval)
 		survey, err := b.survey(ctx)
 		if err != nil {
 			b.o.Logger.Info("Balancer waits", "reason", err)
@@ -191,7 +210,7 @@ func (b *balancer) sendThrottle(ctx context.Context, c *balance.Cluster) {
 	}
 	b.throttled, b.throttledAt = copies, time.Now()
 	// The producers' throughput is added, or else a new replica might never catch up.
-	paced := &throttle.Paced{BytesPerSecond: b.o.BytesPerSecond + produceRate, Copies: copies}
+	paced := &throttle.Paced{BytesPerSecond: b.values.BytesPerSecond + produceRate, Copies: copies}
 	body, err := json.Marshal(paced)
 	if err != nil {
 		panic("balancer: BUG: " + err.Error())

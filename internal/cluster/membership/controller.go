@@ -29,9 +29,9 @@ type ActiveControllerOptions struct {
 	Elected func(time.Duration)
 	// Unclean, if not nil, is called for each unclean election.
 	Unclean func()
-	// UncleanByDefault is unclean.leader.election.enable in this node's static configuration.
-	UncleanByDefault bool
-	Logger           *slog.Logger
+	// Settings gives the settings that govern the cluster.
+	Settings meta.ClusterSettings
+	Logger   *slog.Logger
 }
 
 // ActiveController fences brokers and elects partition leaders while this node leads the metadata quorum. It feeds
@@ -92,7 +92,7 @@ func (f *ActiveController) Lead(term uint64) {
 	f.o.Logger.Info("Active controller", "term", term, "brokers", f.mu.image.Brokers.Len())
 	f.mu.leaderless = make(map[partitionKey]time.Time)
 	f.recordElectionsLocked(meta.Diff(nil, f.mu.image), nil, now)
-	local := controller.Local{Node: f.o.Node, UncleanByDefault: f.o.UncleanByDefault}
+	local := controller.Local{Node: f.o.Node, Settings: f.o.Settings}
 	f.mu.supervisor = controller.NewSupervisor(f.mu.image, now, f.o.Timing, local)
 	// Brokers that died with the last controller have no connection here that could end.
 	for b := range f.mu.image.Brokers.All() {

@@ -96,7 +96,7 @@ func (c *cluster) start(id model.NodeID) *node {
 		Transport: raft{l}, Publish: n.publish, Follow: n.follow,
 		Lead: func(term uint64) { n.active.Lead(term) }, LeaderChanged: func() { n.member.LeaderChanged() },
 		Env: func() controller.Env {
-			return controller.Env{Partitions: 1, ReplicationFactor: 3}
+			return controller.Env{}
 		},
 	}); err != nil {
 		c.t.Fatal(err)

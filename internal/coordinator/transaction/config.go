@@ -17,21 +17,19 @@ type Config struct {
 	ExpiryCheckInterval time.Duration
 	// StatePartitions is transaction.state.log.num.partitions. Ids hash to this many partitions until the topic
 	// exists.
-	StatePartitions        model.Partition
-	StateReplicationFactor int16 // transaction.state.log.replication.factor
-	StateMinISR            int   // transaction.state.log.min.isr; 0: a majority of the replicas
-	StateSegmentBytes      int64 // transaction.state.log.segment.bytes
+	StatePartitions   model.Partition
+	StateMinISR       int   // transaction.state.log.min.isr; 0: a majority of the replicas
+	StateSegmentBytes int64 // transaction.state.log.segment.bytes
 }
 
 // DefaultConfig returns Kafka's defaults, except for the number of partitions (docs/reference/divergence.md).
 func DefaultConfig() Config {
 	return Config{
-		TimeoutMax:             15 * time.Minute,
-		IDExpiration:           7 * 24 * time.Hour,
-		ExpiryCheckInterval:    time.Hour,
-		StatePartitions:        3,
-		StateReplicationFactor: 3,
-		StateSegmentBytes:      100 << 20,
+		TimeoutMax:          15 * time.Minute,
+		IDExpiration:        7 * 24 * time.Hour,
+		ExpiryCheckInterval: time.Hour,
+		StatePartitions:     3,
+		StateSegmentBytes:   100 << 20,
 	}
 }
 

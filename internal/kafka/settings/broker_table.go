@@ -32,16 +32,15 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Doc: "Whether a topic is created when a client asks for the metadata of one that does not exist."},
 	{Name: "auto.leader.rebalance.enable", Type: Boolean, Default: "true",
 		Doc: "Whether leadership returns to the preferred (first) replica, leader.imbalance.check.interval.seconds after that replica " +
-			"is able to lead. The active controller's value applies."},
+			"is able to lead."},
 	{Name: "balancer.check.interval.seconds", Type: Long, Default: "300", rule: between(1, 1<<31),
 		Doc: "How often the balancer (balancer.enable) collects the load of all nodes. It acts on an imbalance that it finds twice in a " +
-			"row. The active controller's value applies."},
+			"row."},
 	{Name: "balancer.enable", Type: Boolean, Default: "false",
 		Doc: "Whether partitions are reassigned automatically to balance replicas, disk usage, leaders and throughput, " +
-			"while all nodes are up and all replicas are in sync. The active controller's value applies, so set it on all nodes."},
+			"while all nodes are up and all replicas are in sync."},
 	{Name: "balancer.max.bytes.per.second", Type: Long, Default: "20971520", rule: atLeast(1),
-		Doc: "The maximum average rate at which a node sends or receives replicas for the balancer (balancer.enable). " +
-			"The active controller's value applies."},
+		Doc: "The maximum average rate at which a node sends or receives replicas for the balancer (balancer.enable)."},
 	{Name: "broker.heartbeat.interval.ms", Type: Int, Default: "400", rule: atLeast(1),
 		Doc: "How often a node of a cluster sends a heartbeat to the active controller."},
 	{Name: "broker.id", Type: Int, Default: "-1", rule: atLeast(-1),
@@ -50,7 +49,7 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Doc: "The rack or availability zone of this broker. Replicas are spread across racks, and clients see the rack in the metadata."},
 	{Name: "broker.session.timeout.ms", Type: Int, Default: "1800", rule: atLeast(1),
 		Doc: "How long the controller waits for a heartbeat before it fences the node and elects new leaders for its partitions. " +
-			"At least three times broker.heartbeat.interval.ms."},
+			"At least three times broker.heartbeat.interval.ms. Each node may have its own."},
 	{Name: "client.rack.networks", Type: List, Default: "", rule: rackNetworks(),
 		Doc: "The racks of clients by their addresses, as 10.0.1.0/24=zone-a,10.0.2.0/24=zone-b. The smallest network that matches applies. " +
 			"It stands in for a consumer's client.rack, and tells the metrics where producers are."},
@@ -87,7 +86,8 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 	{Name: CordonedLogDirs, Type: List, Update: DynamicOnly, Default: "", rule: wholeNode(),
 		Doc: "With * the node is cordoned: it keeps its replicas, and gets no new ones. chronik node cordon and drain set it."},
 	{Name: "default.replication.factor", Type: Int, Default: "1", rule: between(1, 32767),
-		Doc: "The replication factor of a topic that is created without one. If unset, 3, or the number of nodes if that is lower."},
+		Doc: "The replication factor of a topic that is created without one. If unset, 3, or the number of brokers if that is lower. " +
+			"If it is set, such a topic is refused while the cluster has fewer brokers."},
 	{Name: "delegation.token.expiry.check.interval.ms", Type: Long, Default: "3600000", rule: atLeast(1),
 		Doc: "How often delegation tokens that have expired are removed."},
 	{Name: "delegation.token.expiry.time.ms", Type: Long, Default: "86400000", rule: atLeast(1),
@@ -101,7 +101,7 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Doc: "Whether topics may be deleted."},
 	{Name: "delete.topic.grace.ms", Type: Long, Update: ClusterWide, Default: "3600000", rule: atLeast(0),
 		Doc: "How long a deleted topic can be undeleted (chronik topic undelete); 0 deletes it at once. Its files stay that long, " +
-			"unless a disk runs out of space. The active controller's value applies. Lowering it for the whole cluster at run time also " +
+			"unless a disk runs out of space. Lowering it for the whole cluster at run time also " +
 			"affects topics that are already deleted. It needs metadata.version 31."},
 	{Name: "errors.deadletterqueue.auto.create.topics.enable", Type: Boolean, Update: ClusterWide,
 		Default: "false",
@@ -324,7 +324,8 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 	{Name: "offsets.topic.num.partitions", Type: Int, Default: "50", rule: atLeast(1),
 		Doc: "The number of partitions of __consumer_offsets, when it is created."},
 	{Name: "offsets.topic.replication.factor", Type: Short, Default: "3", rule: atLeast(1),
-		Doc: "The replication factor of __consumer_offsets, when it is created, capped at the number of brokers."},
+		Doc: "The replication factor of __consumer_offsets. If unset, 3, or the number of brokers if that is lower. " +
+			"It is created only when the cluster has that many brokers, and gets more replicas while it has too few."},
 	{Name: "offsets.topic.segment.bytes", Type: Int, Default: "104857600", rule: atLeast(1 << 20),
 		Doc: "The segment.bytes of __consumer_offsets."},
 	{Name: PreferredLeaderRacks, Type: List, Update: DynamicOnly, Default: "", rule: distinctItems(),
@@ -377,17 +378,16 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 			"Then the records that it cannot read are lost. -1: for ever."},
 	{Name: "remote.restore.retention.ms", Type: Long, Update: ClusterWide, Default: "86400000", rule: atLeast(0),
 		Doc: "How long restore points are kept, which is how far back chronik cluster restore --at reaches. Deleted records stay in " +
-			"the object store that long. The newest point is always kept. The active controller's value applies."},
+			"the object store that long. The newest point is always kept."},
 	{Name: "remote.storage.lag.max.ms", Type: Long, Update: ClusterWide, Default: "60000", rule: storageLags(),
-		Doc: "How far the newest restore point in the object store may lag behind the cluster; -1 writes no restore points. " +
-			"The active controller's value applies."},
+		Doc: "How far the newest restore point in the object store may lag behind the cluster; -1 writes no restore points."},
 	{Name: "remote.storage.object.bytes", Type: Int, Default: "16777216", rule: between(1, 1<<28),
 		Doc: "The size of the objects that a log is cut into. Each copy that is under way holds one in memory."},
 	{Name: "remote.storage.url", Type: String, Null: true, rule: storeURLs(),
 		Doc: "The object store for tiered storage and restore points: s3://bucket/prefix, azblob://container/prefix, or " +
 			"file:///directory for a directory that all nodes share. Use the same value on all nodes."},
 	{Name: "remote.sweep.interval.ms", Type: Long, Update: ClusterWide, Default: "3600000", rule: atLeast(1),
-		Doc: "How often objects that nothing needs any more are deleted from the object store. The active controller's value applies."},
+		Doc: "How often objects that nothing needs any more are deleted from the object store."},
 	{Name: "replica.alter.log.dirs.io.max.bytes.per.second", Type: Long, Update: ClusterWide,
 		Default: "9223372036854775807", rule: atLeast(0),
 		Doc: "The maximum total rate at which replicas move between the log directories of a broker; 0 pauses the moves."},
@@ -470,7 +470,8 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Doc: "The number of partitions of __share_group_state, when it is created. All state of a share group is in one of them. " +
 			"With one partition, all share groups share its fsyncs."},
 	{Name: "share.coordinator.state.topic.replication.factor", Type: Short, Default: "3", rule: atLeast(1),
-		Doc: "The replication factor of __share_group_state, when it is created, capped at the number of brokers."},
+		Doc: "The replication factor of __share_group_state. If unset, 3, or the number of brokers if that is lower. " +
+			"It is created only when the cluster has that many brokers, and gets more replicas while it has too few."},
 	{Name: "share.coordinator.state.topic.segment.bytes", Type: Int, Default: "16777216", rule: atLeast(1 << 20),
 		Doc: "The segment.bytes of __share_group_state. A new coordinator reads the last segment whole, since it is not compacted."},
 	{Name: "socket.receive.buffer.bytes", Type: Int, Default: "-1", rule: orMinusOne(),
@@ -538,14 +539,14 @@ var brokerTable = withDerivedDocs(inScope(BrokerScope, []Definition{
 		Doc: "The number of partitions of __transaction_state, when it is created. Each has a coordinator. With one partition, " +
 			"all transactions share its fsyncs."},
 	{Name: "transaction.state.log.replication.factor", Type: Short, Default: "3", rule: atLeast(1),
-		Doc: "The replication factor of __transaction_state, when it is created, capped at the number of brokers."},
+		Doc: "The replication factor of __transaction_state. If unset, 3, or the number of brokers if that is lower. " +
+			"It is created only when the cluster has that many brokers, and gets more replicas while it has too few."},
 	{Name: "transaction.state.log.segment.bytes", Type: Int, Default: "104857600", rule: atLeast(1 << 20),
 		Doc: "The segment.bytes of __transaction_state."},
 	{Name: "transactional.id.expiration.ms", Type: Int, Default: "604800000", rule: atLeast(1),
 		Doc: "How long an unused transactional id is kept."},
 	{Name: "unclean.leader.election.enable", Type: Boolean, Update: ClusterWide, Default: "false",
-		Doc: "The default of the topic setting of the same name. If it is set in files or for single nodes, " +
-			"the active controller's value applies, so use the same value on all nodes."},
+		Doc: "The default of the topic setting of the same name."},
 }))
 
 // withDerivedDocs documents the rows without a Doc: those that are only the default, minimum or maximum of a topic or

@@ -70,7 +70,7 @@ func (c AlterConfigs) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	result := AlterConfigsResult{Resources: make([]AlteredResource, len(c.Resources))}
 	repeats := repeated(c.Resources, func(r AlterResource) meta.Resource { return r.Resource })
 	var records []meta.Record
-	room, policies := roomIn(image), NewPolicyCheck(image, env.Static)
+	room, policies := roomIn(image), NewPolicyCheck(image, env.Settings)
 	for i := range c.Resources {
 		r := &c.Resources[i]
 		result.Resources[i].Resource = r.Resource

@@ -60,8 +60,8 @@ func TestRegistrationRefuses(t *testing.T) {
 	f(func(r *RegisterBroker) { r.Incarnation = model.UUID{} }, kerr.InvalidRegistration, "incarnation")
 	f(func(r *RegisterBroker) { r.Directory = model.UUID{} }, kerr.InvalidRegistration, "directory")
 	f(func(r *RegisterBroker) { r.Supports = meta.Range{Oldest: meta.Oldest, Newest: meta.Oldest} }, kerr.UnsupportedVersion,
-		"knows metadata.version 29 (4.2-IV1), and 34 (4.5-IV0) is in force: start a build")
-	f(func(r *RegisterBroker) { r.Supports = meta.Range{Oldest: meta.Newest + 1, Newest: meta.Newest + 2} }, kerr.UnsupportedVersion, "34 (4.5-IV0) is in force")
+		"knows metadata.version 29 (4.2-IV1), and 35 (4.5-IV1) is in force: start a build")
+	f(func(r *RegisterBroker) { r.Supports = meta.Range{Oldest: meta.Newest + 1, Newest: meta.Newest + 2} }, kerr.UnsupportedVersion, "35 (4.5-IV1) is in force")
 	f(func(r *RegisterBroker) { r.Endpoints = nil }, kerr.InvalidRegistration, "without a listener")
 	f(func(r *RegisterBroker) { r.Endpoints = append(r.Endpoints, r.Endpoints...) }, kerr.InvalidRegistration, "twice")
 	f(func(r *RegisterBroker) { r.Endpoints[0].Candidates = []netip.Prefix{{}} }, kerr.InvalidRegistration, "an invalid address")

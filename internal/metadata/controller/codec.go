@@ -84,6 +84,8 @@ var commandTypes = decoders{
 	"MarkReplicasLost":      decode[MarkReplicasLost],
 	"SkipBucketGenerations": decode[SkipBucketGenerations],
 	"YieldLeaders":          decode[YieldLeaders],
+
+	"DeclareSettings": decode[DeclareSettings],
 }
 
 // resultTypes lists all results of commands.

@@ -32,14 +32,10 @@ type Env struct {
 	Index uint64
 	// NewID generates the ids of topics and tokens, and the seed of meta.Users. They must be unguessable.
 	NewID func() model.UUID
-	// Partitions and ReplicationFactor are num.partitions and
-	// default.replication.factor, for a client that asks for -1.
-	Partitions        int32
-	ReplicationFactor int16
+	// Settings gives the settings that govern the cluster.
+	Settings meta.ClusterSettings
 	// UserReplicasMax is the controller's own max.replicas.per.user; 0 means no limit.
 	UserReplicasMax int32
-	// Static has the static settings of the active controller. Topic policies take them for those of all nodes.
-	Static map[string]string
 	// Grace returns delete.topic.grace.ms. If it is nil, topics are deleted at once.
 	Grace func(*meta.Image) time.Duration
 	// Voters lists the voters of the metadata quorum.

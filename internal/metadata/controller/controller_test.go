@@ -37,7 +37,8 @@ type cluster struct {
 
 func (c *cluster) env() Env {
 	grace := func(*meta.Image) time.Duration { return c.grace }
-	return Env{Verdicts: c.verdicts, Now: c.now, Grace: grace, Index: c.image.Index + 1, Partitions: 2, ReplicationFactor: 1, NewID: func() (id model.UUID) {
+	own := ownFile("num.partitions=2", "default.replication.factor=1")
+	return Env{Verdicts: c.verdicts, Now: c.now, Grace: grace, Index: c.image.Index + 1, Settings: own, NewID: func() (id model.UUID) {
 		c.ids++
 		binary.BigEndian.PutUint64(id[:], c.ids)
 		return id

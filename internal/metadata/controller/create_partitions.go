@@ -41,7 +41,7 @@ func (c CreatePartitions) Decide(image *meta.Image, env Env) ([]meta.Record, any
 	result := CreatePartitionsResult{Topics: make([]GrownTopic, len(c.Topics))}
 	repeats := repeated(c.Topics, func(t GrowTopic) string { return t.Name })
 	placer, room := newPlacer(image, env), int32(newPartitionsMax)
-	policies := NewPolicyCheck(image, env.Static)
+	policies := NewPolicyCheck(image, env.Settings)
 	var records []meta.Record
 	for i := range c.Topics {
 		t := &c.Topics[i]

@@ -64,7 +64,7 @@ func (c CreateTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		room:      newPartitionsMax,
 		repeats:   repeated(c.Topics, func(t CreateTopic) string { return t.Name }),
 		spellings: NewSpellings(image),
-		policies:  NewPolicyCheck(image, env.Static),
+		policies:  NewPolicyCheck(image, env.Settings),
 		settings:  newTopicSettingsPool(image),
 	}
 	result := CreateTopicsResult{Topics: make([]CreatedTopic, len(c.Topics))}
@@ -179,7 +179,7 @@ func (d *topicCreation) partitions(t *CreateTopic, leaderRacks []string) ([]meta
 	}
 	count, factor := t.Partitions, t.ReplicationFactor
 	if count == -1 {
-		count = d.env.Partitions
+		count = int32(d.env.Settings.In(d.image).Integer("num.partitions"))
 	}
 	if factor == -1 {
 		factor = d.defaultFactor()
@@ -198,12 +198,10 @@ func (d *topicCreation) partitions(t *CreateTopic, leaderRacks []string) ([]meta
 	return d.placer.place(nil, int(count), int(factor), t.Name, d.creator, leaderRacks)
 }
 
-// defaultFactor returns default.replication.factor, capped at the number of nodes so that a cluster that starts with
-// one node can create topics. Voters count even before they register, so a topic that is created while the cluster
-// starts does not get too few replicas.
+// defaultFactor returns default.replication.factor. If that is not set, voters count as brokers even before they register, so a topic
+// that is created while the cluster starts does not get too few replicas.
 func (d *topicCreation) defaultFactor() int16 {
-	nodes := max(d.image.Brokers.Expected(len(d.env.Voters)), 1)
-	return int16(min(int(d.env.ReplicationFactor), nodes))
+	return d.env.Settings.In(d.image).ReplicationFactorBy(settings.DefaultFactor, d.image.Brokers.Expected(len(d.env.Voters)))
 }
 
 func (d *topicCreation) assigned(t *CreateTopic) ([]meta.Partition, *wire.Error) {

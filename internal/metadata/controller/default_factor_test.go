@@ -22,7 +22,7 @@ func TestDefaultReplicationFactorIsCappedByTheNodes(t *testing.T) {
 	} {
 		c := newCluster(t, tc.brokers)
 		env := c.env()
-		env.ReplicationFactor, env.Voters = 3, make([]model.NodeID, tc.voters)
+		env.Settings, env.Voters = ownFile(), make([]model.NodeID, tc.voters)
 		_, result, err := CreateTopics{Topics: []CreateTopic{topicOf("t", 1, -1)}}.Decide(c.image, env)
 		require.NoError(t, err)
 		if got := result.(CreateTopicsResult).Topics[0]; (got.Err != nil) != (tc.want == 0) ||

@@ -21,9 +21,8 @@ type Election struct {
 	BrokerEpoch model.BrokerEpoch
 	// Unclean marks an election that may lose committed records (docs/internals/replication.md), because no clean one
 	// is possible. The leader becomes the only ISR member. Demanded is set if an operator requested the election.
-	// Otherwise it is valid only while unclean.leader.election.enable is true, which is UncleanByDefault if the image
-	// does not set it.
-	Unclean, Demanded, UncleanByDefault bool `json:",omitzero"`
+	// Otherwise it is valid only while unclean.leader.election.enable is true.
+	Unclean, Demanded bool `json:",omitzero"`
 	// Doubtful marks a clean election that depends on an unconfirmed answer; see elections.go.
 	Doubtful bool `json:",omitzero"`
 	// LogEnd is the log end offset of a leader that is elected uncleanly.
@@ -44,7 +43,7 @@ func (c ElectLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 		e := &c.Elections[i]
 		key := partitionKey{e.Topic, e.Partition}
 		p := findPartition(image, key)
-		if p == nil || decided[key] || !e.isValid(image, p, env.Node) {
+		if p == nil || decided[key] || !e.isValid(image, p, env.Settings) {
 			continue
 		}
 		decided[key] = true
@@ -65,11 +64,10 @@ func (c ElectLeaders) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 }
 
 // isValid reports whether nothing has happened since the replicas answered that invalidates the election.
-func (e *Election) isValid(image *meta.Image, p *meta.Partition, controller model.NodeID) bool {
+func (e *Election) isValid(image *meta.Image, p *meta.Partition, cluster meta.ClusterSettings) bool {
 	candidates := p.ISR
 	if e.Unclean {
-		local := Local{Node: controller, UncleanByDefault: e.UncleanByDefault}
-		if !e.Demanded && !local.uncleanEnabled(image, image.Topics.ByID(e.Topic)) {
+		if !e.Demanded && !uncleanEnabled(image, cluster, image.Topics.ByID(e.Topic)) {
 			return false
 		}
 		candidates = uncleanCandidates(image, p)

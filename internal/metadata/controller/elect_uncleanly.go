@@ -5,7 +5,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
@@ -102,16 +101,11 @@ func uncleanCandidates(image *meta.Image, p *meta.Partition) []model.NodeID {
 // Local holds the properties of the active controller's own node that elections depend on.
 type Local struct {
 	Node model.NodeID
-	// UncleanByDefault is the node's static unclean.leader.election.enable.
-	UncleanByDefault bool
+	// Settings gives the settings that govern the cluster.
+	Settings meta.ClusterSettings
 }
 
-// uncleanEnabled resolves a topic's unclean.leader.election.enable: from the topic, the dynamic setting of the
-// controller's node, that of all brokers, or else the controller's static setting.
-func (l Local) uncleanEnabled(image *meta.Image, t *meta.Topic) bool {
-	e, _ := image.TopicLayers(t, l.Node, nil).TopicSetting("unclean.leader.election.enable")
-	if e.Source == settings.FromDefault {
-		return l.UncleanByDefault
-	}
-	return e.Value == "true"
+// uncleanEnabled resolves a topic's unclean.leader.election.enable.
+func uncleanEnabled(image *meta.Image, cluster meta.ClusterSettings, t *meta.Topic) bool {
+	return isOn(cluster.OfTopic(image, t), "unclean.leader.election.enable")
 }

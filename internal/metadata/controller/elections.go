@@ -289,7 +289,7 @@ func (s *Supervisor) advanceElections(now time.Time, elections []*election) {
 		s.retryBy(now.Add(s.timing.Retry))
 		decided = append(decided, Election{
 			Topic: e.topic.ID, Partition: e.partition, LeaderEpoch: e.epoch, Leader: winner.node, BrokerEpoch: winner.epoch,
-			Unclean: uncleanly, Demanded: e.unclean.demanded, UncleanByDefault: s.local.UncleanByDefault,
+			Unclean: uncleanly, Demanded: e.unclean.demanded,
 			Doubtful: !uncleanly && len(s.missingAfterCrash(e)) > 0, LogEnd: logEnd,
 		})
 	}

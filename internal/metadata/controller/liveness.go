@@ -1,7 +1,6 @@
 package controller
 
 import (
-	"cmp"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
@@ -44,7 +43,7 @@ type brokerSession struct {
 	leaving  bool // it shuts down
 	fitness  fitnessSession
 	yield    yieldSession
-	// timeout is the broker's own broker.session.timeout.ms, or Timing.Session until the broker has told it.
+	// timeout is how long the broker may be silent (sessionOf).
 	timeout time.Duration
 	// heard is when the last heartbeat arrived, and silence the session timeout from then on. Only hear sets them.
 	heard    time.Time
@@ -61,7 +60,7 @@ type Heartbeat struct {
 	// Applied is the index up to which the broker has applied the metadata log, including opening logs and taking roles.
 	Applied uint64
 	// Session is the broker's broker.session.timeout.ms, or 0. The broker's heartbeats and its lease follow that value, so the
-	// controller applies it to this broker, whatever its own file says.
+	// controller waits at least that long, also before the broker can declare its settings (meta.Version7).
 	Session time.Duration `json:",omitzero"`
 	// Leave requests a controlled shutdown.
 	Leave bool
@@ -108,7 +107,7 @@ func (s *Supervisor) hear(w *brokerSession, at time.Time) {
 // broker gives up on the heartbeat, and a controller that stalls would then fence every broker. This grants no lease.
 func (s *Supervisor) HeartbeatArrived(now time.Time, h Heartbeat) {
 	if w := s.brokers[h.Node]; w != nil && w.epoch == h.BrokerEpoch && now.After(w.heard) {
-		w.timeout = cmp.Or(h.Session, w.timeout)
+		w.timeout = s.sessionOf(h.Node, h.Session)
 		s.hear(w, now)
 	}
 }
@@ -127,7 +126,7 @@ func (s *Supervisor) Heartbeat(arrived, now time.Time, h Heartbeat) HeartbeatAns
 	case Registered:
 	}
 	b, w := s.image.Brokers.ByID(h.Node), s.brokers[h.Node]
-	w.timeout = cmp.Or(h.Session, w.timeout)
+	w.timeout = s.sessionOf(h.Node, h.Session)
 	if h.Yielding && w.fitness.disk == nil { // an earlier controller may have deposed it
 		w.yield.deposedIn, w.yield.owed, w.yield.returnUntil = s.image.Index, true, now.Add(s.timing.Prefer)
 	}
@@ -244,7 +243,7 @@ func (s *Supervisor) brokerChanged(now time.Time, node model.NodeID) {
 		delete(s.questions, node)
 		return
 	case w == nil || w.epoch != b.Epoch:
-		w = &brokerSession{epoch: b.Epoch, timeout: s.timing.Session}
+		w = &brokerSession{epoch: b.Epoch, timeout: s.sessionOf(node, 0)}
 		s.hear(w, now)
 		s.brokers[node] = w
 		s.setVerdict(node, Verdict{})

@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chronik/chronik/internal/kafka/model"
 )
@@ -23,16 +22,6 @@ func TestASilentBrokerIsFencedAfterItsSession(t *testing.T) {
 	}
 	if at, ok := st.s.NextTick(); ok && at.After(st.now) {
 		t.Errorf("waits for %s with nobody to watch", at)
-	}
-}
-
-func TestABrokerIsFencedByItsOwnSessionTimeout(t *testing.T) {
-	for _, own := range []time.Duration{session / 2, 3 * session} {
-		st := newScenario(t, 2, "a 0 1")
-		st.now = st.now.Add(time.Millisecond)
-		st.s.Heartbeat(st.now, st.now, Heartbeat{Node: 0, BrokerEpoch: st.epoch(0), Applied: st.image.Index, Session: own})
-		st.expectWithin(own-1, "", 1)
-		st.expectWithin(1, "fence 0", 1)
 	}
 }
 

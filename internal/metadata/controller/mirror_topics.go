@@ -157,7 +157,7 @@ func (c MirrorTopics) Decide(image *meta.Image, env Env) ([]meta.Record, any, er
 	d := topicCreation{
 		image: image, env: env, placer: newPlacer(image, env), taken: map[string]string{}, room: newPartitionsMax,
 		repeats: repeated(c.Topics, func(t MirrorTopic) string { return t.Name }), spellings: NewSpellings(image),
-		policies: NewPolicyCheck(image, env.Static), settings: newTopicSettingsPool(image),
+		policies: NewPolicyCheck(image, env.Settings), settings: newTopicSettingsPool(image),
 	}
 	sameID := repeated(c.Topics, func(t MirrorTopic) model.TopicID { return t.ID })
 	result := TopicsMirrored{Errors: make([]*wire.Error, len(c.Topics))}

@@ -56,7 +56,8 @@ func TestAPauseDoesNotEndTheWaitForAFormerLeader(t *testing.T) {
 
 func TestAPauseDoesNotBringAnUncleanElectionOn(t *testing.T) {
 	st := newScenario(t, 3, "a 0 1 2")
-	st.s.timing.Unclean, st.s.local.UncleanByDefault = restartWait, true
+	st.alter(topicResource("a"), set("unclean.leader.election.enable", "true"))
+	st.s.timing.Unclean = restartWait
 	st.fences(0, 1)
 	st.answers(2, "a 0 5")
 	st.pause(time.Hour)

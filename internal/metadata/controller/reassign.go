@@ -49,7 +49,7 @@ func (AlterReassignments) Name() string { return "AlterReassignments" }
 func (c AlterReassignments) Decide(image *meta.Image, env Env) ([]meta.Record, any, error) {
 	result := ReassignmentsAltered{Partitions: make([]Reassigned, len(c.Partitions))}
 	decided := make(map[partitionKey]bool, len(c.Partitions))
-	limit, policies := newReplicaLimit(image, env), NewPolicyCheck(image, env.Static)
+	limit, policies := newReplicaLimit(image, env), NewPolicyCheck(image, env.Settings)
 	var records []meta.Record
 	for i := range c.Partitions {
 		of, err := c.reassign(image, &c.Partitions[i], decided, limit, policies)

@@ -119,6 +119,10 @@ func (r *recovering) rewrite(record meta.Record) meta.Record {
 			return nil
 		}
 		record.Directory, record.Fenced, record.Leaving = r.Survivors[record.ID].Directory, true, false
+	case *meta.BrokerSettingsRecord:
+		if !r.survives(record.ID) {
+			return nil
+		}
 	case *meta.ConfigRecord:
 		node, err := strconv.ParseInt(record.Resource.Name, 10, 32)
 		gone := record.Resource.Type == meta.BrokerResource && err == nil && !r.survives(model.NodeID(node))

@@ -60,9 +60,9 @@ type Supervisor struct {
 	unclean   []UncleanElection
 }
 
-// Timing holds a Supervisor's timeouts.
+// Timing holds a Supervisor's timeouts. The cluster's settings replace Session and Prefer (followSettings).
 type Timing struct {
-	// Session is how long a broker may go without a heartbeat before it is fenced, until it has told its own timeout (Heartbeat.Session).
+	// Session is how long a broker may go without a heartbeat before it is fenced, unless it has a timeout of its own (sessionOf).
 	Session time.Duration
 	// Retry is how long to wait before reissuing a command, question or probe that has had no effect.
 	Retry time.Duration
@@ -107,7 +107,9 @@ func NewSupervisor(image *meta.Image, now time.Time, t Timing, local Local) *Sup
 	s.Apply(meta.Diff(nil, image), image, now)
 	if t.First > 0 {
 		for _, w := range s.brokers {
-			s.hear(w, now.Add(t.First-t.Session))
+			if w.timeout == t.Session { // First does not fit another session
+				s.hear(w, now.Add(t.First-t.Session))
+			}
 		}
 	}
 	return s
@@ -117,6 +119,9 @@ func NewSupervisor(image *meta.Image, now time.Time, t Timing, local Local) *Sup
 func (s *Supervisor) Apply(delta meta.Delta, image *meta.Image, now time.Time) {
 	old := s.image
 	s.image = image
+	if len(delta.Brokers)+len(delta.Configs) > 0 {
+		s.followSettings(now)
+	}
 	for _, t := range delta.Deleted {
 		for i := range t.Partitions {
 			s.electionEnded(partitionKey{t.ID, model.Partition(i)})
@@ -138,6 +143,7 @@ func (s *Supervisor) Apply(delta meta.Delta, image *meta.Image, now time.Time) {
 		s.brokerChanged(now, node)
 	}
 	s.scheduleRackOrder(now, old, delta)
+	s.growInternalTopics()
 	if len(delta.Brokers) > 0 || s.uncleanSettingChanged(delta) {
 		// The eligible brokers may have changed, which may invalidate the pending command.
 		s.electing = time.Time{}

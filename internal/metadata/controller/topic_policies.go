@@ -17,7 +17,7 @@ import (
 const violationsShownMax = 4
 
 // PolicyCheck checks the changes of one command against the topic policies. What a topic does not set, it inherits from the
-// cluster's defaults, and then from the static settings of the node that checks.
+// cluster's defaults, and then from the brokers' files.
 type PolicyCheck struct {
 	image    *meta.Image
 	policies meta.TopicPolicies
@@ -29,10 +29,10 @@ type PolicyCheck struct {
 }
 
 // NewPolicyCheck returns a check against the policies of an image.
-func NewPolicyCheck(image *meta.Image, static map[string]string) *PolicyCheck {
+func NewPolicyCheck(image *meta.Image, cluster meta.ClusterSettings) *PolicyCheck {
 	return &PolicyCheck{
 		image: image, policies: image.Configs.TopicPolicies(), added: make(map[string]int),
-		Defaults: image.TopicLayers(new(meta.Topic), model.NoNode, static),
+		Defaults: cluster.In(image),
 	}
 }
 

@@ -66,7 +66,7 @@ func TestPoliciesBoundNewTopics(t *testing.T) {
 	succeeds(t, c.growTo("a3", 2))
 
 	env := c.env()
-	env.Static = map[string]string{"log.retention.hours": "24"}
+	env.Settings = ownFile("log.retention.hours=24")
 	c.setPolicy("a")
 	_, result, _ := CreateTopics{Topics: []CreateTopic{topicOf("ab", 1, 2)}}.Decide(c.image, env)
 	succeeds(t, result.(CreateTopicsResult).Topics[0].Err)

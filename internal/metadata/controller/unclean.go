@@ -61,7 +61,7 @@ func (s *Supervisor) candidates(now time.Time, e *election) []model.NodeID {
 	if u.stuck.Due().IsZero() {
 		u.stuck = timeout.Start(now, s.timing.Unclean)
 	}
-	if !u.demanded && (s.waitsFor(now, &u.stuck) || !s.local.uncleanEnabled(s.image, e.topic)) {
+	if !u.demanded && (s.waitsFor(now, &u.stuck) || !uncleanEnabled(s.image, s.local.Settings, e.topic)) {
 		return nil
 	}
 	candidates, answersMax := uncleanCandidates(s.image, p), s.timing.Retry

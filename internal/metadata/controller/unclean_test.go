@@ -3,6 +3,7 @@ package controller
 import (
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -154,7 +155,8 @@ func TestASettingAllowsUncleanElections(t *testing.T) {
 		t.Helper()
 		st := newScenario(t, 3, "a 0 1 2")
 		timing := Timing{Session: session, Retry: retry, Unclean: 3 * retry}
-		st.s = NewSupervisor(st.image, st.now, timing, Local{UncleanByDefault: byDefault})
+		st.declare(0, enable+"="+strconv.FormatBool(byDefault))
+		st.s = NewSupervisor(st.image, st.now, timing, Local{})
 		st.fences(0, 1)
 		st.expect("ask 2: a/1")
 		st.answers(2, "a 0 5")
@@ -172,7 +174,7 @@ func TestASettingAllowsUncleanElections(t *testing.T) {
 	f(true, func(st *scenario) { st.alter(topicResource("a"), set(enable, "false")) }, "")
 	f(true, func(st *scenario) { st.alter(broker, set(enable, "false")) }, "")
 
-	// Of the values for single nodes the controller's counts, which is node 0 here.
+	// Of the values for single nodes that of the typical broker counts, which is node 0 here.
 	own, other := meta.Resource{Type: meta.BrokerResource, Name: "0"}, meta.Resource{Type: meta.BrokerResource, Name: "2"}
 	f(false, func(st *scenario) { st.alter(own, set(enable, "true")) }, elected)
 	f(false, func(st *scenario) { st.alter(other, set(enable, "true")) }, "")
@@ -192,7 +194,8 @@ func TestAnUncleanElectionIsDecidedByWhatIsTrueThen(t *testing.T) {
 		st.fences(0, 1)
 		st.runEffects()
 		e := Election{Topic: st.image.Topics.ByName("a").ID, LeaderEpoch: 1, Leader: 2, BrokerEpoch: st.epoch(2),
-			Unclean: true, Demanded: demanded, UncleanByDefault: !demanded}
+			Unclean: true, Demanded: demanded}
+		st.declare(0, "unclean.leader.election.enable="+strconv.FormatBool(!demanded))
 		meanwhile(st)
 		st.submit(ElectLeaders{Elections: []Election{e}})
 		if p := st.partition("a", 0); p.Leader != want {

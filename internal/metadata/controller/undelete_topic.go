@@ -36,7 +36,7 @@ func (c UndeleteTopic) Decide(image *meta.Image, env Env) ([]meta.Record, any, e
 	if err := CheckUndelete(image, t); err != nil {
 		return nil, nil, err
 	}
-	if err := NewPolicyCheck(image, env.Static).Create(t.Name, t.Partitions, t.Settings); err != nil {
+	if err := NewPolicyCheck(image, env.Settings).Create(t.Name, t.Partitions, t.Settings); err != nil {
 		return nil, nil, err
 	}
 	if err := newReplicaLimit(image, env).check(t.Creator, t.Partitions, false, replicaCount{live: 1}); err != nil && !t.Internal {

@@ -26,7 +26,6 @@ func updateVersion(level int16, t UpgradeType) UpdateFeatures {
 	return UpdateFeatures{Updates: []FeatureUpdate{{Feature: meta.Feature, Level: level, Type: t}}}
 }
 
-// This build serves under one version only, so the test raises the one before it.
 func TestTheVersionIsRaisedToWhatAllSupport(t *testing.T) {
 	c := olderCluster(t, 3)
 	c.store(&meta.VersionRecord{Version: meta.Version5})
@@ -56,11 +55,11 @@ func TestTheVersionIsRaisedToWhatAllSupport(t *testing.T) {
 	env.Voters = append(env.Voters, 3)
 	refused(raise, "Node 3 is a voter of the metadata quorum and has not registered")
 	env.Voters = env.Voters[:3]
-	refused(updateVersion(35, Upgrade), "The controller knows metadata.version 34 (4.5-IV0).")
+	refused(updateVersion(36, Upgrade), "The controller knows metadata.version 34 (4.5-IV0) to 35 (4.5-IV1).")
 	refused(updateVersion(34, SafeDowngrade), "Can't downgrade to a newer version.")
 	refused(updateVersion(34, 0), "does not support the given upgrade type")
 	refused(UpdateFeatures{Updates: append(raise.Updates[:1:1], FeatureUpdate{Feature: "kraft.version", Level: 1, Type: Upgrade})},
-		"kraft.version. It is not served, and kafka-features upgrade --feature metadata.version=34 raises all that is.")
+		"kraft.version. It is not served, and kafka-features upgrade --feature metadata.version=35 raises all that is.")
 	raise.ValidateOnly = true
 	if records, result, err := raise.Decide(c.image, env); len(records) != 0 || result != any(FeaturesUpdated{}) || err != nil {
 		t.Error(records, result, err)

@@ -77,7 +77,8 @@ type editor struct {
 	byMember    tableEdit[nameKey, []string]
 	policies    tableEdit[nameKey, TopicPolicy]
 
-	changedPolicies map[string]bool // by prefix
+	changedPolicies      map[string]bool // by prefix
+	changedBrokerConfigs bool
 
 	ownTopics  map[model.TopicID]bool
 	ownConfigs map[Resource]bool
@@ -107,6 +108,9 @@ func (e *editor) finish() *Image {
 	e.next.Configs.byResource = e.configs.table
 	e.next.Configs.principalGroups.byMember = e.byMember.table
 	e.next.Configs.topicPolicies = e.finishPolicies()
+	if e.ownBrokers || e.changedBrokerConfigs {
+		e.next.governing = findGoverning(&e.next)
+	}
 	return &e.next
 }
 
@@ -322,6 +326,7 @@ func (r *ConfigRecord) apply(e *editor) error {
 		}
 	}
 	e.next.Configs.count(r.Resource, values, -1)
+	e.changedBrokerConfigs = e.changedBrokerConfigs || r.Resource.Type == BrokerResource
 	if r.Resource.Type == PrincipalGroupResource {
 		e.indexMember(r, len(values))
 	}
@@ -357,6 +362,10 @@ func (r *RegisterBrokerRecord) apply(e *editor) error {
 		return fmt.Errorf("broker %d: epoch %d is beyond the log", r.ID, r.Epoch)
 	}
 	broker := r.Broker
+	broker.Settings = nil
+	if old := e.next.Brokers.ByID(r.ID); old != nil {
+		broker.Settings = old.Settings
+	}
 	e.brokers()[r.ID] = &broker
 	return nil
 }

@@ -64,6 +64,7 @@ const (
 	MirroredLogType
 	UncleanElectionType
 	CopyIndexType
+	BrokerSettingsType
 )
 
 // layoutOf returns the layout in which records of a type are written under a metadata version.
@@ -139,6 +140,7 @@ var recordTypes = [...]func() Record{
 	TopicMirrorType:      func() Record { return new(TopicMirrorRecord) },
 	MirroredLogType:      func() Record { return new(MirroredLogRecord) },
 	CopyIndexType:        func() Record { return new(CopyIndexRecord) },
+	BrokerSettingsType:   func() Record { return new(BrokerSettingsRecord) },
 }
 
 // newRecord returns an empty record of a type, or nil if the type is unknown.

@@ -35,6 +35,8 @@ type Image struct {
 	NextProducerID model.ProducerID
 	// FlushChanged is the index of the last change to the broker defaults of flush.messages and flush.ms, or 0.
 	FlushChanged uint64
+
+	governing *governing // follows from Brokers and Configs; nil unless a node has declared its settings
 }
 
 // Topics is the set of topics.
@@ -273,6 +275,9 @@ type Broker struct {
 	IgnoresCase bool
 	// UserReplicasMax is its max.replicas.per.user; 0 if it registered before Version5 was in force.
 	UserReplicasMax int32
+	// Settings is what the node has last declared of its file (settings.Declare), or nil. Only BrokerSettingsRecord changes it, so
+	// the cluster keeps its values while the node restarts.
+	Settings map[string]string
 }
 
 // Endpoint is an advertised listener.

@@ -391,7 +391,7 @@ func clusterRecords() []Record {
 			Epochs: []model.EpochStart{{Epoch: 1, Start: 2}}, Floor: 3, Cut: model.LogCut{Offset: 4, Epoch: 5}, End: 6, Halt: "h", SkipGap: true, Notice: "n",
 		}},
 		&UncleanElectionRecord{Topic: id(7), Index: 1, Epoch: 2}, &UncleanElectionRecord{Topic: id(7), Index: 1, Epoch: 1, Doubtful: true},
-		&CopyIndexRecord{Topic: id(7), CopyIndex: 300})
+		&CopyIndexRecord{Topic: id(7), CopyIndex: 300}, &BrokerSettingsRecord{ID: 4, Settings: map[string]string{"a": "1", "b": ""}})
 }
 
 // eachNewest encodes each record in the newest version, even after a VersionRecord that sets an earlier one.

@@ -18,7 +18,7 @@ import (
 //	│ format, u8 │ index uvarint │ records, to end │
 //	└────────────┴───────────────┴─────────────────┘
 //
-// Equal images have equal snapshots. The order is: version and cluster, brokers by id, soft-deleted topics by age,
+// Equal images have equal snapshots. The order is: version and cluster, brokers by id with their declared settings, soft-deleted topics by age,
 // topics by name with their partitions, settings by resource and name, ACLs, credentials by user, quotas by entity,
 // tokens by id, and mirrors by name. A snapshot has no checksum; the file that stores it has one.
 
@@ -76,7 +76,7 @@ func (i *Image) yieldCluster(yield func(Record) bool) bool {
 
 func (i *Image) yieldBrokers(yield func(Record) bool) bool {
 	for _, b := range i.Brokers.Sorted() {
-		if !yield(&RegisterBrokerRecord{Broker: *b}) {
+		if !yield(&RegisterBrokerRecord{Broker: *b}) || b.Settings != nil && !yield(&BrokerSettingsRecord{ID: b.ID, Settings: b.Settings}) {
 			return false
 		}
 	}

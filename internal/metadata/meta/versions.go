@@ -28,6 +28,8 @@ const (
 	Version5 Version = 5
 	// Version6 adds the settings that release 0.6 stores.
 	Version6 Version = 6
+	// Version7 adds the settings that nodes declare.
+	Version7 Version = 7
 )
 
 const (
@@ -37,7 +39,7 @@ const (
 	// (controller.RegisterBroker).
 	Required = Version6
 	// Newest is the last version that this build knows. New clusters start at it.
-	Newest = Version6
+	Newest = Version7
 )
 
 // Supported is the range of versions under which this build serves.
@@ -68,6 +70,7 @@ var releases = []release{
 	{version: Version4, level: 32, name: "4.4-IV1", since: "0.4"},
 	{version: Version5, level: 33, name: "4.4-IV2", since: "0.5"},
 	{version: Version6, level: 34, name: "4.5-IV0", since: "0.6"},
+	{version: Version7, level: 35, name: "4.5-IV1", since: "0.8"},
 }
 
 func (v Version) release() release {

@@ -143,7 +143,7 @@ func New(o Options) (*Quorum, error) {
 		o.Lead = func(uint64) {}
 	}
 	if o.Env == nil {
-		o.Env = func() controller.Env { return controller.Env{Partitions: 1, ReplicationFactor: 1} }
+		o.Env = func() controller.Env { return controller.Env{} }
 	}
 	if o.Snapshots == (SnapshotLimits{}) {
 		o.Snapshots = DefaultSnapshotLimits()

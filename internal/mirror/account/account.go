@@ -198,7 +198,7 @@ func (l Log) states(mirror *meta.Mirror, rewinds bool) (theirs, before, after lo
 
 // effectiveSettings returns the values that a topic has here for the settings of an account, including the defaults.
 func effectiveSettings(m *site.Mirror, t *meta.Topic) map[string]string {
-	layers, values := m.Image().TopicLayers(t, m.Node, m.Static), map[string]string{}
+	layers, values := m.Governing.OfTopic(m.Image(), t), map[string]string{}
 	for _, name := range loss.Settings() {
 		effective, _ := layers.TopicSetting(name)
 		values[name] = effective.Value

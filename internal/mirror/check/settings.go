@@ -16,7 +16,6 @@ import (
 	"github.com/chronik/chronik/internal/client/schemacopy"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/settings"
-	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/follow"
 )
 
@@ -34,7 +33,7 @@ var visibleBrokerSettings = []string{
 
 // layers returns this node's layers of settings, as they apply to a topic without overrides.
 func (c *checker) layers() settings.Layers {
-	return c.Image().TopicLayers(&meta.Topic{}, c.Node, c.Static)
+	return c.Governing.In(c.Image())
 }
 
 // compareTopics compares each topic's settings with those that it would have here.

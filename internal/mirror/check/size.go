@@ -85,7 +85,7 @@ func (c *checker) compareDisks(ctx context.Context) {
 			largestFree = max(largestFree, free)
 		}
 	}
-	if c.Static["log.dirs"] != "" {
+	if c.Governing.In(c.Image()).Static["log.dirs"] != "" {
 		c.add(mirrorjob.Note, kindSize,
 			"The free space is that of the nodes' data directories; other disks in log.dirs are not counted", "")
 	}
@@ -140,7 +140,9 @@ func (c *checker) bytesOnDisk(ctx context.Context, t *topic) map[model.TopicPart
 	return sizes
 }
 
-func (c *checker) hasStore() bool { return c.Static["remote.storage.url"] != "" }
+func (c *checker) hasStore() bool {
+	return c.Governing.In(c.Image()).Static["remote.storage.url"] != ""
+}
 
 // spaceRemedy returns the advice for a lack of space. It names the settings with which the replicas fit, if tiering has any.
 func (c *checker) spaceRemedy() string {

@@ -125,7 +125,7 @@ func (f *Follower) copyGroupSettings(ctx context.Context, m *site.Mirror) (skipp
 
 // mergeGroupSettings returns the settings that a group is to have here and, by name, why the source's others are left out.
 func mergeGroupSettings(m *site.Mirror, id string, atSource, common map[string]string) (wanted, reasons map[string]string) {
-	layers := m.Image().GroupLayers(id, m.Node, m.Static)
+	layers := m.Governing.OfGroup(m.Image(), id)
 	local := layers.Group
 	wanted, reasons = map[string]string{}, map[string]string{}
 	maps.Copy(wanted, local)

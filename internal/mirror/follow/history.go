@@ -134,7 +134,7 @@ func KeepHistory(ctx context.Context, m *site.Mirror, topics []*meta.Topic, poin
 	var keeping []*meta.Topic
 	for _, t := range topics {
 		s.guarded = slices.AppendSeq(loss.SideSettings(), maps.Keys(atSource[t.Name].Values())) // with those for tiering
-		_, _, own := s.settings(atSource[t.Name], image.TopicLayers(t, m.Node, m.Static))
+		_, _, own := s.settings(atSource[t.Name], m.Governing.OfTopic(image, t))
 		if failed[t.Name] != nil {
 			own = loss.SideSettings()
 		}

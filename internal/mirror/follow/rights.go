@@ -23,7 +23,7 @@ import (
 func ScopeOf(m *site.Mirror) *rights.Scope {
 	image, mirror := m.Image(), m.Meta()
 	s := &rights.Scope{
-		Choice: site.Rights(mirror), Spec: mirror.Spec, Static: m.Static, Here: image.ACLs, Reversed: madeByReversal(mirror),
+		Choice: site.Rights(mirror), Spec: mirror.Spec, Static: m.Governing.In(image).Static, Here: image.ACLs, Reversed: madeByReversal(mirror),
 		SelectsTopic: func(name string) bool { return m.Filter.Topic(site.Topic{Name: name}) }, SelectsGroup: m.Filter.Group,
 		IsCopy:    func(b acl.Binding) bool { return note.CopiedACL.Of(mirror, aclNoteKey(b)) },
 		WasCopied: func(b acl.Binding) bool { return note.SharedACL.Of(mirror, aclNoteKey(b)) },

@@ -170,7 +170,7 @@ func addInitialSettings(ctx context.Context, m *site.Mirror, topics []controller
 	}
 	atSource, failed := m.KeptSettings(ctx, names)
 	var notes []note.Change
-	layers := image.TopicLayers(new(meta.Topic), m.Node, m.Static)
+	layers := m.Governing.In(image)
 	for i := range topics {
 		t := &topics[i]
 		if image.Topics.ByName(t.Name) == nil { // it is new, and not about to get more partitions
@@ -197,14 +197,14 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 	skipped, failure = hiddenLimits(ctx, m, atSource)
 	image := m.Image()
 	overrides := m.Meta().Spec.Settings
-	policies := controller.NewPolicyCheck(image, m.Static)
+	policies := controller.NewPolicyCheck(image, m.Governing)
 	var command controller.AlterConfigs
 	for _, name := range names {
 		t := image.Topics.ByName(name)
 		if !isCopying(t, m.Name) {
 			continue
 		}
-		layers := image.TopicLayers(t, m.Node, m.Static)
+		layers := m.Governing.OfTopic(image, t)
 		wanted, reasons, _ := sideOf(image, m.Meta(), t).settings(atSource[name], layers)
 		if failed[name] != nil {
 			for setting := range layers.Topic {
@@ -251,7 +251,7 @@ func copySettings(ctx context.Context, m *site.Mirror) (skipped leftOut, failure
 func (f *Follower) ConfirmCompaction(ctx context.Context, m *site.Mirror, topics []*meta.Topic) error {
 	image, mirror, local := m.Image(), m.Meta(), map[string]settings.Layers{}
 	for _, t := range topics {
-		layers := image.TopicLayers(t, m.Node, m.Static)
+		layers := m.Governing.OfTopic(image, t)
 		if model.CleanupPolicy(valueWith(layers, layers.Topic, "cleanup.policy")).Compacts() {
 			local[t.Name] = layers
 		}

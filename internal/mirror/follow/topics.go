@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/loss"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/meta"
 	"github.com/chronik/chronik/internal/mirror/fetch/rules"
@@ -103,7 +103,7 @@ func missingTopics(m *site.Mirror, d *site.Description) (wanted []controller.Mir
 	image := m.Image()
 	mirror, replicasMin := m.Meta(), 0
 	if IsPrimary(mirror) { // a standby may have fewer nodes
-		replicasMin, _ = strconv.Atoi(m.Static["default.replication.factor"])
+		replicasMin = int(m.Governing.In(image).ReplicationFactorBy(settings.DefaultFactor, image.Brokers.WithoutControllers().Len()))
 	}
 	for _, name := range slices.Sorted(maps.Keys(d.Topics)) {
 		atSource := d.Topics[name]

@@ -39,7 +39,7 @@ type trial struct {
 
 func (r trial) run(t *testing.T) *mirrorjob.CheckResult {
 	t.Helper()
-	c := &site.Cluster{Image: r.target.Image, Static: r.static, Logger: slog.New(slog.DiscardHandler)}
+	c := &site.Cluster{Image: r.target.Image, Governing: meta.NewClusterSettings(1, r.static), Logger: slog.New(slog.DiscardHandler)}
 	m, err := c.OpenWith(&meta.Mirror{Spec: r.spec}, r.source)
 	require.NoError(t, err)
 	defer m.Close()

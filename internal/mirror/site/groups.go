@@ -300,7 +300,7 @@ func changedStarts(
 // reached stored since. Its records after the cut are lost, so it starts again. With no start at all, it could skip all that is
 // produced until its members are back.
 func (c *Cluster) FirstStart(id string, stored, end model.Offset) model.Offset {
-	if stored >= end && c.Image().GroupLayers(id, c.Node, c.Static).GroupValues().Share.Reset == (settings.OffsetReset{}) {
+	if stored >= end && c.Governing.OfGroup(c.Image(), id).GroupValues().Share.Reset == (settings.OffsetReset{}) {
 		return end
 	}
 	return 0

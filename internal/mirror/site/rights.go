@@ -78,5 +78,5 @@ func RevokedRights(mirror *meta.Mirror) loss.Account {
 
 // WouldIgnore reports whether there are ACLs, and this cluster would not enforce copies of them.
 func (c *Cluster) WouldIgnore(acls acl.Set) bool {
-	return acls.Len() > 0 && c.Static["authorizer.class.name"] == ""
+	return acls.Len() > 0 && c.Governing.In(c.Image()).Static["authorizer.class.name"] == ""
 }

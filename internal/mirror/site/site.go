@@ -42,12 +42,12 @@ type Cluster struct {
 	// Submit executes a command, and returns once Image has its effect. It fails if this node is no longer the controller.
 	Submit  func(context.Context, controller.Command) (any, error)
 	Leaders *fetch.Service
-	// Shorten is tiering.Copier.Shorten, or nil without an object store.
+	// Shorten is tiering.Copier.Shorten. It returns nil without an object store.
 	Shorten func(context.Context, *meta.Image, *meta.Topic, model.Partition, model.Offset) (*model.RemoteLog, error)
 	Groups  *Groups
 	Audit   Auditor
-	// Static has this node's settings.
-	Static map[string]string
+	// Governing gives the settings that govern this cluster.
+	Governing meta.ClusterSettings
 	// Connect returns the options for a mirror's source.
 	Connect func(*meta.Mirror) (client.Options, error)
 	// Registry is the transport to this cluster's schema registry.

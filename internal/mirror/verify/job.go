@@ -209,7 +209,7 @@ func plan(ctx context.Context, m *site.Mirror, q mirrorjob.Verify) (all []*verif
 			if t.ReadOnly() {
 				partitions = max(partitions, theirs.Partitions)
 			}
-			values, _ := image.TopicLayers(t, m.Node, m.Static).TopicValues() // the metadata has only valid settings
+			values, _ := m.Governing.OfTopic(image, t).TopicValues() // the metadata has only valid settings
 			common = verification{id: t.ID, compacted: values.Compact || settings[name].Compacts()}
 		}
 		for p := range model.Partition(partitions) {
@@ -343,7 +343,7 @@ func factsOf(ctx context.Context, m *site.Mirror, t *meta.Topic, p model.Partiti
 // unexpired returns the offset below which the copy's retention may have deleted the source's records. Each cluster
 // deletes whole segments of its own, so the copy can be first even with equal settings. end is the source's end.
 func unexpired(ctx context.Context, m *site.Mirror, t *meta.Topic, p model.Partition, end model.Offset) (model.Offset, error) {
-	values, err := m.Image().TopicLayers(t, m.Node, m.Static).TopicValues()
+	values, err := m.Governing.OfTopic(m.Image(), t).TopicValues()
 	switch {
 	case err != nil || !values.Delete:
 		return 0, err

@@ -83,16 +83,18 @@ func createdPartitions(topics []controller.CreatedTopic) (n int) {
 	return n
 }
 
+// defaultPartitions returns the cluster's num.partitions.
+func (h *Handler) defaultPartitions() int32 {
+	return int32(h.Settings.In(h.Image()).Integer("num.partitions"))
+}
+
 func (h *Handler) newTopic(version int16, t *kmsg.CreateTopicsRequestTopic) controller.CreateTopic {
 	topic := controller.CreateTopic{
 		Name: t.Topic, Partitions: t.NumPartitions, ReplicationFactor: t.ReplicationFactor,
 		Configs: make(map[string]*string, len(t.Configs)),
 	}
 	if topic.Partitions == -1 && version >= 4 && len(t.ReplicaAssignment) == 0 {
-		topic.Partitions = int32(h.DefaultPartitions)
-	}
-	if topic.ReplicationFactor == -1 && version >= 4 && len(t.ReplicaAssignment) == 0 {
-		topic.ReplicationFactor = h.DefaultReplicationFactor
+		topic.Partitions = h.defaultPartitions()
 	}
 	if len(t.ReplicaAssignment) > 0 {
 		topic.Assignments = make(map[model.Partition][]model.NodeID, len(t.ReplicaAssignment))

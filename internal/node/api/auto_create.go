@@ -50,7 +50,7 @@ func (h *Handler) autoCreate(ctx context.Context, c call, r *kmsg.MetadataReques
 			continue
 		}
 		create.Topics = append(create.Topics, controller.CreateTopic{
-			Name: *t.Topic, Partitions: int32(h.DefaultPartitions), ReplicationFactor: h.DefaultReplicationFactor,
+			Name: *t.Topic, Partitions: h.defaultPartitions(), ReplicationFactor: -1,
 		})
 	}
 	if len(create.Topics) > 0 {

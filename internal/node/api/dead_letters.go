@@ -72,7 +72,7 @@ func (c call) checkDeadLetterRights(to settings.DeadLetter) error {
 }
 
 func (c call) deadLetterView() deadletter.View {
-	return deadletter.View{Image: c.image, Node: c.h.Node, Static: c.h.Static}
+	return deadletter.View{Image: c.image, Node: c.h.Node, Static: c.h.Static, Settings: c.h.Settings}
 }
 
 // reportDeadLetters returns the problems of the groups that a query names. It confirms them by the newest metadata, since

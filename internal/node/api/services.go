@@ -89,12 +89,11 @@ type Services struct {
 	Static map[string]string
 	// Defaults holds the defaults that this node has computed, as in settings.Layers.
 	Defaults map[string]string
-	// AutoCreateTopics, DefaultPartitions and DefaultReplicationFactor are auto.create.topics.enable, num.partitions
-	// and default.replication.factor.
-	AutoCreateTopics         bool
-	DeleteTopicsAllowed      bool
-	DefaultPartitions        model.Partition
-	DefaultReplicationFactor int16
+	// Settings gives the settings that govern the cluster.
+	Settings meta.ClusterSettings
+	// AutoCreateTopics is auto.create.topics.enable, and DeleteTopicsAllowed is delete.topic.enable.
+	AutoCreateTopics    bool
+	DeleteTopicsAllowed bool
 	// DescribePartitionsMax bounds one response of DescribeTopicPartitions.
 	DescribePartitionsMax int
 	FetchBytesMax         int

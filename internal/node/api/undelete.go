@@ -49,7 +49,7 @@ func (c call) listSoftDeleted(ctx context.Context, r *kmsg.MetadataRequest, resp
 		return nil
 	}
 	c = c.withCommittedImage(ctx)
-	policies := controller.NewPolicyCheck(c.image, c.h.Static)
+	policies := controller.NewPolicyCheck(c.image, c.h.Settings)
 	list := []model.SoftDeletedTopic{}
 	for _, t := range c.image.SoftDeleted.Sorted() {
 		if !c.mayList(acl.Topic, t.Name) {

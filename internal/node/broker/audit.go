@@ -37,7 +37,7 @@ func (b *Broker) newAudit() (*audit.Log, error) {
 // createAuditTopic overrides every topic default that could lose or refuse audit events.
 func (b *Broker) createAuditTopic(ctx context.Context) error {
 	return b.createInternalTopic(ctx, &coordinator.Topic{
-		Name: audit.TopicName, Partitions: 1, ReplicationFactor: b.config.Offsets.ReplicationFactor,
+		Name: audit.TopicName, Partitions: 1,
 		Configs: map[string]string{
 			"cleanup.policy":                 "delete",
 			"retention.ms":                   strconv.FormatInt(auditRetention.Milliseconds(), 10),

@@ -51,6 +51,10 @@ import (
 // Broker is one node. Create it with New, and call Run once.
 type Broker struct {
 	config *config.Config
+	// declared is what the node declares of config. settings gives what governs the cluster: all that acts for the cluster reads that.
+	declared map[string]string
+	settings meta.ClusterSettings
+
 	logger *slog.Logger
 	fs     vfs.FS // retries during shortages: see retryFileOperation
 	files  fileLimit
@@ -173,6 +177,8 @@ func New(o Options) (*Broker, error) {
 		waiting: make(chan struct{}, 1), givenStore: o.Store, dialSource: o.DialSource, snapshots: o.Snapshots,
 		consoleFactory: o.Console, openOther: o.OpenStore, givenLogFiles: o.LogFilesMax, givenCores: o.Cores,
 	}
+	b.declared = o.Config.Declared()
+	b.settings = meta.NewClusterSettings(o.Config.NodeID, b.declared)
 	b.replicasMax = sync.OnceValue(b.userReplicasMax)
 	b.cluster, b.timeline, b.certificates = standalone{b}, timeline.New(o.Config.NodeID), newCertificates(o.Logger)
 	b.diskWatch = diskwatch.New(o.FS, append([]string{o.Config.DataDir}, o.Config.LogDirs...))
@@ -331,6 +337,9 @@ func (b *Broker) start(ctx context.Context, running *stages) error {
 	if err := b.startDynamic(ctx, running); err != nil {
 		return err
 	}
+	if err := b.startDeclaring(ctx, running); err != nil {
+		return err
+	}
 	// In a cluster: member, balancer.
 	if err := b.cluster.serve(ctx, running); err != nil {
 		return err
@@ -398,9 +407,7 @@ func (b *Broker) build(ctx context.Context) error {
 	b.internal = b.internalTopics()
 	b.mirrors = b.newMirrors()
 	b.buildTiering()
-	if copier := b.copier(); copier != nil {
-		b.mirrors.Shorten = copier.Shorten
-	}
+	b.mirrors.Shorten = b.shortenRemoteLog
 	if b.audit, err = b.newAudit(); err != nil {
 		return err
 	}

@@ -137,13 +137,13 @@ func (b *clustered) newMember() (*membership.Router, *membership.Member) {
 	b.controller = membership.NewActiveController(membership.ActiveControllerOptions{
 		Node: b.config.NodeID, Timing: controller.Timing{
 			// No lease of an earlier controller outlasts this (quorum.Machine.Confirm).
-			Session: c.Session, First: c.Session - c.Heartbeat*3/4, Retry: supervisorRetry, Prefer: c.PreferAfter, Unclean: uncleanAfter,
-			Restart: restartWait, Recovery: recoveryWait,
+			Session: c.Session, First: c.Session - c.Heartbeat*3/4, Retry: supervisorRetry, Unclean: uncleanAfter,
+			Prefer: b.settings.In(new(meta.Image)).PreferAfter(), Restart: restartWait, Recovery: recoveryWait,
 		},
 		Quorum: b.quorum, Network: b.network, Elected: b.observability.elections.Observe, Unclean: b.observability.elections.Unclean,
-		UncleanByDefault: c.UncleanElections,
-		Logger:           b.logger,
-		Ask:              func(from model.NodeID, q controller.Question) { b.member.Ask(from, q) },
+		Settings: b.settings,
+		Logger:   b.logger,
+		Ask:      func(from model.NodeID, q controller.Question) { b.member.Ask(from, q) },
 	})
 	router := membership.NewRouter(b.quorum, b.network, b.controller.Decided, b.logger)
 	return router, membership.New(membership.Options{
@@ -227,15 +227,15 @@ func (b *clustered) serve(ctx context.Context, running *stages) error {
 	if _, err := b.quorum.Await(ctx, b.isUnfencedIn); err != nil {
 		return err
 	}
-	if c := b.config.Cluster.Balancer; c.Enable {
-		running.start("balancer", func(ctx context.Context) error {
-			return balancer.Run(ctx, balancer.Options{
-				Node: b.config.NodeID, Interval: c.Interval, BytesPerSecond: c.BytesPerSecond, Quorum: b.quorum, Network: b.network,
-				Verdicts: b.controller.Verdicts, Report: b.loadReport, Throttle: b.streams.Pace, Logger: b.logger,
-			})
-		})
-	}
+	running.start("balancer", b.balance)
 	return nil
+}
+
+func (b *clustered) balance(ctx context.Context) error {
+	return balancer.Run(ctx, balancer.Options{
+		Node: b.config.NodeID, Settings: b.settings, Quorum: b.quorum, Network: b.network,
+		Verdicts: b.controller.Verdicts, Report: b.loadReport, Throttle: b.streams.Pace, Logger: b.logger,
+	})
 }
 
 func (b *clustered) isUnfencedIn(image *meta.Image) bool {

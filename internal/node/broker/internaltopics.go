@@ -8,26 +8,33 @@ import (
 	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/transaction"
+	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 )
 
 // internalTopics is the table of the topics that coordinators keep their state in.
 func (b *Broker) internalTopics() []coordinator.Topic {
-	o, t := b.config.Offsets, b.config.Transactions
-	return []coordinator.Topic{{
+	t := b.config.Transactions
+	return []coordinator.Topic{b.offsetsTopic(settings.Layers{Static: b.config.Static}), {
+		Name: transaction.StateTopic, Keys: coordinator.TransactionKeys, Coordinator: b.transactions,
+		Partitions: t.StatePartitions,
+		Configs:    stateConfigs(t.StateSegmentBytes, t.StateMinISR),
+	}, b.shareStateTopic(), b.schemasTopic()}
+}
+
+// offsetsTopic returns the topic of groups' offsets, as some broker settings define it.
+func (b *Broker) offsetsTopic(by settings.Layers) coordinator.Topic {
+	return coordinator.Topic{
 		Name: group.OffsetsTopic, Keys: coordinator.GroupKeys, Coordinator: b.groups,
-		Partitions: o.Partitions, ReplicationFactor: o.ReplicationFactor,
+		Partitions: model.Partition(by.Integer("offsets.topic.num.partitions")),
 		Configs: map[string]string{
 			"cleanup.policy":   "compact",
 			"compression.type": "producer",
-			"segment.bytes":    strconv.FormatInt(o.SegmentBytes, 10),
+			"segment.bytes":    strconv.FormatInt(by.Integer("offsets.topic.segment.bytes"), 10),
 		},
-	}, {
-		Name: transaction.StateTopic, Keys: coordinator.TransactionKeys, Coordinator: b.transactions,
-		Partitions: t.StatePartitions, ReplicationFactor: t.StateReplicationFactor,
-		Configs: stateConfigs(t.StateSegmentBytes, t.StateMinISR),
-	}, b.shareStateTopic(), b.schemasTopic()}
+	}
 }
 
 // stateConfigs returns the settings of a topic that must not lose state. A minISR of 0 leaves min.insync.replicas
@@ -45,7 +52,8 @@ func stateConfigs(segmentBytes int64, minISR int) map[string]string {
 	return configs
 }
 
-// createInternalTopic creates one of the node's own topics, with no more replicas than the cluster has nodes.
+// createInternalTopic creates one of the node's own topics. Unless a setting gives its replication factor, it gets no more replicas
+// than the cluster has brokers, and the controller adds the others as more brokers join.
 func (b *Broker) createInternalTopic(ctx context.Context, t *coordinator.Topic) error {
 	// A small cluster must work with the default settings. Configured nodes count although they may still be
 	// starting: the controller then refuses the topic and the client retries, which is better than a topic that
@@ -54,14 +62,9 @@ func (b *Broker) createInternalTopic(ctx context.Context, t *coordinator.Topic) 
 	if c := b.config.Cluster; c != nil && quorum.EraOf(b.quorum.Image().Index) == 0 {
 		configured += len(c.Peers)
 	}
-	nodes := b.quorum.Image().Brokers
-	brokers := nodes.Expected(configured)
-	if nodes.WithoutControllers().Len() < nodes.Len() { // no setting names the brokers, but this one tells how many are to come
-		asked, _ := strconv.Atoi(b.config.Static["offsets.topic.replication.factor"]) // 0 unless it is given
-		brokers = max(brokers, asked)
-	}
-	factor := min(int(t.ReplicationFactor), max(brokers, 1))
-	topic := controller.CreateTopic{Name: t.Name, Partitions: int32(t.Partitions), ReplicationFactor: int16(factor)}
+	image := b.quorum.Image()
+	factor := controller.InternalFactor(t.Name, b.settings.In(image), image.Brokers.Expected(configured))
+	topic := controller.CreateTopic{Name: t.Name, Partitions: int32(t.Partitions), ReplicationFactor: factor}
 	return b.createTopic(ctx, topic, t.Configs)
 }
 

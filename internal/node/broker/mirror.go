@@ -16,14 +16,16 @@ import (
 	"github.com/chronik/chronik/internal/security/sasl"
 )
 
-// newMirrors builds the node's mirror service. The coordinators and the table of internal topics must be built first.
+// newMirrors builds the node's mirror service. The coordinators must be built first.
 func (b *Broker) newMirrors() *mirror.Service {
-	createOffsetsTopic := func(ctx context.Context) error { return b.createInternalTopic(ctx, &b.internal[0]) }
+	createOffsetsTopic := func(ctx context.Context) error {
+		return b.createInternalTopic(ctx, new(b.offsetsTopic(b.settings.In(b.quorum.Image()))))
+	}
 	return mirror.New(mirror.Options{
 		Relay: b.relay, FreeBytes: b.freeBytesOf, Submit: b.router.Submit, SubmitHere: b.quorum.Submit,
 		Groups:   site.NewGroups(b.relay, b.groups, b.shares.states, createOffsetsTopic),
 		Registry: b.registry.Transport,
-		Static:   b.config.Static, SecretKey: string(b.config.MirrorSecretKey),
+		Settings: b.settings, SecretKey: string(b.config.MirrorSecretKey),
 		Allowed: source.Allowed{TokenURLs: b.config.MirrorTokenURLs, RegistryURLs: b.config.MirrorRegistryURLs},
 		Audit:   api.MirrorAuditor{Handler: func() *api.Handler { return b.handler }}, Logins: b.logins,
 		FS: b.fs, Dir: b.dir.Path, Dial: b.dialSource, Logger: b.logger,

@@ -58,11 +58,9 @@ func (b *Broker) quorumOptions() quorum.Options {
 }
 
 func (b *Broker) controllerEnv() controller.Env {
-	t := b.config.Topics
 	return controller.Env{
 		Node: b.config.NodeID, Now: time.Now(), NewID: model.NewUUID,
-		Partitions: int32(t.DefaultPartitions), ReplicationFactor: t.DefaultReplicationFactor,
-		Grace: b.deleteGrace, UserReplicasMax: b.replicasMax(), Static: b.config.Static,
+		Grace: b.deleteGrace, UserReplicasMax: b.replicasMax(), Settings: b.settings,
 	}
 }
 
@@ -177,7 +175,7 @@ func (b *Broker) apiServices() api.Services {
 		Defaults:         b.computedDefaults(),
 		Dynamic:          b.dynamic,
 		AutoCreateTopics: c.Topics.AutoCreate, DeleteTopicsAllowed: c.Topics.AllowDelete,
-		DefaultPartitions: c.Topics.DefaultPartitions, DefaultReplicationFactor: -1, // the controller knows how many nodes there are
+		Settings:              b.settings,
 		DescribePartitionsMax: c.Topics.DescribePartitionsMax,
 		FetchBytesMax:         c.Fetch.BytesMax, FetchSessionsMax: c.Fetch.SessionsMax, RackAware: c.Fetch.RackAware,
 		RackNetworks: c.RackNetworks, Traffic: b.observability.traffic,

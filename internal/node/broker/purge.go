@@ -20,10 +20,9 @@ const (
 	purgeTimeout = 5 * time.Second
 )
 
-// deleteGrace returns how long a topic stays soft-deleted if it is deleted while this node is the active
-// controller.
+// deleteGrace returns how long a topic stays soft-deleted.
 func (b *Broker) deleteGrace(image *meta.Image) time.Duration {
-	values, _ := image.TopicLayers(new(meta.Topic), b.config.NodeID, b.config.Static).TopicValues() // checked when they were set
+	values, _ := b.settings.In(image).TopicValues() // checked when they were set
 	return values.DeleteGrace
 }
 

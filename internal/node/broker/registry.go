@@ -51,7 +51,7 @@ func (b *Broker) schemasTopic() coordinator.Topic {
 	configs["max.message.bytes"] = strconv.Itoa(schemastore.BatchBytesMax)
 	return coordinator.Topic{
 		Name: schemastore.Topic, Keys: coordinator.NoKeys, Coordinator: b.schemas,
-		Partitions: 1, ReplicationFactor: t.StateReplicationFactor, Configs: configs,
+		Partitions: 1, Configs: configs,
 	}
 }
 

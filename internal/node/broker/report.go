@@ -30,7 +30,7 @@ func (b *Broker) self() api.ReportSources {
 
 func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
 	m := &nodeinfo.Machine{Version: release.Version, Started: started.UnixMilli(), Alarms: b.Alarms()}
-	m.StartedBy = b.config.StartedBy
+	m.StartedBy, m.Lacked = b.config.StartedBy, lackedSettings(b.quorum.Image())
 	m.HungNodes, m.StaleNodes = b.cluster.stuckNodes()
 	if s := b.disk.CommitStats(); s.Journaling {
 		m.Journal = &nodeinfo.Journal{Bytes: s.JournalBytes, Overflows: s.JournalOverflows}

@@ -12,7 +12,7 @@ import (
 func (b *Broker) newRestores() *restore.Service {
 	o := restore.Options{
 		Relay: b.relay, Submit: b.router.Submit, Voters: func() []model.NodeID { return b.quorum.Members().Voters },
-		Open: b.openStore, Secret: b.config.Remote.SecretKey, Static: b.config.Static, FS: b.fs, Dir: b.config.DataDir,
+		Open: b.openStore, Secret: b.config.Remote.SecretKey, Static: b.config.Static, Settings: b.settings, FS: b.fs, Dir: b.config.DataDir,
 		AuditsToTopic: b.config.Audit.Destination == audit.Topic, Logger: b.logger, LowerShares: sharestate.Lower,
 	}
 	if store := b.config.Remote.Store; store != nil {

@@ -32,7 +32,7 @@ func (b *Broker) newShares() shares {
 	return shares{states: states, queues: share.NewManager(share.Options{
 		Node: b.config.NodeID, Static: b.config.Static, Image: b.quorum.Image, States: states, Logger: b.logger,
 		DeadLetters: &deadletter.Writer{
-			Relay: b.relay, Static: b.config.Static, Create: b.createDeadLetterTopic, HeldBytesMax: b.config.Memory.ForBatch(),
+			Relay: b.relay, Static: b.config.Static, Settings: b.settings, Create: b.createDeadLetterTopic, HeldBytesMax: b.config.Memory.ForBatch(),
 		},
 	})}
 }
@@ -43,7 +43,7 @@ func (b *Broker) shareStateTopic() coordinator.Topic {
 	configs["max.message.bytes"] = "1048588" // a snapshot must fit, whatever the brokers' default is
 	return coordinator.Topic{
 		Name: sharestate.Topic, Keys: coordinator.ShareKeys, Coordinator: b.shares.states,
-		Partitions: c.Partitions, ReplicationFactor: c.ReplicationFactor, Configs: configs,
+		Partitions: c.Partitions, Configs: configs,
 	}
 }
 

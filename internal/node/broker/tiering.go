@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronik/chronik/internal/bucket/tiering"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/log/tier"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -122,6 +123,16 @@ func (b *Broker) copier() *tiering.Copier {
 	return b.tiered.copier
 }
 
+// shortenRemoteLog is tiering.Copier.Shorten, for the active controller. It returns nil in a cluster without an object store.
+func (b *Broker) shortenRemoteLog(
+	ctx context.Context, image *meta.Image, t *meta.Topic, p model.Partition, end model.Offset,
+) (*model.RemoteLog, error) {
+	if err := image.CheckNeeded(b.config.NodeID, settings.StoreURL, settings.StoreEncryption, settings.StoreKeyID); err != nil || b.tiered == nil {
+		return nil, err
+	}
+	return b.tiered.copier.Shorten(ctx, image, t, p, end)
+}
+
 // startTiering starts the components that write to the store. The node must have applied its own registration.
 func (b *Broker) startTiering(running *stages) {
 	t := b.tiered
@@ -140,7 +151,7 @@ func (b *Broker) applyTiering(delta meta.Delta, image *meta.Image) {
 	if t == nil {
 		return
 	}
-	if len(delta.Configs) > 0 || b.appliedImage.Load() == nil {
+	if len(delta.Configs)+len(delta.Brokers) > 0 || b.appliedImage.Load() == nil {
 		values := b.remoteValues(image)
 		t.bucket.SetReaders(values.Readers)
 		t.link.SetLimits(values.CopyRate, values.FetchRate)
@@ -148,10 +159,14 @@ func (b *Broker) applyTiering(delta meta.Delta, image *meta.Image) {
 	t.copier.Apply(delta, image)
 }
 
-// remoteValues returns this node's tiered storage settings. If image is nil, only the static settings count.
+// remoteValues returns this node's tiered storage settings. If image is nil, only the static settings count. A dedicated controller
+// keeps to the brokers' limits.
 func (b *Broker) remoteValues(image *meta.Image) settings.RemoteValues {
 	if image == nil {
 		return settings.Layers{Static: b.config.Static}.RemoteValues()
+	}
+	if len(b.config.Listeners) == 0 {
+		return b.settings.In(image).RemoteValues()
 	}
 	return image.TopicLayers(new(meta.Topic), b.config.NodeID, b.config.Static).RemoteValues()
 }

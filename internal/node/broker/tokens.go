@@ -7,8 +7,8 @@ import (
 	"github.com/chronik/chronik/internal/metadata/controller"
 )
 
-// expireTokens removes expired delegation tokens while this node is the active controller. That only frees their
-// memory: a login checks the expiry itself.
+// expireTokens has the controller remove expired delegation tokens. Every node with tokens does so, since a dedicated controller
+// does not know that they are enabled. That only frees their memory: a login checks the expiry itself.
 func (b *Broker) expireTokens(ctx context.Context) error {
 	ticker := time.NewTicker(b.config.Tokens.CheckInterval)
 	defer ticker.Stop()
@@ -23,8 +23,8 @@ func (b *Broker) expireTokens(ctx context.Context) error {
 }
 
 func (b *Broker) removeExpiredTokens(ctx context.Context) {
-	for more := true; more && b.quorum.Leader() == b.config.NodeID; {
-		result, err := b.quorum.Submit(ctx, controller.RemoveExpiredTokens{})
+	for more := true; more; {
+		result, err := b.router.Submit(ctx, controller.RemoveExpiredTokens{})
 		if err != nil {
 			b.logger.Debug("Expired delegation tokens stay until the next check", "reason", err)
 			return

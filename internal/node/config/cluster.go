@@ -45,18 +45,6 @@ type Cluster struct {
 	// Heartbeat is the interval of this node's heartbeats, and Session the controller's timeout for them: at least
 	// three intervals.
 	Heartbeat, Session time.Duration
-	Balancer           Balancer
-	// PreferAfter is the delay of automatic preferred leader elections; 0 disables them.
-	PreferAfter time.Duration
-	// UncleanElections is the static unclean.leader.election.enable.
-	UncleanElections bool
-}
-
-// Balancer configures the automatic balancer.
-type Balancer struct {
-	Enable         bool
-	Interval       time.Duration // between surveys of the nodes' loads
-	BytesPerSecond int64         // that one node sends or receives
 }
 
 // ClusterTLS names the files with which nodes authenticate each other.
@@ -176,15 +164,8 @@ func formCluster(g given, nodes []nodeAddress, from value, l listenerDecision, a
 	}
 	c := &Cluster{Bind: bind.binds(), Bootstrap: boolean(g, "bootstrap"), Command: asked, PeersSetting: "peers",
 		Heartbeat: duration(g, "broker.heartbeat.interval.ms"), Session: duration(g, "broker.session.timeout.ms"),
-		UncleanElections: boolean(g, "unclean.leader.election.enable"), AutoJoin: boolean(g, "controller.quorum.auto.join.enable")}
+		AutoJoin: boolean(g, "controller.quorum.auto.join.enable")}
 	c.ControllerOnly = isControllerOnly(g)
-	c.Balancer = Balancer{
-		Enable: boolean(g, "balancer.enable"), BytesPerSecond: integer(g, "balancer.max.bytes.per.second"),
-		Interval: seconds(g, "balancer.check.interval.seconds"),
-	}
-	if boolean(g, "auto.leader.rebalance.enable") {
-		c.PreferAfter = seconds(g, "leader.imbalance.check.interval.seconds")
-	}
 	if len(nodes) > 0 && !peersGiven {
 		c.PeersSetting = votersSetting
 	}

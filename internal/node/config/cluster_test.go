@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/chronik/chronik/internal/kafka/settings"
 	"github.com/chronik/chronik/internal/testkit/require"
 )
 
@@ -24,8 +25,7 @@ func (u user) loadNode(t testing.TB) (*Config, error) {
 // cluster returns the expected Cluster, with the default timing.
 func cluster(bootstrap bool, bind []string, peers ...Peer) *Cluster {
 	return &Cluster{Bind: bind, Peers: peers, Bootstrap: bootstrap, PeersSetting: "peers", Heartbeat: 400 * time.Millisecond,
-		Session: 1800 * time.Millisecond, PreferAfter: 5 * time.Minute,
-		Balancer: Balancer{Interval: 5 * time.Minute, BytesPerSecond: 20 << 20}}
+		Session: 1800 * time.Millisecond}
 }
 
 func TestCommandRaftClusterMakesANodeOfACluster(t *testing.T) {
@@ -107,12 +107,17 @@ func TestSingleNodeIgnoresWhatOnlyAClusterLooksAt(t *testing.T) {
 	}
 }
 
+// shownFactor returns the default.replication.factor that a node describes.
+func shownFactor(c *Config) int16 {
+	return int16(settings.Layers{Static: c.Static}.Integer(settings.DefaultFactor))
+}
+
 func TestTopicsHaveThreeReplicasOrAsManyAsThereAreNodes(t *testing.T) {
 	f := func(file string, want int16, static string) {
 		t.Helper()
 		c := mustLoad(t, user{file: "node.id=1\n" + file})
-		if got := c.Static["default.replication.factor"]; c.Topics.DefaultReplicationFactor != want || got != static {
-			t.Errorf("%q: %d replicas, shown as %q; want %d, %q", file, c.Topics.DefaultReplicationFactor, got, want, static)
+		if got := c.Static["default.replication.factor"]; shownFactor(c) != want || got != static {
+			t.Errorf("%q: %d replicas, shown as %q; want %d, %q", file, shownFactor(c), got, want, static)
 		}
 	}
 	f("", 1, "")

@@ -147,10 +147,8 @@ type Sockets struct {
 
 // Topics configures the creation and deletion of topics.
 type Topics struct {
-	DefaultPartitions        model.Partition
-	DefaultReplicationFactor int16
-	AutoCreate               bool
-	AllowDelete              bool
+	AutoCreate  bool
+	AllowDelete bool
 	// DescribePartitionsMax bounds one answer to DescribeTopicPartitions.
 	DescribePartitionsMax int
 }
@@ -171,11 +169,9 @@ type Groups struct {
 	MembersMax            int
 }
 
-// Offsets configures __consumer_offsets and the retention of committed offsets.
+// Offsets configures how groups are spread over __consumer_offsets, and the retention of committed offsets.
 type Offsets struct {
 	Partitions             model.Partition
-	ReplicationFactor      int16
-	SegmentBytes           int64
 	Retention              time.Duration
 	RetentionCheckInterval time.Duration
 	MetadataBytesMax       int
@@ -183,10 +179,9 @@ type Offsets struct {
 
 // ShareState configures __share_group_state.
 type ShareState struct {
-	Partitions        model.Partition
-	ReplicationFactor int16
-	MinISR            int // 0: not set
-	SegmentBytes      int64
+	Partitions   model.Partition
+	MinISR       int // 0: not set
+	SegmentBytes int64
 }
 
 // Replication configures the replication of partitions.

@@ -69,6 +69,8 @@ type typedValues struct {
 	topic  settings.TopicValues
 	group  settings.GroupValues
 	remote settings.RemoteValues
+	// ofController has what the active controller reads from the declared settings.
+	ofController []any
 }
 
 // typed loads a file, and drops what only repeats it.
@@ -81,8 +83,15 @@ func typed(t *testing.T, file string) (typedValues, error) {
 	topic, err := settings.Layers{Static: c.Static, ReplicationFactor: 1}.TopicValues()
 	group := settings.Layers{Static: c.Static}.GroupValues()
 	remote := settings.Layers{Static: c.Static}.RemoteValues()
+	declared := settings.Layers{Static: c.Declared()}
+	unclean, _ := declared.TopicSetting("unclean.leader.election.enable")
+	ofController := []any{declared.PreferAfter(), declared.BalancerValues(), unclean.Value,
+		declared.Integer("num.partitions"), declared.Integer("offsets.topic.segment.bytes")}
+	for _, name := range []string{settings.DefaultFactor, settings.OffsetsFactor, settings.ShareStateFactor, settings.TransactionsFactor} {
+		ofController = append(ofController, declared.ReplicationFactorBy(name, settings.UsualReplicas))
+	}
 	c.Static, c.Ignored, c.Warnings, c.startup = nil, nil, nil, nil
-	return typedValues{config: *c, topic: topic, group: group, remote: remote}, err
+	return typedValues{config: *c, topic: topic, group: group, remote: remote, ofController: ofController}, err
 }
 
 // specialValues has the settings whose value cannot be generated, or that take effect only together with others.

@@ -124,8 +124,7 @@ func (c *Config) setDefaultReplicationFactor(g given) {
 	if g.hasAny("default.replication.factor") || c.Cluster == nil {
 		return
 	}
-	c.Topics.DefaultReplicationFactor = int16(c.DerivedReplicationFactor())
-	c.Static["default.replication.factor"] = strconv.Itoa(int(c.Topics.DefaultReplicationFactor))
+	c.Static["default.replication.factor"] = strconv.Itoa(c.DerivedReplicationFactor())
 }
 
 // DerivedReplicationFactor returns the value that default.replication.factor has if it is not given.
@@ -134,13 +133,10 @@ func (c *Config) DerivedReplicationFactor() int {
 	case c.Cluster == nil:
 		return 1
 	case !c.Cluster.Bootstrap && !c.Cluster.Agreement, c.Cluster.ControllerOnly: // the peers need not be all nodes
-		return defaultReplicas
+		return settings.UsualReplicas
 	}
-	return min(defaultReplicas, 1+len(c.Cluster.Peers))
+	return min(settings.UsualReplicas, 1+len(c.Cluster.Peers))
 }
-
-// defaultReplicas is the smallest replication factor that keeps a majority after the loss of one node.
-const defaultReplicas = 3
 
 // addIgnored merges lists of ignored settings by reason, without duplicate names.
 func addIgnored(to, more []Ignored) []Ignored {
@@ -255,11 +251,9 @@ func limits(g given, memory Memory) server.Limits {
 
 func topics(g given) Topics {
 	return Topics{
-		DefaultPartitions:        model.Partition(integer(g, "num.partitions")),
-		DefaultReplicationFactor: int16(integer(g, "default.replication.factor")),
-		AutoCreate:               boolean(g, "auto.create.topics.enable"),
-		AllowDelete:              boolean(g, "delete.topic.enable"),
-		DescribePartitionsMax:    int(integer(g, "max.request.partition.size.limit")),
+		AutoCreate:            boolean(g, "auto.create.topics.enable"),
+		AllowDelete:           boolean(g, "delete.topic.enable"),
+		DescribePartitionsMax: int(integer(g, "max.request.partition.size.limit")),
 	}
 }
 
@@ -283,8 +277,6 @@ func groups(g given) Groups {
 func offsets(g given) Offsets {
 	return Offsets{
 		Partitions:             model.Partition(integer(g, "offsets.topic.num.partitions")),
-		ReplicationFactor:      int16(integer(g, "offsets.topic.replication.factor")),
-		SegmentBytes:           integer(g, "offsets.topic.segment.bytes"),
 		Retention:              time.Duration(integer(g, "offsets.retention.minutes")) * time.Minute,
 		RetentionCheckInterval: duration(g, "offsets.retention.check.interval.ms"),
 		MetadataBytesMax:       int(integer(g, "offset.metadata.max.bytes")),
@@ -293,9 +285,8 @@ func offsets(g given) Offsets {
 
 func shareState(g given) ShareState {
 	s := ShareState{
-		Partitions:        model.Partition(integer(g, "share.coordinator.state.topic.num.partitions")),
-		ReplicationFactor: int16(integer(g, "share.coordinator.state.topic.replication.factor")),
-		SegmentBytes:      integer(g, "share.coordinator.state.topic.segment.bytes"),
+		Partitions:   model.Partition(integer(g, "share.coordinator.state.topic.num.partitions")),
+		SegmentBytes: integer(g, "share.coordinator.state.topic.segment.bytes"),
 	}
 	if g.hasAny("share.coordinator.state.topic.min.isr") {
 		s.MinISR = int(integer(g, "share.coordinator.state.topic.min.isr"))
@@ -305,12 +296,11 @@ func shareState(g given) ShareState {
 
 func transactions(g given) transaction.Config {
 	c := transaction.Config{
-		TimeoutMax:             duration(g, "transaction.max.timeout.ms"),
-		IDExpiration:           duration(g, "transactional.id.expiration.ms"),
-		ExpiryCheckInterval:    duration(g, "transaction.remove.expired.transaction.cleanup.interval.ms"),
-		StatePartitions:        model.Partition(integer(g, "transaction.state.log.num.partitions")),
-		StateReplicationFactor: int16(integer(g, "transaction.state.log.replication.factor")),
-		StateSegmentBytes:      integer(g, "transaction.state.log.segment.bytes"),
+		TimeoutMax:          duration(g, "transaction.max.timeout.ms"),
+		IDExpiration:        duration(g, "transactional.id.expiration.ms"),
+		ExpiryCheckInterval: duration(g, "transaction.remove.expired.transaction.cleanup.interval.ms"),
+		StatePartitions:     model.Partition(integer(g, "transaction.state.log.num.partitions")),
+		StateSegmentBytes:   integer(g, "transaction.state.log.segment.bytes"),
 	}
 	if g.hasAny("transaction.state.log.min.isr") {
 		c.StateMinISR = int(integer(g, "transaction.state.log.min.isr"))

@@ -66,11 +66,11 @@ func TestNothingGivenIsALoopbackBrokerWithKafkasDefaults(t *testing.T) {
 	if c.NodeID != 1 || c.DataDir != "./data" || c.Rack != "" || len(c.Static) != 0 || len(c.Ignored) != 0 {
 		t.Errorf("got %+v", c)
 	}
-	if c.Topics != (Topics{DefaultPartitions: 1, DefaultReplicationFactor: 1, AutoCreate: true, AllowDelete: true,
+	if c.Topics != (Topics{AutoCreate: true, AllowDelete: true,
 		DescribePartitionsMax: 2000}) {
 		t.Errorf("topics %+v", c.Topics)
 	}
-	if c.Offsets != (Offsets{Partitions: 50, ReplicationFactor: 3, SegmentBytes: 100 << 20, Retention: 7 * 24 * time.Hour,
+	if c.Offsets != (Offsets{Partitions: 50, Retention: 7 * 24 * time.Hour,
 		RetentionCheckInterval: 10 * time.Minute, MetadataBytesMax: 4096}) {
 		t.Errorf("offsets %+v", c.Offsets)
 	}
@@ -87,7 +87,7 @@ func TestFlagsWinOverEnvironmentOverFile(t *testing.T) {
 		environ: []string{"CHRONIK_NUM_PARTITIONS=3", "CHRONIK_DATA_DIR=/env", "CHRONIK_NODE_ID=3", "CHRONIK_BROKER_RACK=", "NO_COLOR=1"},
 		args:    []string{"--node-id", "4", "-o", "log.retention.ms = 5", "--log-level=debug"}}
 	c := mustLoad(t, u)
-	if c.NodeID != 4 || c.Topics.DefaultPartitions != 3 || c.DataDir != "/env" || c.Rack != "r" ||
+	if c.NodeID != 4 || c.Declared()["num.partitions"] != "3" || c.DataDir != "/env" || c.Rack != "r" ||
 		c.Log.Level.String() != "DEBUG" || !c.Log.NoColor {
 		t.Errorf("got %+v", c)
 	}
@@ -101,7 +101,7 @@ func TestKafkasOwnFileIsTakenAsItIs(t *testing.T) {
 	text, err := os.ReadFile("testdata/kafka-single.properties")
 	require.NoError(t, err)
 	c := mustLoad(t, user{file: string(text)})
-	if c.NodeID != 7 || c.DataDir != "/tmp/kraft-combined-logs" || c.Topics.DefaultPartitions != 2 || c.Offsets.ReplicationFactor != 1 ||
+	if c.NodeID != 7 || c.DataDir != "/tmp/kraft-combined-logs" || c.Declared()["num.partitions"] != "2" || c.Declared()["offsets.topic.replication.factor"] != "1" ||
 		c.Sockets.SendBufferBytes != 102400 {
 		t.Errorf("got %+v", c)
 	}

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/fstest"
+
+	"github.com/chronik/chronik/internal/kafka/settings"
 )
 
 // inImage loads the configuration of a container, and describes it or its error. Each file is NAME=TEXT.
@@ -26,7 +28,8 @@ func inImage(t *testing.T, environ []string, mount string, files ...string) stri
 	if k := c.Cluster; k != nil {
 		text += fmt.Sprintf("; at %s with %v, bootstrap %t, agreement %t", k.Advertised, k.Peers, k.Bootstrap, k.Agreement)
 	}
-	return fmt.Sprintf("%s. %d partitions, topics %v, %v %q %q", text, c.Topics.DefaultPartitions, c.FirstTopics, c.Ignored, c.Warnings, c.Refusals)
+	return fmt.Sprintf("%s. %d partitions, topics %v, %v %q %q", text, settings.Layers{Static: c.Declared()}.Integer("num.partitions"),
+		c.FirstTopics, c.Ignored, c.Warnings, c.Refusals)
 }
 
 func TestRedpandasFlagsAreTranslatedOrRefused(t *testing.T) {

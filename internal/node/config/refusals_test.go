@@ -95,7 +95,7 @@ func TestOneOtherVoterIsJoined(t *testing.T) {
 		c.Cluster.Agreement || c.Cluster.Bind[0] != "127.0.0.1:9100" {
 		t.Errorf("%+v", c.Cluster)
 	}
-	if c.IfAlone == nil || c.Topics.DefaultReplicationFactor != 3 {
+	if c.IfAlone == nil || shownFactor(c) != 3 {
 		t.Errorf("if alone: %v; %+v", c.IfAlone, c.Topics)
 	}
 	stops(t, user{file: "node.id=2\ncontroller.quorum.voters=1@a.example:7\n"}, "set raft.addr")

@@ -16,8 +16,8 @@ func TestADedicatedControllerHasNoListenerForClients(t *testing.T) {
 	}
 	for _, voter := range []string{"1@c1:9093", "1@0.0.0.0:9093"} {
 		c = mustLoad(t, user{file: controller + "controller.listener.names=CONTROLLER\ncontroller.quorum.voters=" + voter})
-		if !c.Cluster.Bootstrap || c.Topics.DefaultReplicationFactor != 3 {
-			t.Errorf("the only voter, %s: %+v with %d replicas", voter, c.Cluster, c.Topics.DefaultReplicationFactor)
+		if !c.Cluster.Bootstrap || shownFactor(c) != 3 {
+			t.Errorf("the only voter, %s: %+v with %d replicas", voter, c.Cluster, shownFactor(c))
 		}
 	}
 }

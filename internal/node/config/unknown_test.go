@@ -54,7 +54,7 @@ func TestVariablesOfKafkasImagesCount(t *testing.T) {
 		"KAFKA_NUM_PARTITIONS=4", "KAFKA_CFG_MESSAGE_MAX_BYTES=7000000", "KAFKA_CFG_NUM_PARTITIONS=6", "KAFKA_RACK=", "KAFKA_BROKER_RACK=",
 	}})
 	if c.NodeID != 5 || len(c.Listeners) != 2 || c.Listeners[1].AdvertisedPort != 32062 || c.Listeners[1].TLS == nil ||
-		c.Topics.DefaultPartitions != 4 || c.Static["message.max.bytes"] != "7000000" || c.DataDir != "/file" || c.Rack != "r" {
+		c.Declared()["num.partitions"] != "4" || c.Static["message.max.bytes"] != "7000000" || c.DataDir != "/file" || c.Rack != "r" {
 		t.Errorf("got %+v", c)
 	}
 	if i := slices.IndexFunc(c.Ignored, func(i Ignored) bool { return i.Reason == fileReason }); i < 0 ||

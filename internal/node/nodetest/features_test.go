@@ -20,18 +20,18 @@ func TestMetadataVersionIsAFeature(t *testing.T) {
 	versions.Version = 4
 	resp := raw.Ask(versions).(*kmsg.ApiVersionsResponse)
 	if len(resp.SupportedFeatures) != 5 || resp.SupportedFeatures[0].Name != "metadata.version" ||
-		resp.SupportedFeatures[0].MinVersion != 29 || resp.SupportedFeatures[0].MaxVersion != 34 {
+		resp.SupportedFeatures[0].MinVersion != 29 || resp.SupportedFeatures[0].MaxVersion != 35 {
 		t.Errorf("%+v", resp.SupportedFeatures)
 	}
 	if len(resp.FinalizedFeatures) != 5 || resp.FinalizedFeatures[1].Name != "transaction.version" ||
 		resp.FinalizedFeatures[1].MaxVersionLevel != 2 || resp.FinalizedFeatures[0].Name != "metadata.version" ||
-		resp.FinalizedFeatures[0].MaxVersionLevel != 34 || resp.FinalizedFeaturesEpoch < 1 {
+		resp.FinalizedFeatures[0].MaxVersionLevel != 35 || resp.FinalizedFeaturesEpoch < 1 {
 		t.Errorf("%+v of %d", resp.FinalizedFeatures, resp.FinalizedFeaturesEpoch)
 	}
 	update := func(version int16, change func(*kmsg.UpdateFeaturesRequest, *kmsg.UpdateFeaturesRequestFeatureUpdate), words string) {
 		t.Helper()
 		r, u := kmsg.NewPtrUpdateFeaturesRequest(), kmsg.NewUpdateFeaturesRequestFeatureUpdate()
-		u.Feature, u.MaxVersionLevel, u.UpgradeType = "metadata.version", 34, 1
+		u.Feature, u.MaxVersionLevel, u.UpgradeType = "metadata.version", 35, 1
 		change(r, &u)
 		r.FeatureUpdates = append(r.FeatureUpdates, u)
 		r.Version = version
@@ -55,11 +55,11 @@ func TestMetadataVersionIsAFeature(t *testing.T) {
 	type feature = kmsg.UpdateFeaturesRequestFeatureUpdate
 	update(2, func(*request, *feature) {}, "")
 	update(2, func(r *request, u *feature) { r.ValidateOnly = true }, "")
-	update(2, func(_ *request, u *feature) { u.MaxVersionLevel = 35 }, "The controller knows metadata.version 34 (4.5-IV0)")
+	update(2, func(_ *request, u *feature) { u.MaxVersionLevel = 36 }, "The controller knows metadata.version 34 (4.5-IV0) to 35 (4.5-IV1)")
 	update(2, func(_ *request, u *feature) { u.MaxVersionLevel, u.UpgradeType = 29, 2 },
-		"Unsupported metadata.version downgrade from 34 to 29")
+		"Unsupported metadata.version downgrade from 35 to 29")
 	update(2, func(_ *request, u *feature) { u.MaxVersionLevel, u.UpgradeType = 29, 3 },
-		"Unsupported metadata.version downgrade from 34 to 29")
+		"Unsupported metadata.version downgrade from 35 to 29")
 	update(2, func(_ *request, u *feature) { u.Feature, u.MaxVersionLevel = "transaction.version", 2 }, "")
 	update(2, func(_ *request, u *feature) { u.Feature, u.MaxVersionLevel = "transaction.version", 1 },
 		"It is 2 in every cluster")

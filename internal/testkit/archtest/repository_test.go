@@ -31,6 +31,7 @@ func TestRepository(t *testing.T) {
 		{"one package starts nodes", Launchers},
 		{"one table has the notes of mirrors", RawMirrorNotes},
 		{"one table knows clients by name", ClientNames},
+		{"the active controller reads the cluster's settings", ClusterSettings},
 		{"an ordinary partition reads without the optional features", FeaturesInPartition},
 		{"one function quotes commands", PastedCommands},
 		{"no unfinished work", UnfinishedWork},

@@ -127,6 +127,9 @@ func (b *Broker) AwaitReady() {
 	case <-time.After(startMax):
 		b.T.Fatal("the broker did not start in time")
 	}
+	if len(b.running.Endpoints()) == 0 {
+		return // a dedicated controller has no address for clients
+	}
 	e := b.running.Endpoints()[0]
 	b.Addr = net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 }

@@ -328,7 +328,7 @@ func (p *process) raftIdle() {
 	// Most commands ignore their reply: their senders watch the image.
 	var ready []quorum.Reply
 	ready, p.proposals = p.machine.Decide(p.proposals, controller.Env{
-		Now: p.clock(), NewID: p.c.newID, Partitions: 1, ReplicationFactor: 1,
+		Now: p.clock(), NewID: p.c.newID,
 		Verdicts: p.verdicts(),
 	})
 	p.deliverReplies(ready)

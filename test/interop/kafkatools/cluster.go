@@ -20,11 +20,11 @@ func clusterChecks(s *harness.Suite) {
 	s.Check("features: describe, and upgrade to what it is", func(c *harness.Check) {
 		out := c.Kafka("features", "describe")
 		c.Matches(out, `^Feature: metadata\.version\s+SupportedMinVersion: \d\.\d-IV\d\s+SupportedMaxVersion: `+
-			`4\.5-IV0\s+FinalizedVersionLevel: 4\.5-IV0\s+Epoch: [1-9]\d*`,
+			`(4\.5-IV1|UNKNOWN 35)\s+FinalizedVersionLevel: (4\.5-IV1|UNKNOWN 35)\s+Epoch: [1-9]\d*`,
 			`^Feature: transaction\.version\s+SupportedMinVersion: 0\s+SupportedMaxVersion: 2\s+FinalizedVersionLevel: 2\s`)
-		c.Matches(c.Kafka("features", "upgrade", "--feature", "metadata.version=34"), `^metadata\.version was upgraded to 34\.$`)
-		c.Matches(c.KafkaFails("features", "upgrade", "--feature", "metadata.version=35"),
-			`^Could not upgrade metadata\.version to 35\. .*Invalid update version 35 for feature metadata\.version\.`)
+		c.Matches(c.Kafka("features", "upgrade", "--feature", "metadata.version=35"), `^metadata\.version was upgraded to 35\.$`)
+		c.Matches(c.KafkaFails("features", "upgrade", "--feature", "metadata.version=36"),
+			`^Could not upgrade metadata\.version to 36\. .*Invalid update version 36 for feature metadata\.version\.`)
 	})
 	s.Check("metadata-quorum describe --status", func(c *harness.Check) {
 		out := c.Kafka("metadata-quorum", "describe", "--status")

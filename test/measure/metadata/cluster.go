@@ -39,7 +39,6 @@ func (s *cluster) open(ctx context.Context) error {
 	disk := storage.NewDisk(storage.DiskOptions{FS: vfs.OS(), Dir: s.dir, Logger: logger, RecoveryPointInterval: time.Minute})
 	q, err := quorum.New(quorum.Options{
 		Node: 1, FS: vfs.OS(), Dir: s.dir, Disk: disk, Logger: logger,
-		Env: func() controller.Env { return controller.Env{Partitions: 1, ReplicationFactor: replicas} },
 	})
 	if err != nil {
 		return err

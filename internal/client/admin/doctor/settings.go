@@ -133,8 +133,8 @@ func settingTo(name, value string, f Finding) Finding {
 // behaviour from node to node. Addresses, paths and memory limits may differ.
 func mustAgree() []string {
 	names := []string{
-		"allow.everyone.if.no.acl.found", "authorizer.class.name", "default.replication.factor", "log.cleaner.enable", "num.partitions",
-		"broker.session.timeout.ms", "replica.lag.time.max.ms", "sasl.enabled.mechanisms", "socket.request.max.bytes",
+		"allow.everyone.if.no.acl.found", "authorizer.class.name", "log.cleaner.enable",
+		"replica.lag.time.max.ms", "sasl.enabled.mechanisms", "socket.request.max.bytes",
 		"schema.subject.rights", "ssl.client.auth", "ssl.principal.mapping.rules", "super.users",
 		"sasl.oauthbearer.groups.claim.delimiter", "sasl.oauthbearer.groups.claim.name",
 	}
@@ -142,8 +142,11 @@ func mustAgree() []string {
 		names = append(names, d.Fallbacks...)
 	}
 	for _, d := range settings.Broker() {
+		if settings.OwnerOf(d.Name) == settings.OwnedByCluster {
+			names = append(names, d.Name)
+		}
 		switch family, _, _ := strings.Cut(d.Name, "."); family {
-		case "auto", "balancer", "delete", "group", "offsets", "share", "transaction", "transactional":
+		case "auto", "delete", "group", "offsets", "share", "transaction", "transactional":
 			names = append(names, d.Name)
 		}
 	}

@@ -109,6 +109,8 @@ const (
 
 	NodeDown   Kind = "node_down"
 	NodeSilent Kind = "node_silent"
+	// SettingLacked leaves a cluster healthy, so that a secret can be changed node by node.
+	SettingLacked Kind = "setting_lacked"
 
 	Offline         Kind = "partitions_offline"
 	UnderMinISR     Kind = "under_min_isr"
@@ -162,8 +164,9 @@ func classes() map[Kind]class {
 		VoterUnheard: {Quorum, Degraded, Warning},
 		VoterMissing: {Quorum, Degraded, Warning},
 
-		NodeDown:   {Nodes, Degraded, Warning},
-		NodeSilent: {Nodes, Degraded, Warning},
+		NodeDown:      {Nodes, Degraded, Warning},
+		NodeSilent:    {Nodes, Degraded, Warning},
+		SettingLacked: {Nodes, Healthy, Warning},
 
 		Offline:         {Leaders, Unavailable, Critical},
 		ISRInOneRack:    {Replication, Unavailable, Critical},

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/chronik/chronik/internal/client/admin/survey"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
@@ -26,6 +27,7 @@ func machineOf(n survey.Node) *nodeinfo.Machine {
 }
 
 func (e *examination) checkMachines() {
+	e.checkLackedSettings()
 	for _, n := range e.Nodes {
 		m := machineOf(n)
 		if m == nil {
@@ -57,6 +59,21 @@ func (e *examination) checkMachines() {
 				Meaning: "TLS handshakes fail with an invalid certificate.", Remedy: r.Remedy,
 			})
 		}
+	}
+}
+
+// checkLackedSettings reports the nodes that lack some of the brokers' settings. Every node lists them all.
+func (e *examination) checkLackedSettings() {
+	i := slices.IndexFunc(e.Nodes, func(n survey.Node) bool { return machineOf(n) != nil && len(machineOf(n).Lacked) > 0 })
+	if i < 0 {
+		return
+	}
+	for _, l := range machineOf(e.Nodes[i]).Lacked {
+		e.add(Finding{
+			Kind: SettingLacked, Node: &l.Node, What: "lacks the brokers' " + strings.Join(l.Names, ", "),
+			Meaning: "While it is the active controller, restore points may be missing or lack the users, and mirrors may fail or go unaudited.",
+			Remedy:  "Give it the values that most brokers have, and restart it.",
+		})
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"strconv"
 	"strings"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
@@ -51,6 +50,8 @@ type View struct {
 	Image  *meta.Image
 	Node   model.NodeID
 	Static map[string]string
+	// Settings gives the defaults with which the controller creates topics.
+	Settings meta.ClusterSettings
 
 	planned         string
 	plannedSettings map[string]string
@@ -105,18 +106,12 @@ func (v View) CheckCreation(rules settings.DeadLetter) *Problem {
 	if rules.Topic == v.planned || v.Image.Topics.ByName(rules.Topic) != nil {
 		return nil
 	}
-	number := func(name string) int64 {
-		e, _ := settings.Layers{Static: v.Static}.BrokerSetting(name)
-		n, _ := strconv.ParseInt(e.Value, 10, 32) // the node has checked it at its start
-		return n
-	}
 	topic := controller.CreateTopic{Name: rules.Topic, Partitions: -1, ReplicationFactor: -1, Configs: map[string]*string{}}
 	for name, value := range createdSettings() {
 		topic.Configs[name] = &value
 	}
 	_, result, _ := controller.CreateTopics{Topics: []controller.CreateTopic{topic}, ValidateOnly: true}.Decide(v.Image, controller.Env{
-		Partitions: int32(number("num.partitions")), ReplicationFactor: int16(number("default.replication.factor")), Static: v.Static,
-		NewID: func() model.UUID { return model.UUID{} },
+		Settings: v.Settings, NewID: func() model.UUID { return model.UUID{} },
 	}) // it fails only during a restore
 	if created, ok := result.(controller.CreateTopicsResult); ok && created.Topics[0].Err != nil {
 		return problemf(Missing, "there is no topic %s, and the brokers cannot create it, so create it with %s=true: %s",

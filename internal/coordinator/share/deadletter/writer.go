@@ -29,6 +29,8 @@ type Writer struct {
 	Relay *relay.Relay
 	// Static holds the broker's settings from file, environment and flags.
 	Static map[string]string
+	// Settings is as in View.
+	Settings meta.ClusterSettings
 	// HeldBytesMax is record.Limits.HeldBytesMax for the records that are copied.
 	HeldBytesMax int64
 	// Create creates a topic with the default partition count and replication factor. A *wire.Error is a rejection by
@@ -81,7 +83,7 @@ func (w *Writer) open(ctx context.Context, rules settings.DeadLetter) (destinati
 }
 
 func (w *Writer) view(image *meta.Image) View {
-	return View{Image: image, Node: w.Relay.Node, Static: w.Static}
+	return View{Image: image, Node: w.Relay.Node, Static: w.Static, Settings: w.Settings}
 }
 
 // ErrPolicy means that the dead-letter topic cannot be created until somebody acts. The dead letters wait for that.

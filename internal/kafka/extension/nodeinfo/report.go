@@ -79,6 +79,12 @@ type Log struct {
 	Lag map[int32]int64 `json:"lag,omitempty"`
 }
 
+// LackedSettings names settings that a node needs in its own file, such as secrets, and in which it differs from the brokers.
+type LackedSettings struct {
+	Node  int32    `json:"node"`
+	Names []string `json:"names"`
+}
+
 // Machine is a node's process and its disks.
 type Machine struct {
 	Version   string  `json:"version"`
@@ -91,6 +97,8 @@ type Machine struct {
 	Journal *Journal `json:"journal,omitempty"`
 	// Renewals lists the certificates that expire soon, or are not valid.
 	Renewals []Renewal `json:"renewals,omitempty"`
+	// Lacked lists the nodes of the cluster that lack some of the brokers' settings. A dedicated controller cannot report that itself.
+	Lacked []LackedSettings `json:"lacked_settings,omitempty"`
 	// Alarms lists the faults of its storage. It is never nil, which the command line of release 0.7 would call unchecked.
 	Alarms []Alarm `json:"alarms"`
 	// HungNodes are fenced because their disks hang, so they cannot say that themselves. Only the active controller lists them.

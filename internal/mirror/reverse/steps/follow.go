@@ -230,7 +230,7 @@ func truncate(ctx context.Context, m *site.Mirror, cuts map[fetch.ID]cut) (err e
 		uploads.SetLimit(uploadsAtOnce)
 		for i, c := range some {
 			changes[i] = c.MirroredLogChange
-			if t := image.Topics.ByID(c.Topic); t != nil && t.RemoteOf(c.Partition).End > c.stable && m.Shorten != nil {
+			if t := image.Topics.ByID(c.Topic); t != nil && t.RemoteOf(c.Partition).End > c.stable {
 				uploads.Go(func() (err error) {
 					changes[i].Remote, err = m.Shorten(ctx, image, t, c.Partition, c.stable)
 					return err
