@@ -21,6 +21,8 @@ type voterState struct {
 	Voters []model.NodeID
 	// Registration identifies the node and its data directory.
 	Registration controller.RegisterBroker
+	// ConfiguredID is Options.ClusterID.
+	ConfiguredID string `json:",omitempty"`
 }
 
 // blockers are the reasons why a cluster cannot be founded yet.

@@ -11,6 +11,9 @@
 // then on package membership keeps the node in the cluster. AutoJoin, if enabled, replaces voters that have lost their
 // data (autojoin.go).
 //
+// Every handshake shows whether two nodes are of one cluster (identity.go). An only voter that has started on an empty disk or an old
+// copy gives way to the nodes that have the cluster's metadata (give_way.go).
+//
 // A node that has its cluster's id, but damaged or outdated metadata, gets a copy from the leader (repair.go). If most voters are
 // lost, PlanRecovery makes a cluster of the nodes that are left (recover.go), and the others are refused from then on (era.go).
 // A node that returns asks about a recovery before it takes part in the quorum (fence.go).

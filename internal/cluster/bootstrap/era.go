@@ -17,7 +17,8 @@ import (
 const (
 	// leftOutText begins the rejection of a node that a recovery has left out. Other releases match it: do not change it.
 	leftOutText = "the cluster was recovered without "
-	// leftOutFile, in the data directory, has that rejection. The node then does not start, even if the cluster is out of reach.
+	// leftOutFile, in the data directory, has that rejection, or the error of LeaveSecondCluster. The node then does not start, even if the
+	// cluster is out of reach.
 	leftOutFile     = "left-out"
 	leftOutBytesMax = 64 << 10
 )
@@ -54,14 +55,19 @@ func (n *Node) StopIfLeftOut(node model.NodeID, r *peer.Rejection) bool {
 
 func (n *Node) stopLeftOut(why error) {
 	if n.halted.CompareAndSwap(false, true) {
-		n.o.Fail(errors.Join(why, vfs.WriteFileAtomically(n.o.FS, filepath.Join(n.o.Dir.Path, leftOutFile), []byte(why.Error()))))
+		n.o.Fail(markLeftOut(n.o.FS, n.o.Dir.Path, why))
 	}
 }
 
-// checkNotLeftOut refuses a data directory that StopIfLeftOut has marked.
-func checkNotLeftOut(o *Options) error {
-	path := filepath.Join(o.Dir.Path, leftOutFile)
-	why, err := vfs.ReadFile(o.FS, path, leftOutBytesMax)
+// markLeftOut writes leftOutFile, and returns why together with any error.
+func markLeftOut(fsys vfs.FS, dir string, why error) error {
+	return errors.Join(why, vfs.WriteFileAtomically(fsys, filepath.Join(dir, leftOutFile), []byte(why.Error())))
+}
+
+// CheckNotLeftOut refuses a data directory that StopIfLeftOut or LeaveSecondCluster has marked.
+func CheckNotLeftOut(fsys vfs.FS, dir string) error {
+	path := filepath.Join(dir, leftOutFile)
+	why, err := vfs.ReadFile(fsys, path, leftOutBytesMax)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil

@@ -91,7 +91,11 @@ func (n *Node) MayHear(from model.NodeID) bool {
 			return false
 		}
 	}
-	c.note(from, n.quorum.Leader() != model.NoNode)
+	led := n.quorum.Leader() != model.NoNode
+	if led && from != n.o.Node {
+		n.followed.Store(true)
+	}
+	c.note(from, led)
 	return !n.halted.Load()
 }
 
@@ -166,6 +170,7 @@ func (n *Node) askNode(ctx context.Context, node model.NodeID, address string) (
 	switch r, rejected := errors.AsType[*peer.Rejection](err); {
 	case err == nil:
 		n.learnAddress(h)
+		n.giveWay(n.identity(), h)
 	case rejected && !n.StopIfLeftOut(node, r) && isOutdated(r) && !n.registered.Load():
 		n.Rejected(node, r)
 	}

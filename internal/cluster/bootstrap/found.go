@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -32,7 +33,7 @@ type foundRequest struct {
 // voterState returns what this node reports to the other voters.
 func (n *Node) voterState() voterState {
 	voters := n.voters()
-	s := voterState{New: len(voters) == 0, Registration: n.o.Registration()}
+	s := voterState{New: len(voters) == 0, Registration: n.o.Registration(), ConfiguredID: n.o.ClusterID}
 	switch {
 	case n.o.Adopted, len(voters) == 0 && (n.o.Dir.ClusterID() != "" || n.exists.Load()):
 		s.New = false // so that no empty cluster is founded in its place
@@ -48,13 +49,16 @@ func (n *Node) voterState() voterState {
 // initial image and nothing more passes it on, because the node that made it may be gone.
 func (n *Node) found(ctx context.Context) {
 	var states map[model.NodeID]voterState
+	listened := time.Now().Add(ListenBeforeFounding)
 	for {
 		applied, voters := n.quorum.Applied(), n.voters()
 		switch {
 		case n.quorum.Withdrawn() != nil:
 			return
 		case len(voters) == 0 && n.o.Agreement && !n.o.Adopted:
-			states = n.tryToFound(ctx, states)
+			if time.Now().After(listened) {
+				states = n.tryToFound(ctx, states)
+			}
 		case len(voters) == 0, n.quorum.Leader() != model.NoNode, applied.Index != quorum.BeginningIndex || applied.ClusterID == "":
 			return
 		default:
@@ -76,7 +80,13 @@ func (n *Node) found(ctx context.Context) {
 func (n *Node) tryToFound(ctx context.Context, earlier map[model.NodeID]voterState) map[model.NodeID]voterState {
 	own := n.voterState()
 	states := n.askVoters(ctx, own.Voters, foundRequest{})
-	image, blocked, err := initialImage(own, earlier, states, newClusterID(n.o.ClusterID))
+	configured := own.ConfiguredID
+	for _, s := range states {
+		if configured = cmp.Or(configured, s.ConfiguredID); s.ConfiguredID != "" && !model.SameClusterID(configured, s.ConfiguredID) {
+			return nil // the two refuse each other's handshakes, and log that
+		}
+	}
+	image, blocked, err := initialImage(own, earlier, states, newClusterID(configured))
 	n.blockers.Store(&blocked)
 	if err == nil && image != nil && ctx.Err() == nil {
 		n.logger.Info("All voters are up and empty: founding a new cluster", "cluster", image.ClusterID, "voters", own.Voters)

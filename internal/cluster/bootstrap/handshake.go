@@ -1,7 +1,7 @@
 package bootstrap
 
 import (
-	"errors"
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -26,8 +26,12 @@ func (n *Node) knownCluster() (cluster string, voters []model.NodeID) {
 func (n *Node) Hello() peer.Hello {
 	cluster, voters := n.knownCluster()
 	applied, term := n.quorum.LastApplied()
+	configured := n.o.ClusterID
+	if cluster != "" {
+		configured = ""
+	}
 	return peer.Hello{
-		ClusterID: cluster, Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: voters,
+		ClusterID: cluster, ConfiguredID: configured, Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: voters,
 		Logged: n.logged(), Address: n.o.Address(), State: n.state(), Applied: applied, AppliedTerm: term,
 		Era: uint32(quorum.EraOf(n.quorum.Applied().Index)), // last, so that it is as new as the rest
 	}
@@ -35,23 +39,18 @@ func (n *Node) Hello() peer.Hello {
 
 // CheckPeer decides whether another node may talk to this one. It is peer.Options.CheckPeer.
 func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
-	cluster, voters := n.knownCluster()
+	i := n.identity()
 	v := localView{
-		node: n.o.Node, cluster: cluster, confirmed: n.quorum.Image().ClusterID != "",
-		voters: voters, brokers: n.quorum.Applied().Brokers,
+		node: n.o.Node, cluster: i.ClusterID, confirmed: n.quorum.Image().ClusterID != "", voters: i.Voters, brokers: i.Image.Brokers,
 		liveness: func(node model.NodeID) liveness { return n.duplicates.liveness(node, n.ping) },
 	}
 	_, v.term = n.quorum.LastApplied()
-	if r := checkEra(n.quorum.Applied(), h, v.confirmed); r != nil {
+	if r := checkEra(i.Image, h, v.confirmed); r != nil {
 		return r
 	}
-	if r := n.voterDisks.check(n.o.Node, voters, n.quorum.Applied(), h); r != nil {
-		if r.Final {
-			n.o.Fail(errors.New(r.Reason))
-		}
-		return &peer.Rejection{Reason: r.Reason} // the voters' own cluster is in order
+	if r := cmp.Or(n.giveWay(i, h), i.Check(h, v.confirmed)); r != nil {
+		return r
 	}
-	n.noteOwnCluster(h)
 	n.learnAddress(h)
 	if h.Purpose == peer.PurposeCheck {
 		return n.answerCheck(h, v.term)
@@ -59,7 +58,11 @@ func (n *Node) CheckPeer(h peer.Hello) *peer.Rejection {
 	if n.o.AutoJoin {
 		v.demote = n.demoteLater
 	}
-	return v.check(h)
+	r := v.check(h)
+	if r == nil && (h.ClusterID == "" || n.quorum.Leader() == n.o.Node) { // it may apply a snapshot before MayHear gets its answer
+		n.followed.Store(true)
+	}
+	return r
 }
 
 // localView is what this node knows about its cluster from its own disk. It decides which nodes may connect, from
@@ -80,7 +83,7 @@ type localView struct {
 // check returns nil if the node may talk to this one. A rejection is final only if this node has heard from a
 // majority since its start. Until then this node may be the one that is wrong.
 //
-// A node with our cluster id is, or was, a member. It is accepted: it may know newer members
+// Identity.Check has passed. So a node with a cluster id is, or was, a member. It is accepted: it may know newer members
 // than we do, and a removed member does no harm (quorum.Machine.ChangeMembers). The exceptions are a node whose log is
 // older than one that it has had, until it has withdrawn from the quorum (rejectOutdated), and one that a recovery has left out (checkEra).
 //
@@ -98,9 +101,6 @@ func (v localView) check(h peer.Hello) *peer.Rejection {
 	switch {
 	case h.Node == v.node:
 		return reject("node %d is here already: give each node a --node-id of its own", h.Node)
-	case v.cluster != "" && h.ClusterID != "" && h.ClusterID != v.cluster:
-		return reject("this is cluster %s, and node %d's data directory is of cluster %s: choose another --data-dir, or correct --peers",
-			v.cluster, h.Node, h.ClusterID)
 	case emptied && (joins || founds):
 		return v.rejectEmptyVoter(h.Node, before)
 	case founds && v.cluster != "" && !slices.Equal(h.Voters, v.voters):

@@ -32,12 +32,14 @@ type Options struct {
 	Bootstrap bool
 	// Agreement founds one once all peers report an empty data directory and the same voters.
 	Agreement bool
+	// Exists is set if a node of this node's cluster has called already, so that an empty data directory founds none.
+	Exists bool
 	// Adopted is set if the data directory was Kafka's. The caller then gives the quorum its initial metadata before
 	// Register, and this package founds nothing.
 	Adopted bool
 	// AutoJoin is set if Node.AutoJoin runs.
 	AutoJoin bool
-	// ClusterID is the id for a cluster that this node founds; "" chooses a random one.
+	// ClusterID is the id of the only cluster that a new node founds or joins. With "" it joins any, or chooses a random id.
 	ClusterID string
 	Syntax    Syntax
 
@@ -104,13 +106,14 @@ type Node struct {
 	blockers   atomic.Pointer[blockers] // of the last attempt to found a cluster by agreement
 	rejections rejections
 	duplicates duplicateIDs
-	voterDisks voterDisks
 	emptied    chan *meta.Broker // capacity 1: a voter for AutoJoin to demote
 
 	ranBefore     bool   // an earlier run on this directory has applied its registration
 	loggedAtStart uint64 // Hello.Logged before the quorum ran
 	registered    atomic.Bool
-	exists        atomic.Bool // see noteOwnCluster
+	exists        atomic.Bool // this node has no data, and a node of its cluster has called: see giveWay
+	followed      atomic.Bool // another node may have got metadata from a leader of this run
+	gaveWay       atomic.Bool // this node has withdrawn as an only voter
 	halted        atomic.Bool // the node stops, and takes no part in the quorum: it is left out, or has met an obsolete node
 	obsolete      sync.Map    // the peer.ObsoleteErrors that were logged
 	contacts      contacts
@@ -122,8 +125,7 @@ type Node struct {
 // Register founds or joins a cluster if necessary, and returns once member has registered the node. The network
 // and the quorum must be running.
 func (n *Node) Register(ctx context.Context, member *membership.Member) error {
-	only := slices.Equal(n.voters(), []model.NodeID{n.o.Node}) // its quorum needs no messages
-	if only && !n.MayHear(n.o.Node) && (n.halted.Load() || n.o.Stopping.Err() != nil) {
+	if n.isOnlyVoter() && !n.MayHear(n.o.Node) && (n.halted.Load() || n.o.Stopping.Err() != nil) { // its quorum needs no messages
 		<-ctx.Done() // the node stops
 		return ctx.Err()
 	}
@@ -136,6 +138,7 @@ func (n *Node) Register(ctx context.Context, member *membership.Member) error {
 	admitted := make(chan struct{})
 	go n.join(ctx, admitted)
 	go n.found(ctx)
+	go n.electSelf(ctx)
 	if err := member.Register(ctx, n.o.Registration()); err != nil {
 		return explainUnmigrated(err)
 	}
@@ -152,10 +155,10 @@ func (n *Node) Register(ctx context.Context, member *membership.Member) error {
 
 // MaybeCampaign starts an election if there is no leader and this node is the voter with the lowest id. It is
 // called when another voter comes up, so that a starting cluster need not wait for an election timeout. Voters that
-// have a leader refuse their vote.
+// have a leader refuse their vote. An only voter is left to electSelf.
 func (n *Node) MaybeCampaign() error {
 	voters := n.voters()
-	if n.quorum.Leader() != model.NoNode || len(voters) == 0 || voters[0] != n.o.Node {
+	if n.quorum.Leader() != model.NoNode || len(voters) < 2 || voters[0] != n.o.Node {
 		return nil
 	}
 	return n.quorum.Campaign(n.o.Stopping)

@@ -60,10 +60,14 @@ func Open(ctx context.Context, o Options) (*Node, error) {
 	case cluster == "" && o.Adopted:
 		n.joins = true
 	case cluster == "":
-		n.joins = !o.Bootstrap
+		if o.Bootstrap && len(o.Peers) == 0 { // it has no peer to ask first, so it waits for calls as the voters of an agreement do
+			n.o.Bootstrap, n.o.Agreement = false, true
+		}
+		n.joins = !n.o.Bootstrap
+		n.exists.Store(o.Exists)
 		return n, n.prepareDirectory(ctx, empty)
 	}
-	return n, checkNotLeftOut(&o)
+	return n, nil
 }
 
 // Joins is quorum.Options.Join: a quorum without metadata waits to be admitted, instead of founding a cluster.
@@ -102,7 +106,7 @@ func (n *Node) prepareDirectory(ctx context.Context, empty bool) error {
 	switch {
 	case o.Bootstrap:
 		return rejected
-	case empty && len(o.Peers) == 0:
+	case empty && len(o.Peers) == 0 && !o.Agreement:
 		return fmt.Errorf("data directory %s is empty: give %s to begin a cluster, %s that name a node of the cluster to join, "+
 			"or the --data-dir that this node had before", o.Dir.Path, o.Syntax.bootstrap(), o.Syntax.Peers)
 	}
@@ -119,7 +123,7 @@ func (n *Node) preflight(ctx context.Context, voters []model.NodeID) error {
 		Node: n.o.Node, TLS: n.o.TLS, Dial: n.o.Dial, Logger: n.logger,
 		Addresses: func(node model.NodeID) []string { return []string{n.o.Peers[node]} },
 		Hello: func() peer.Hello {
-			return peer.Hello{Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: voters}
+			return peer.Hello{Directory: n.o.Dir.ID(), Incarnation: n.o.Incarnation, Voters: voters, ConfiguredID: n.o.ClusterID}
 		},
 	})
 	running, stop := context.WithCancel(context.Background())
@@ -182,7 +186,8 @@ func (n *Node) Attach(q *quorum.Quorum, network *peer.Network) error {
 
 func (n *Node) standaloneError() error {
 	self := fmt.Sprintf("%d@%s", n.o.Node, n.o.Address())
-	const join = "data directory %s belongs to a standalone node: to have it join a cluster, empty the directory; to have others join it, "
+	const join = "data directory %s belongs to a standalone node: to have it join a cluster, give it a new directory, and keep this one, " +
+		"which has the only copy of its records; to have others join it, "
 	if n.o.Syntax.Flags {
 		return fmt.Errorf(join+"start it without --peers, and them without --bootstrap and with --peers %s", n.o.Dir.Path, self)
 	}

@@ -37,13 +37,13 @@ type Recovery struct {
 // PlanRecovery asks the other nodes how much metadata they have, and returns what a recovery with this node's would do. It changes
 // nothing. Nodes in gone count as gone unless they answer; others only if nothing listens.
 func PlanRecovery(ctx context.Context, o Options, remains *quorum.Remains, gone []model.NodeID) (*Recovery, error) {
-	if err := checkNotLeftOut(&o); err != nil {
+	if err := CheckNotLeftOut(o.FS, o.Dir.Path); err != nil {
 		return nil, err
 	}
 	r, members := &Recovery{Node: o.Node, Address: o.Address(), Before: remains.Image, Damage: remains.Damage}, remains.Members
 	if r.Before.Brokers.ByID(o.Node) == nil {
 		return nil, fmt.Errorf("data directory %s has no metadata of a cluster with node %d (%w): run this on another node that is left, "+
-			"or restore the directory from a backup", o.Dir.Path, o.Node, cmp.Or(r.Damage, errors.New("it has not joined one")))
+			"or keep this directory and start the node on a backup", o.Dir.Path, o.Node, cmp.Or(r.Damage, errors.New("it has not joined one")))
 	}
 	r.Voters = slices.Compact(slices.Sorted(slices.Values(slices.Concat(members.Voters, members.Leaving))))
 	if slices.Equal(r.Voters, []model.NodeID{o.Node}) && r.Damage == nil {

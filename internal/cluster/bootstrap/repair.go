@@ -88,6 +88,10 @@ func (n *Node) checkCaughtUp() error {
 
 // fetchCopy is quorum.Repair.Fetch. It asks all nodes in turn, since this one does not know the leader.
 func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
+	if n.gaveWay.Swap(false) && n.hasRun() { // the copy lacks the registration of this run
+		n.o.Fail(ErrRestart)
+		return nil, ErrRestart
+	}
 	for {
 		for _, node := range slices.Sorted(n.Others()) {
 			file, err := membership.FetchCopy(ctx, n.network, node)
@@ -107,10 +111,12 @@ func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 // HandleCopy serves membership.KindCopy.
 func (n *Node) HandleCopy(ctx context.Context, from model.NodeID, body []byte) ([]byte, error) {
 	return n.copies.Handle(from, body, func() ([]byte, error) {
-		switch leader := n.quorum.Leader(); {
+		switch leader, state := n.quorum.Leader(), n.state(); {
 		case leader == n.o.Node:
+			n.followed.Store(true)
 			return n.quorum.Copy(ctx)
-		case n.state() == peer.StateStarting:
+		case state == peer.StateStarting,
+			state == peer.StateRunning && !slices.Contains(n.voters(), n.o.Node) && (leader == model.NoNode || leader == from):
 			return n.copyWithoutLeader(ctx)
 		default:
 			return nil, &quorum.NotLeaderError{Leader: leader}

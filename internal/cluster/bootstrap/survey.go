@@ -1,6 +1,7 @@
 package bootstrap
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -39,11 +40,12 @@ func (s survey) wholeStart() bool {
 	return true
 }
 
-// newest returns the answer of the node that has applied the most. This node wins a tie.
+// newest returns the answer of the node that has applied the latest entry. This node wins a tie. The term counts first, since a node that
+// the others have left behind may have a longer log.
 func (s survey) newest() peer.Hello {
 	newest := s.answers[s.self]
 	for _, h := range s.answers {
-		if h.Applied > newest.Applied {
+		if cmp.Or(cmp.Compare(h.AppliedTerm, newest.AppliedTerm), cmp.Compare(h.Applied, newest.Applied)) > 0 {
 			newest = h
 		}
 	}
@@ -82,6 +84,8 @@ func (s survey) electionWait(crashed bool) time.Duration {
 	switch voters, others := s.absent(); {
 	case !slices.Contains(own, s.self) || 2*s.count(own, peer.StateStarting) <= len(own):
 		return 0 // no election depends on this node yet
+	case !s.wholeStart():
+		return 0 // a node that has been running has the newest metadata, or nearly
 	case len(others) > 0:
 		return nonVoterWait
 	case len(voters) > 0 && !crashed:
@@ -128,9 +132,9 @@ func (s survey) oldCopies() (n int) {
 //
 // That is so if they keep the voters from electing one, and nothing newer can come: every voter has answered, none has damaged metadata,
 // and none has applied more. The outdated ones have less than the node that has proved them so. One old copy, a voter that lags and one
-// that is down therefore still wait for the third.
+// that is down therefore still wait for the third. A node without a vote may have been running.
 func (s survey) mayGiveCopy() bool {
 	voters := s.answers[s.self].Voters
-	return s.wholeStart() && s.answers[s.self].State == peer.StateStarting && s.newest().Node == s.self &&
+	return len(voters) > 0 && s.newest().Node == s.self &&
 		s.count(voters, peer.StateStarting, peer.StateOutdated) == len(voters) && 2*s.count(voters, peer.StateStarting) <= len(voters)
 }

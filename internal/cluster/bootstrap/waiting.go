@@ -14,7 +14,9 @@ func (n *Node) LogWaiting() {
 	case why != nil:
 		n.logWithdrawn(why)
 	case len(voters) == 0 && n.exists.Load():
-		n.logger.Warn("Waiting to join: this voter's data directory is empty, and a broker has the cluster's data", "advice", LostVotersAdvice)
+		n.logger.Warn("Waiting to join: this node's data directory is empty, and other nodes have its cluster's data",
+			"nodes", n.withAddresses(slices.Sorted(n.Others())...),
+			"advice", lostDiskAdvice(n.o.Node)+". To found a new cluster instead, stop the old one's nodes, and restart this one")
 	case len(voters) == 0 && n.o.Agreement && !n.o.Adopted:
 		n.logBlockers()
 	case len(voters) == 0:

@@ -55,7 +55,7 @@ func (n *Node) state() peer.State {
 		return peer.StateOutdated
 	case why != nil || len(voters) == 0:
 		return peer.StateNoMetadata
-	case n.registered.Load() || n.quorum.Leader() != model.NoNode && len(voters) > 1: // an only voter elects itself unasked
+	case n.registered.Load() || n.quorum.Leader() != model.NoNode:
 		return peer.StateRunning
 	}
 	return peer.StateStarting
@@ -76,7 +76,7 @@ func (n *Node) newSurvey(answers map[model.NodeID]peer.Hello) survey {
 // mayTakePart compares this node's metadata with the answers of askNodes, and reports whether it may hear Raft's messages. If the
 // cluster starts as a whole, it waits briefly for absent nodes, which may have the newest metadata.
 func (n *Node) mayTakePart(ctx context.Context, answers map[model.NodeID]peer.Hello) bool {
-	for n.state() == peer.StateStarting && n.clusterID() != "" {
+	for repeated := false; n.state() == peer.StateStarting && n.clusterID() != ""; repeated = true {
 		s := n.newSurvey(answers)
 		for _, h := range s.answers {
 			// Of two nodes with different histories the one stops that has been left behind. The errors mean that it stops anyway.
@@ -84,17 +84,18 @@ func (n *Node) mayTakePart(ctx context.Context, answers map[model.NodeID]peer.He
 				_ = n.quorum.CompareHistory(ctx, h.Node, h.Applied, h.AppliedTerm)
 			}
 		}
-		if !s.wholeStart() {
-			return true
-		}
-		if newest := s.newest(); s.votersBehind() {
+		switch newest := s.newest(); {
+		case s.votersBehind() && !s.wholeStart() && !repeated:
+			// The voters may have elected a leader between their answers and that of the running node. The next round shows that.
+		case s.votersBehind():
 			if slices.Contains(newest.Voters, n.o.Node) {
 				_ = n.quorum.Outdated(ctx, fmt.Sprintf("node %d has applied entry %d, which no voter has", newest.Node, newest.Applied))
 			}
 			_ = retry.Sleep(ctx, surveyBackoff) // a survey makes the nodes that are asked take one too
 			return false
-		}
-		if wait := s.electionWait(!n.o.Dir.Clean); wait == 0 || n.start.waited(&n.start.electable) >= wait {
+		case !s.wholeStart() && !n.isOnlyVoter():
+			return true
+		case n.hasWaited(s):
 			if voters, others := s.absent(); len(voters)+len(others) > 0 {
 				_ = n.quorum.SkipTerms(ctx)
 			}
@@ -111,7 +112,13 @@ func (n *Node) mayTakePart(ctx context.Context, answers map[model.NodeID]peer.He
 	return true
 }
 
-// copyWithoutLeader returns this node's metadata for an outdated node, if the cluster was started from copies and this is the newest.
+// hasWaited reports whether this node has held back its vote for long enough.
+func (n *Node) hasWaited(s survey) bool {
+	wait := s.electionWait(!n.o.Dir.Clean)
+	return wait == 0 || n.start.waited(&n.start.electable) >= wait
+}
+
+// copyWithoutLeader returns this node's metadata for an outdated node, if the voters were started from copies and this is the newest.
 func (n *Node) copyWithoutLeader(ctx context.Context) ([]byte, error) {
 	applied, _ := n.quorum.LastApplied()
 	n.start.mu.Lock()
@@ -127,10 +134,10 @@ func (n *Node) copyWithoutLeader(ctx context.Context) ([]byte, error) {
 		if n.start.waited(&n.start.givable) < copyWait && len(absent) > 0 {
 			return nil, fmt.Errorf("the nodes %v may have newer metadata", absent)
 		}
-		n.logger.Warn("The nodes were started from copies that were taken at different moments; all go on with this node's metadata, "+
-			"which is the newest", "index", applied, "absent", absent)
+		n.logger.Warn("The voters were started from old copies of their disks; all go on with this node's metadata, which is the newest",
+			"index", applied, "absent", absent)
 		n.start.mu.Lock()
-		n.start.given = applied
+		n.start.given, n.start.givable = applied, time.Time{}
 		n.start.mu.Unlock()
 	}
 	return n.quorum.CopyApplied(ctx)

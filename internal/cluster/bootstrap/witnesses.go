@@ -62,6 +62,8 @@ func askWitnesses(ctx context.Context, o Options, image *meta.Image, voters, gon
 	for i, node := range slices.Sorted(maps.Keys(addresses)) {
 		w := &all[i]
 		*w = Witness{Node: node, Addresses: addresses[node], Absence: "its address is not known", declaredGone: slices.Contains(gone, node)}
+		hello := hello
+		hello.Registered = registeredIn(image, o.Node, node)
 		asking.Go(func() {
 			for _, address := range w.Addresses {
 				w.ask(ctx, o, hello, address)
@@ -120,7 +122,7 @@ func (w *Witness) ask(ctx context.Context, o Options, hello peer.Hello, address 
 
 // isStranger reports whether a rejection comes from a node with another id, or of another cluster. Rejections have no codes.
 func isStranger(r *peer.Rejection) bool {
-	return slices.ContainsFunc([]string{" listens there, not node ", "data directory is of cluster ", " begin a cluster, and node "},
+	return slices.ContainsFunc([]string{" listens there, not node ", otherClusterText, " begin a cluster, and node ", givesWayText},
 		func(text string) bool { return strings.Contains(r.Reason, text) })
 }
 

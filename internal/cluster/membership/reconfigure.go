@@ -130,7 +130,8 @@ const EmptyDirectoryText = "comes with an empty data directory"
 // EmptyVoterReason explains why a voter with an empty data directory is rejected, and how to fix that.
 func EmptyVoterReason(node model.NodeID) string {
 	return fmt.Sprintf("node %[1]d is a voter, and %[2]s. If that is the wrong directory, start the node with the one that it had before. "+
-		"Only if its disk is lost, run `chronik node replace %[1]d`, and then start the node without --bootstrap", node, EmptyDirectoryText)
+		"Only if its disk is lost, run `chronik node replace %[1]d`, and then start the node without --bootstrap. "+
+		"If most voters have lost their disks, keep the other nodes' directories, and see `chronik-server recover --help`", node, EmptyDirectoryText)
 }
 
 // AddVoter promotes a learner to voter once it has caught up with the metadata. directory, unless zero, is the id

@@ -98,7 +98,9 @@ func TestForeignNodeAtARegisteredAddressDoesNotStopAStart(t *testing.T) {
 	c.Kill(1, 2, 3)
 	foreign := c.Arguments(1)
 	foreign = slices.Delete(foreign, slices.Index(foreign, "--peers"), slices.Index(foreign, "--peers")+2)
-	brokertest.StartProcess(t, c.Binary, withOption(foreign, "--data-dir", filepath.Join(t.TempDir(), "foreign"))...)
+	foreign = withOption(foreign, "--data-dir", filepath.Join(t.TempDir(), "foreign"))
+	// Without an id of its own, it would take itself for node 1 on an emptied disk, and stop.
+	brokertest.StartProcess(t, "env", append([]string{"CLUSTER_ID=" + otherID, c.Binary}, foreign...)...)
 	third := brokertest.Launch(t, c.Binary, withOption(c.Arguments(3), "--peers", c.Specs[1].AsPeer())...)
 	third.Await("A node does not accept this one")
 	brokertest.Launch(t, c.Binary, withOption(c.Arguments(2), "--peers", c.Specs[2].AsPeer())...).AwaitReady()

@@ -204,7 +204,8 @@ func TestABrokerJoinsASingleNodeThatIsItsOwnVoter(t *testing.T) {
 	c.nodes[2].Kill()
 	require.NoError(t, os.RemoveAll(c.dir(1)))
 	c.launch(1, "broker,controller").AwaitReady()
-	expectRefusal(t, c.launch(2, "broker"), "which node 2 has never joined")
+	c.launch(2, "broker")
+	expectRefusal(t, c.nodes[1], secondCluster)
 }
 
 func TestOnlyABrokerWithTheSecretJoinsASecuredSingleNode(t *testing.T) {
@@ -237,28 +238,6 @@ func TestABrokerWithASecretRefusesAnOpenController(t *testing.T) {
 	c := newRolesCluster(t, 1)
 	c.launch(1, "controller")
 	expectRefusal(t, c.launch(2, "broker", brokertest.ClusterSecret), "node 1 has no secret or certificate")
-}
-
-// A compose file often has a fixed CLUSTER_ID, and volumes only for the brokers.
-func TestABrokerKeepsItsDataFromAControllerThatHasBegunAnew(t *testing.T) {
-	t.Parallel()
-	c := newRolesCluster(t, 1)
-	c.variables = []string{"CHRONIK_IN_IMAGE=true", "CLUSTER_ID=AAECAwQFBgcICQoLDA0ODw"}
-	c.launch(1, "controller")
-	c.launch(2, "broker").AwaitReady()
-	client := brokertest.Client(t, c.clientAddr[2])
-	client.CreateTopic("orders", 1, -1)
-	client.Write("orders", "a")
-	c.nodes[1].Kill()
-	require.NoError(t, os.Rename(c.dir(1), c.dir(0)))
-	c.launch(1, "controller").AwaitReady()
-	expectRefusal(t, c.nodes[2], "all have new data directories")
-	expectRefusal(t, c.launch(2, "broker"), "all have new data directories")
-
-	c.nodes[1].Kill()
-	c.launch(1, "controller", "log.dirs="+c.dir(0))
-	c.launch(2, "broker").AwaitReady()
-	c.expectRecords(2, "a")
 }
 
 // Goal: after the loss of all controllers, the printed steps give one cluster with the old records, and controllers with their old

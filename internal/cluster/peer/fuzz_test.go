@@ -80,6 +80,8 @@ func TestOffersSurviveTheirBytes(t *testing.T) {
 	checkOffer(t, full)
 	checkOffer(t, Hello{Purpose: PurposeCheck, State: StateStarting, Applied: 1 << 41, AppliedTerm: 7})
 	checkOffer(t, Hello{Purpose: PurposeStream, Shard: Shard{Index: 2, Count: 3}})
+	checkOffer(t, Hello{Purpose: PurposeLink, ConfiguredID: "c"})
+	checkOffer(t, Hello{Purpose: PurposeLink, Registered: Registered{Sender: model.UUID{1}, Receiver: model.UUID{2}, ReceiverAddress: "a:1"}})
 	full.Voters = append(full.Voters, 1)
 	if full.check() == nil {
 		t.Error("too many voters can be sent")

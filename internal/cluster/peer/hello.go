@@ -55,8 +55,19 @@ type Hello struct {
 	Applied, AppliedTerm uint64
 	// Shard is the part of the partitions that a stream is for. The acceptor repeats it.
 	Shard Shard
+	// ConfiguredID is the cluster id that the operator has given a sender that has no ClusterID yet, or "".
+	ConfiguredID string
+	// Registered is what the sender's metadata has about both ends of the connection. The Network fills it in.
+	Registered Registered
 	// Protocol is the version that the handshake has negotiated. It is not encoded in the Hello.
 	Protocol model.Protocol
+}
+
+// Registered is a part of two nodes' registrations, by which they tell whether their metadata is of the same cluster. The fields of a node
+// that is not registered are zero.
+type Registered struct {
+	Sender, Receiver model.DirectoryID
+	ReceiverAddress  string // of its cluster port
 }
 
 const (
@@ -72,11 +83,11 @@ var errHello = errors.New("malformed handshake")
 
 // check returns an error if a field exceeds its limit.
 func (h *Hello) check() error {
-	switch {
-	case len(h.ClusterID) > clusterIDMax:
-		return fmt.Errorf("a cluster id of %d bytes; at most %d can be sent", len(h.ClusterID), clusterIDMax)
-	case len(h.Address) > addressMax:
-		return fmt.Errorf("an address of %d bytes; at most %d can be sent", len(h.Address), addressMax)
+	switch id, address := max(len(h.ClusterID), len(h.ConfiguredID)), max(len(h.Address), len(h.Registered.ReceiverAddress)); {
+	case id > clusterIDMax:
+		return fmt.Errorf("a cluster id of %d bytes; at most %d can be sent", id, clusterIDMax)
+	case address > addressMax:
+		return fmt.Errorf("an address of %d bytes; at most %d can be sent", address, addressMax)
 	case len(h.Voters) > votersMax:
 		return fmt.Errorf("%d voters; at most %d can be sent", len(h.Voters), votersMax)
 	}
@@ -91,8 +102,9 @@ func (h *Hello) check() error {
 //	u64 logged | u16 n | n address | u32 era
 //	u8 state | u64 applied | u64 its term
 //	u8 shard | u8 shards
+//	u16 n | n configured id | 16 sender's directory | 16 receiver's | u16 n | n receiver's address
 //
-// The last four lines are left out, from the end, if they say nothing. Later versions may add fields behind them, which a
+// The last five lines are left out, from the end, if they say nothing. Later versions may add fields behind them, which a
 // reader skips.
 func (h *Hello) append(b []byte) []byte {
 	b = append(b, byte(h.Purpose))
@@ -106,7 +118,9 @@ func (h *Hello) append(b []byte) []byte {
 	for _, v := range h.Voters {
 		b = binary.BigEndian.AppendUint32(b, uint32(v))
 	}
-	hasState := h.State != StateUnknown || h.Applied > 0 || h.AppliedTerm > 0 || h.Shard.Count > 0
+	hasIdentity := h.ConfiguredID != "" || h.Registered != Registered{}
+	hasShard := h.Shard.Count > 0 || hasIdentity
+	hasState := h.State != StateUnknown || h.Applied > 0 || h.AppliedTerm > 0 || hasShard
 	extended := h.Logged > 0 || h.Address != "" || h.Era > 0 || hasState
 	if len(h.Sightings) > 0 || extended {
 		b = binary.BigEndian.AppendUint16(b, uint16(len(h.Sightings)))
@@ -123,8 +137,13 @@ func (h *Hello) append(b []byte) []byte {
 	if hasState {
 		b = binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64(append(b, byte(h.State)), h.Applied), h.AppliedTerm)
 	}
-	if h.Shard.Count > 0 {
+	if hasShard {
 		b = append(b, h.Shard.Index, h.Shard.Count)
+	}
+	if r := &h.Registered; hasIdentity {
+		b = append(binary.BigEndian.AppendUint16(b, uint16(len(h.ConfiguredID))), h.ConfiguredID...)
+		b = append(append(b, r.Sender[:]...), r.Receiver[:]...)
+		b = append(binary.BigEndian.AppendUint16(b, uint16(len(r.ReceiverAddress))), r.ReceiverAddress...)
 	}
 	return b
 }
@@ -167,11 +186,15 @@ func decodeHello(b []byte) (Hello, error) {
 	if len(r.Src) > 0 {
 		h.Shard = Shard{Index: uint8(r.Int8()), Count: uint8(r.Int8())}
 	}
-	switch {
+	if len(r.Src) > 0 {
+		h.ConfiguredID = string(r.Span(int(r.Uint16())))
+		h.Registered = Registered{Sender: r.Uuid(), Receiver: r.Uuid(), ReceiverAddress: string(r.Span(int(r.Uint16())))}
+	}
+	switch tooLong := h.check(); {
 	case !h.Shard.valid():
 		return Hello{}, fmt.Errorf("%w: shard %d of %d", errHello, h.Shard.Index, h.Shard.Count)
-	case len(h.Address) > addressMax:
-		return Hello{}, fmt.Errorf("%w: an address of %d bytes", errHello, len(h.Address))
+	case tooLong != nil:
+		return Hello{}, fmt.Errorf("%w: %w", errHello, tooLong)
 	case !r.Ok():
 		return Hello{}, fmt.Errorf("%w: %d bytes are not enough", errHello, len(b))
 	case h.Node < 0:

@@ -289,6 +289,9 @@ func (n *Network) connectAt(
 func (n *Network) hello(purpose Purpose, to model.NodeID) Hello {
 	h := n.o.Hello()
 	h.Purpose, h.Node, h.To, h.Sightings = purpose, n.o.Node, to, n.sightings.own()
+	if n.o.Registered != nil {
+		h.Registered = n.o.Registered(to)
+	}
 	return h
 }
 

@@ -58,6 +58,8 @@ type Options struct {
 	Addresses func(model.NodeID) []string
 	// Hello returns this node's current identity. The Network fills in Node, To and Purpose.
 	Hello func() Hello
+	// Registered, if not nil, returns Hello.Registered for a handshake with a node. It must not block.
+	Registered func(model.NodeID) Registered
 	// CheckPeer decides whether to talk to a node, whichever side has dialed. A nil result accepts it, and so does
 	// a nil CheckPeer. It must not block.
 	CheckPeer func(Hello) *Rejection

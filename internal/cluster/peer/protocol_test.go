@@ -103,6 +103,8 @@ func TestBytesBetweenNodes(t *testing.T) {
 	line("raft", body)
 	h.Logged, h.Address, h.Era = 5, "a:1", 6
 	line("hello-5", h.append(nil))
+	h.ConfiguredID, h.Registered = "d", Registered{Sender: model.UUID{7}, Receiver: model.UUID{8}, ReceiverAddress: "b:2"}
+	line("hello-identity", h.append(nil))
 	const path = "testdata/bytes.golden"
 	if *update {
 		require.NoError(t, os.WriteFile(path, []byte(b.String()), 0o644))

@@ -182,13 +182,14 @@ func (d *Directories) checkLogDirectory(l *Directory) error {
 		return nil
 	case d.Data.fresh:
 		return fmt.Errorf("log directory %s belongs to node %d already, and data directory %s is empty: "+
-			"mount its disk or correct %s; to start from scratch, empty the log directories too", l.Path, d.node, d.Data.Path, dataSetting)
+			"mount its disk or correct %s; to start without their records, move the log directories aside, and keep them",
+			l.Path, d.node, d.Data.Path, dataSetting)
 	case found.cluster != "" && found.cluster != data.cluster:
 		return fmt.Errorf("log directory %s belongs to cluster %s, and data directory %s to cluster %s: choose another %s",
 			l.Path, found.cluster, d.Data.Path, data.cluster, logsSetting)
 	case !known && held != "":
 		return fmt.Errorf("log directory %s holds %s, but data directory %s does not know it: it may be an old copy; "+
-			"give the one that this node had, or empty it", l.Path, held, d.Data.Path)
+			"give the one that this node had, or move its contents aside, and keep them", l.Path, held, d.Data.Path)
 	}
 	return nil
 }
@@ -375,7 +376,7 @@ func (d *Directories) Joined(cluster string) error {
 		return nil
 	case known != "":
 		return fmt.Errorf("data directory %s belongs to cluster %s, and the other nodes are of cluster %s: "+
-			"choose another --data-dir, or correct --peers", d.Data.Path, known, cluster)
+			"keep this directory, and correct --peers or --data-dir", d.Data.Path, known, cluster)
 	case d.wanted != "" && !model.SameClusterID(d.wanted, cluster):
 		return fmt.Errorf("this node's variables name cluster %s, and the other nodes are of cluster %s: "+
 			"give it that id, as in CLUSTER_ID=%[2]s, or correct the addresses of the other nodes", d.wanted, cluster)

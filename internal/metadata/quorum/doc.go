@@ -1,7 +1,7 @@
 // Package quorum replicates the metadata with Raft. It drives etcd's raft over a log and snapshots on disk, lets the
 // leader decide commands, and publishes the images that result from the committed records. It declares the Transport
-// that carries its messages. A single voter is not a special case, except that it elects itself at once and needs no
-// clock.
+// that carries its messages. The only member is not a special case, except that it elects itself at once and needs no
+// clock. An only voter with other members first lets its node ask them (Options.AwaitsCampaign).
 //
 // # Parts
 //

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
-	"slices"
 
 	"go.etcd.io/raft/v3/raftpb"
 
@@ -22,8 +21,9 @@ const forgottenTermsMax = 1000
 // errDiverged stops a node that has returned too late for such an election. It cannot follow: the cluster may have used the leader
 // epochs and producer ids of the lost entries again, for other records than this node has.
 var errDiverged = errors.New("the cluster has lost committed metadata that this node has, as when another voter was started on a " +
-	"snapshot of its disk while this one was down: keep this data directory, which may have records that the cluster lacks, " +
-	"and replace it like a lost disk; or, if all nodes come from copies, put those back and start them together")
+	"snapshot of its disk while this one was down. Keep this data directory, which may have the last copy of records. " +
+	"If nodes were started from copies, stop all nodes, put those copies back, and start the voters last. " +
+	"Give this node another directory only if no other node says this, and `chronik cluster health` finds no partition offline without it")
 
 // SkipTerms makes the next election skip terms, if this node wins it. The number is random, because the lost history may have begun with
 // the same election.
@@ -31,7 +31,8 @@ func (q *Quorum) SkipTerms(ctx context.Context) error {
 	terms := forgottenTermsMax + rand.Uint64N(forgottenTermsMax)
 	return q.enqueue(ctx, func(m *Machine) {
 		m.termsToSkip = terms
-		if slices.Equal(m.conf.GetVoters(), []uint64{m.id}) { // it gets no pre-vote, and may lead already
+		if m.onlyVoter() { // it gets no pre-vote
+			q.held = false
 			m.skipAndCampaign()
 		}
 	})
@@ -66,6 +67,14 @@ func (m *Machine) skipTerms(terms uint64) {
 func (q *Quorum) LastApplied() (index, term uint64) {
 	last := q.status.Load().applied
 	return last.index, last.term
+}
+
+// Opened returns the index and the term of the last entry that the log had at the start, or when it was last replaced by a copy.
+func (q *Quorum) Opened() (index, term uint64) {
+	if end := q.opened.Load(); end != nil {
+		return end.index, end.term
+	}
+	return 0, 0
 }
 
 // CompareHistory makes Run fail if the last entry that another node has applied is not of this node's history. It does not wait, and

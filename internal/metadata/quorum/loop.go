@@ -49,10 +49,10 @@ func (q *Quorum) participate(ctx context.Context, g *errgroup.Group) (err error)
 			}
 			return err
 		}
-		if first {
+		if first { // the membership changes in the log are applied by now
+			q.held = q.o.AwaitsCampaign && q.machine.onlyVoter() && !q.machine.Alone()
 			q.noteRecovered()
 		}
-		// The membership changes in the log are applied by now.
 		if first && q.machine.Alone() {
 			if err := q.machine.Campaign(); err != nil {
 				return fmt.Errorf("elect the only voter: %w", err)
@@ -95,7 +95,7 @@ func (q *Quorum) wait(ctx context.Context) error {
 	case step := <-q.steps:
 		step(q.machine)
 		q.drainSteps()
-	case <-q.clock.due(q.machine):
+	case <-q.ticksDue():
 		q.drainSteps() // messages that arrived before the timeout come first
 		q.tick()
 	case s := <-q.saved:
@@ -106,13 +106,21 @@ func (q *Quorum) wait(ctx context.Context) error {
 	return nil
 }
 
+// ticksDue returns a channel that fires when the machine is to get ticks, or nil.
+func (q *Quorum) ticksDue() <-chan time.Time {
+	if q.held && q.machine.onlyVoter() {
+		return nil
+	}
+	return q.clock.due(q.machine)
+}
+
 // poll is wait without blocking. It keeps events flowing while requests arrive continuously.
 func (q *Quorum) poll() error {
 	q.drainSteps()
 	select {
 	case s := <-q.saved:
 		return q.finishSnapshot(s)
-	case <-q.clock.due(q.machine):
+	case <-q.ticksDue():
 		q.tick()
 	default:
 	}

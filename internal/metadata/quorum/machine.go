@@ -307,8 +307,12 @@ func (m *Machine) noteEntries(last *raftpb.Entry) {
 
 // Alone reports whether this node is the only member.
 func (m *Machine) Alone() bool {
-	return slices.Equal(m.conf.GetVoters(), []uint64{m.id}) &&
-		len(m.conf.GetLearners())+len(m.conf.GetVotersOutgoing())+len(m.conf.GetLearnersNext()) == 0
+	return m.onlyVoter() && len(m.conf.GetLearners())+len(m.conf.GetLearnersNext()) == 0
+}
+
+// onlyVoter reports whether this node can elect itself without a message.
+func (m *Machine) onlyVoter() bool {
+	return slices.Equal(m.conf.GetVoters(), []uint64{m.id}) && !joint(m.conf)
 }
 
 // Leads reports whether this node is the leader, as of the last Advance.

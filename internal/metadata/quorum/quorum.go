@@ -52,6 +52,9 @@ type Options struct {
 	// Join makes a node with an empty directory wait to be added to a cluster (Change) instead of starting one. Voters
 	// is then ignored.
 	Join bool
+	// AwaitsCampaign keeps the only voter of a quorum with other members from electing itself before Campaign or SkipTerms is called.
+	// Raft would never look at those members' logs, which are newer if the voter's disk is an old copy.
+	AwaitsCampaign bool
 	// ClusterID is the id for a new cluster; "": a random one.
 	ClusterID     string
 	FS            vfs.FS
@@ -108,6 +111,7 @@ type Quorum struct {
 	recovered chan struct{} // closed once applied has what was on disk at startup
 	members   atomic.Pointer[Members]
 	logged    atomic.Uint64
+	opened    atomic.Pointer[logEnd] // see Opened; nil if the log was never opened
 	withdrawn atomic.Pointer[error]
 	stopped   chan struct{}
 	failure   error // why the loop ended; read only after stopped is closed
@@ -116,6 +120,7 @@ type Quorum struct {
 	waiting          []*request         // taken from requests
 	outdated         error              // the proof that the log is outdated or has diverged, once there is one
 	saving           bool               // a snapshot is being written
+	held             bool               // the machine gets no ticks: see Options.AwaitsCampaign
 	leading          uint64             // the term last announced to Lead, or 0
 	saved            chan savedSnapshot // capacity 1
 	clock            clock
@@ -198,9 +203,14 @@ func (q *Quorum) open(voters []model.NodeID, clean bool) error {
 	m, err := NewMachine(MachineOptions{
 		Node: o.Node, Storage: st, Image: image, Logger: o.Logger, Crashed: !clean && q.member(), applied: applied,
 	})
+	opened := logEnd{index: st.lastIndex()}
+	if err == nil {
+		opened.term, err = st.Term(opened.index)
+	}
 	if err != nil {
 		return errors.Join(err, st.log.log.Close())
 	}
+	q.opened.Store(&opened)
 	q.store, q.machine, q.appliedFile = st, m, appliedFile{fs: o.FS, dir: st.dir, written: applied}
 	q.noteMachine()
 	return nil
@@ -295,6 +305,7 @@ func (q *Quorum) LeaderGone(ctx context.Context, node model.NodeID) error {
 // Campaign makes this node start an election, which it loses if the others have a leader. It does not wait.
 func (q *Quorum) Campaign(ctx context.Context) error {
 	return q.enqueue(ctx, func(m *Machine) {
+		q.held = false
 		if err := m.Campaign(); err != nil {
 			q.logger.Debug("no election was called", "error", err)
 		}

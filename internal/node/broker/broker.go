@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/internal/bucket/restore"
 	"github.com/chronik/chronik/internal/bucket/restorepoint"
+	"github.com/chronik/chronik/internal/cluster/bootstrap"
 	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/cluster/relay"
@@ -209,6 +210,9 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	if err := b.listenBeforeFounding(ctx); err != nil || ctx.Err() != nil {
+		return err
+	}
 	if b.dirs, err = datadir.Open(datadir.Options{
 		FS: b.fs, Data: b.config.DataDir, Logs: b.config.LogDirs, Node: b.config.NodeID, Logger: b.logger,
 		Clustered: b.config.Cluster != nil, ClusterID: b.config.ClusterID,
@@ -217,6 +221,9 @@ func (b *Broker) Run(ctx context.Context) (err error) {
 	}
 	b.dir = b.dirs.Data
 	defer func() { err = errors.Join(err, b.dirs.Close()) }()
+	if err := bootstrap.CheckNotLeftOut(b.fs, b.dir.Path); err != nil {
+		return err
+	}
 	if b.bound, err = bindAll(ctx, b.config.Listeners, secured, b.listen.orTCP(listenConfig(b.config.Sockets))); err != nil {
 		return err
 	}
@@ -382,7 +389,7 @@ func (b *Broker) build(ctx context.Context) error {
 		}
 		b.cluster = others
 	}
-	if err := b.openQuorum(); err != nil {
+	if err := b.openQuorum(ctx); err != nil {
 		return err
 	}
 	b.router, b.member = b.cluster.newMember()

@@ -65,7 +65,7 @@ func newClustered(ctx context.Context, b *Broker) (*clustered, error) {
 	c.address = clusterAddress(ctx, b.config.Cluster, c.listener, b.endpoints)
 	c.network = peer.New(peer.Options{
 		Node: b.config.NodeID, Listener: c.listener, Dial: b.dial,
-		Addresses: c.bootstrap.Addresses, Hello: c.bootstrap.Hello, CheckPeer: c.bootstrap.CheckPeer,
+		Addresses: c.bootstrap.Addresses, Hello: c.bootstrap.Hello, Registered: c.bootstrap.Registered, CheckPeer: c.bootstrap.CheckPeer,
 		Obsolete: c.bootstrap.MetObsolete, TLS: security, ConnectionsMax: b.files.nodes(), Handler: peerHandler{c}, Logger: b.logger,
 	})
 	c.raft = peer.NewRaft(c.network, membership.KindRaft, membership.KindRaftPiece)
@@ -87,20 +87,20 @@ func (b *clustered) bootstrapOptions(security *peer.TLS) bootstrap.Options {
 	}
 	return bootstrap.Options{
 		Node: b.config.NodeID, Incarnation: b.incarnation, ClusterID: b.config.ClusterID,
-		Peers: peers, Bootstrap: c.Bootstrap, Agreement: c.Agreement, AutoJoin: c.AutoJoin, Adopted: b.adoption != nil,
+		Peers: peers, Bootstrap: c.Bootstrap, Agreement: c.Agreement, Exists: c.Exists, AutoJoin: c.AutoJoin, Adopted: b.adoption != nil,
 		Syntax: bootstrap.Syntax{
 			Flags: c.Command, Peers: c.Option("peers"), QuorumVoters: c.PeersSetting != "peers", OneVoter: b.config.IfAlone != nil,
 		},
 		FS: b.fs, Dir: b.dir, TLS: security, Dial: b.dial, Store: b.ownStore,
 		Address:      func() string { return b.address },
-		Registration: b.registration, Stopping: b.stopping, Fail: b.fail, Logger: b.logger,
+		Registration: b.registration, Stopping: b.stopping, Fail: b.failOrRestart, Logger: b.logger,
 	}
 }
 
 // quorumOptions implements cluster.
 func (b *clustered) quorumOptions(o *quorum.Options) {
 	o.Voters, o.Join, o.Transport = b.bootstrap.InitialVoters(), b.bootstrap.Joins(), b.raft
-	o.Repair = b.bootstrap.Repair()
+	o.Repair, o.AwaitsCampaign = b.bootstrap.Repair(), true
 	o.LeaderChanged = func() {
 		b.member.LeaderChanged()
 		b.bootstrap.MembersChanged()

@@ -1,6 +1,7 @@
 package broker
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -8,7 +9,7 @@ import (
 )
 
 // openQuorum opens the metadata.
-func (b *Broker) openQuorum() (err error) {
+func (b *Broker) openQuorum(ctx context.Context) (err error) {
 	o := b.quorumOptions()
 	o.Spare = true
 	if b.config.Cluster == nil { // the directory of a cluster's node tells it by its cluster id
@@ -18,8 +19,11 @@ func (b *Broker) openQuorum() (err error) {
 	}
 	b.quorum, err = quorum.New(o)
 	if errors.Is(err, quorum.ErrNoSpare) {
-		return fmt.Errorf("%w; the partitions are left as they are: restore the data directory from a backup, or repeat this command "+
-			"with `recover` added, which goes on with what can be read", err)
+		if joined := b.listenForCopy(ctx); joined != nil {
+			return joined
+		}
+		return fmt.Errorf("%w; the partitions are left as they are: repeat this command with `recover` added, which goes on "+
+			"with what can be read; or keep this data directory, and start the node on a backup", err)
 	}
 	return err
 }

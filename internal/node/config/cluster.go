@@ -31,6 +31,8 @@ type Cluster struct {
 	// Agreement starts a new cluster once all peers confirm that their data directories are empty too, and that they
 	// have the same list of nodes.
 	Agreement bool
+	// Exists is no setting. It is set for the next run of a node with an empty data directory, which a node of its cluster has called.
+	Exists bool
 	// AutoJoin lets a voter that has lost its data directory join again without an operator.
 	AutoJoin bool
 	// Absent lists the brokers of an adopted Kafka cluster that its first start does not wait for.
@@ -111,7 +113,7 @@ func soleController(g given, l listenerDecision) (clusterDecision, error) {
 func joinVoter(g given, nodes []nodeAddress, from value, l listenerDecision) (clusterDecision, error) {
 	c, err := formClusterWithID(g, nodes, from, l, false)
 	c.ifAlone = fmt.Errorf("%s: %s names node %s, but the data directory belongs to a single-node cluster that the voter "+
-		"does not know: to join, use an empty data directory; to stay a single node, leave %s out",
+		"does not know: to join, use a new data directory, and keep this one; to stay a single node, leave %s out",
 		from.Origin, votersSetting, nodes[0], votersSetting)
 	return c, err
 }

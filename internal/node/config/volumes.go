@@ -62,7 +62,7 @@ func (s Surroundings) refuseLeftData(g, without given) error {
 		return nil
 	}
 	return fmt.Errorf("%s names %s, which has no data, and there is data in %s: to keep that data, move it or leave %[1]s out; "+
-		"to begin anew, empty %[3]s", v.Origin, dir, left)
+		"to begin anew, move that data from %[3]s to a backup", v.Origin, dir, left)
 }
 
 // mountedFile returns the configuration file that is mounted for the image of Apache, Bitnami or Debezium, or "". It refuses one that
