@@ -37,7 +37,8 @@ func replicasInSync(n *virtual.Node, topic string) int {
 
 func TestAnEarlyClientLeavesNoTopicWithTooFewReplicas(t *testing.T) {
 	virtual.Test(t, func(t *testing.T) {
-		c := virtual.NewSplitCluster(t, brokertest.Logger(t), nil, "default.replication.factor=2", "transaction.state.log.replication.factor=2")
+		lines := new(logtest.Buffer)
+		c := virtual.NewSplitCluster(t, lines.Logger(slog.LevelInfo), nil, "default.replication.factor=2", "transaction.state.log.replication.factor=2")
 		c.Start(1, 2)
 		first := c.Nodes[1]
 		if _, err := first.Client().Admin.CreateTopic(brokertest.Context(t), 1, -1, nil, "orders"); !errors.Is(err, kerr.InvalidReplicationFactor) {
@@ -47,6 +48,9 @@ func TestAnEarlyClientLeavesNoTopicWithTooFewReplicas(t *testing.T) {
 		askForCoordinator(t, first, 1)
 		require.Equal(t, replicasInSync(first, "__consumer_offsets"), 1)
 		require.Equal(t, replicasInSync(first, "__transaction_state"), 0)
+		if !strings.Contains(lines.String(), "transaction.state.log.replication.factor is 2") {
+			t.Errorf("no line names the setting:\n%s", lines)
+		}
 
 		c.Start(3)
 		first.Client().CreateTopic("orders", 1, -1)

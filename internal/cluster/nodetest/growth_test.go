@@ -3,6 +3,7 @@ package nodetest_test
 import (
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"testing"
 
@@ -84,8 +85,14 @@ func TestAClusterThatGrewOutlivesItsFirstNode(t *testing.T) {
 	t.Parallel()
 	g := grow(t)
 	for _, p := range g.Nodes {
-		p.Await(`chronik-server balance makes more partitions=5 topics="[__consumer_offsets old]"`)
+		p.Await("chronik-server balance makes more partitions=")
 	}
+	admin := brokertest.Client(t, g.servers()[0]).Admin
+	require.Until(t, "the offsets have three replicas by themselves", func() bool {
+		topics, err := admin.ListTopicsWithInternal(brokertest.Context(t))
+		partitions := topics["__consumer_offsets"].Partitions.Sorted()
+		return err == nil && len(partitions) > 0 && !slices.ContainsFunc(partitions, func(p kadm.PartitionDetail) bool { return len(p.ISR) < 3 })
+	})
 	planned := g.balance(rebalance.Options{DryRun: true})
 	if !strings.HasPrefix(planned, "These topics have too few replicas, and get more:") || !strings.Contains(planned, "1 -> 3") {
 		t.Errorf("planned is\n%s", planned)

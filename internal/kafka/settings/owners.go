@@ -46,7 +46,7 @@ func OwnerOf(name string) Owner {
 		return NeededByAll
 	case "auto.leader.rebalance.enable", "leader.imbalance.check.interval.seconds", "unclean.leader.election.enable", SessionTimeout,
 		"balancer.check.interval.seconds", "balancer.enable", "balancer.max.bytes.per.second",
-		"delete.topic.grace.ms", "num.partitions", DefaultFactor, OffsetsFactor, ShareStateFactor, TransactionsFactor,
+		"delete.topic.grace.ms", "num.partitions", DefaultFactor,
 		"mirror.schema.registry.allowed.urls", "org.apache.kafka.sasl.oauthbearer.allowed.urls",
 		"remote.restore.retention.ms", "remote.storage.lag.max.ms", "remote.sweep.interval.ms":
 		return OwnedByCluster

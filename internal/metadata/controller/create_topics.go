@@ -195,7 +195,11 @@ func (d *topicCreation) partitions(t *CreateTopic, leaderRacks []string) ([]meta
 	case count > newPartitionsMax:
 		return nil, tooManyPartitions()
 	}
-	return d.placer.place(nil, int(count), int(factor), t.Name, d.creator, leaderRacks)
+	partitions, err := d.placer.place(nil, int(count), int(factor), t.Name, d.creator, leaderRacks)
+	if t.ReplicationFactor == -1 && int(factor) > d.image.Brokers.WithoutControllers().Len() && err != nil {
+		err.Message += " That factor is the cluster's " + settings.DefaultFactor + "."
+	}
+	return partitions, err
 }
 
 // defaultFactor returns default.replication.factor. If that is not set, voters count as brokers even before they register, so a topic

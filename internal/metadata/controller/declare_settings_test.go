@@ -59,7 +59,7 @@ func TestANewTopicGetsTheBrokersDefaults(t *testing.T) {
 		t.Errorf("%+v", got)
 	}
 	st.declare(0, "default.replication.factor=3")
-	fails(t, create().Err, kerr.InvalidReplicationFactor, "only 2 broker(s) are registered")
+	fails(t, create().Err, kerr.InvalidReplicationFactor, "only 2 broker(s) are registered. That factor is the cluster's default.replication.factor.")
 }
 
 func TestABrokerIsFencedByItsOwnSessionTimeout(t *testing.T) {

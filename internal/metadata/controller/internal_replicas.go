@@ -19,11 +19,11 @@ var internalFactors = [...]struct{ topic, setting string }{
 	{"__share_group_state", settings.ShareStateFactor},
 }
 
-// InternalFactor returns the replication factor of one of the cluster's own topics, if the cluster has so many brokers.
-func InternalFactor(topic string, cluster settings.Layers, brokers int) int16 {
+// FactorSetting returns the setting that gives the replication factor of one of the cluster's own topics.
+func FactorSetting(topic string) string {
 	for _, f := range internalFactors {
 		if f.topic == topic {
-			return cluster.ReplicationFactorBy(f.setting, brokers)
+			return f.setting
 		}
 	}
 	panic("controller: BUG: " + topic + " is not an internal topic")

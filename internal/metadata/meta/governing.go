@@ -177,7 +177,11 @@ func (i *Image) Deviations(node model.NodeID, owner settings.Owner) (names []str
 		set, other = other, set
 	}
 	for _, name := range slices.Sorted(maps.Keys(set)) {
-		if value, ok := other[name]; settings.OwnerOf(name) == owner && (!ok || value != set[name]) {
+		value, ok := other[name]
+		if d, known := settings.LookupBroker(name); !ok && known && !d.Null { // Kafka's sample files write out many defaults
+			value, ok = d.Default, true
+		}
+		if settings.OwnerOf(name) == owner && (!ok || value != set[name]) {
 			names = append(names, name)
 		}
 	}

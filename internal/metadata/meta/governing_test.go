@@ -69,6 +69,13 @@ func TestControllersFillInWhatOnlyTheyApply(t *testing.T) {
 	f(1, "controller", "broker num.partitions=2", "broker", "broker")
 }
 
+// Kafka's sample file for a controller has both settings, and Kafka ignores them there.
+func TestAControllersSampleFileLowersNoInternalTopic(t *testing.T) {
+	image := declared(t, "controller offsets.topic.replication.factor=1 log.retention.hours=168", "broker")
+	require.Equal(t, ClusterSettings{}.In(image).ReplicationFactorBy(settings.OffsetsFactor, 5), 3)
+	require.Equal(t, strings.Join(image.Deviations(1, settings.OwnedByBrokers), " "), settings.OffsetsFactor)
+}
+
 func TestTheClustersValuesOutlastARestart(t *testing.T) {
 	image := declared(t, "controller", "broker log.retention.ms=7")
 	image, err := image.After([]Record{&RegisterBrokerRecord{Broker{ID: 2, Epoch: 2, Endpoints: []Endpoint{{Listener: "L"}}}}}, 2)

@@ -2,7 +2,11 @@ package broker
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kerr"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/coordinator"
@@ -10,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/transaction"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/kafka/settings"
+	"github.com/chronik/chronik/internal/kafka/wire"
 	"github.com/chronik/chronik/internal/metadata/controller"
 	"github.com/chronik/chronik/internal/metadata/quorum"
 )
@@ -62,10 +67,14 @@ func (b *Broker) createInternalTopic(ctx context.Context, t *coordinator.Topic) 
 	if c := b.config.Cluster; c != nil && quorum.EraOf(b.quorum.Image().Index) == 0 {
 		configured += len(c.Peers)
 	}
-	image := b.quorum.Image()
-	factor := controller.InternalFactor(t.Name, b.settings.In(image), image.Brokers.Expected(configured))
+	image, setting := b.quorum.Image(), controller.FactorSetting(t.Name)
+	factor := b.settings.In(image).ReplicationFactorBy(setting, image.Brokers.Expected(configured))
 	topic := controller.CreateTopic{Name: t.Name, Partitions: int32(t.Partitions), ReplicationFactor: factor}
-	return b.createTopic(ctx, topic, t.Configs)
+	err := b.createTopic(ctx, topic, t.Configs)
+	if refusal, ok := errors.AsType[*wire.Error](err); ok && refusal.Code == wire.CodeOf(kerr.InvalidReplicationFactor) {
+		return fmt.Errorf("%s is %d: %w", setting, factor, err)
+	}
+	return err
 }
 
 // createTopic creates a topic that the node itself needs.

@@ -180,7 +180,7 @@ func TestASettingHasAPartitionElectUncleanly(t *testing.T) {
 	}
 }
 
-// Whichever node is the active controller, it goes by the value that was set for itself.
+// Whichever node is the active controller, it goes by the value that was set for most brokers.
 func TestASettingOfSingleNodesHasAPartitionElectUncleanly(t *testing.T) {
 	t.Parallel()
 	d := startUncleanCluster(t)
