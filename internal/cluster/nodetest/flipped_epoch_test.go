@@ -70,3 +70,36 @@ func TestAFlippedLeaderEpochCostsOnlyItsOwnReplica(t *testing.T) {
 	f("beyond the partition's, on a follower", 2, 1<<23)
 	f("beyond the partition's, and not known to be committed", 1, 1<<23, virtual.Dir+"/replica-checkpoint")
 }
+
+// A replica that has left the ISR follows its leader, whatever that cuts. It must not report the record with the wrong epoch as a lost one.
+func TestAFlippedLeaderEpochOutsideTheISRIsNoLossOfRecords(t *testing.T) {
+	f := func(name string, bits uint32) {
+		virtual.Run(t, name, func(t *testing.T) {
+			logger := slog.New(slog.NewTextHandler(t.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
+			c := &segmented{Cluster: virtual.StartCluster(t, logger, nil), t: t}
+			c.Client().EnsureTopicOn("t", [][]int32{{1, 2, 3}})
+			for range 2 {
+				c.client = c.Client(testclient.Prompt()...)
+				c.write(1)
+				killAll(c.Cluster)
+				c.Start(1, 2, 3)
+				time.Sleep(time.Second) // the nodes note how far the partition is committed
+			}
+			killed := c.Nodes[2].Disk.(*vfs.Mem).Clone()
+			c.Stop(3)
+			require.Until(t, "node 3 has left the ISR", func() bool { return !c.Nodes[0].Image().Topics.ByName("t").Partitions[0].Trusts(3) })
+			flipLastEpoch(t, killed, bits)
+			c.Nodes[2].Disk = killed
+			c.Start(3)
+			require.Until(t, "node 3 is in the ISR", func() bool { return c.Nodes[0].Image().Topics.ByName("t").Partitions[0].Trusts(3) })
+			c.awaitWhole(1, 2, 3)
+			if damaged := virtual.Glob(killed, virtual.Dir+"/t-0.*-damaged"); len(damaged) > 0 != (bits != 0) {
+				t.Errorf("set aside as damaged: %q", damaged)
+			}
+		})
+	}
+	f("sound", 0)
+	f("later", 1)
+	f("earlier", 2)
+	f("beyond the partition's", 1<<20)
+}

@@ -103,22 +103,27 @@ func (n *normalEpochs) knownBefore(id partitionID) replicaPoint {
 	return replicaPoint{normal: normal}
 }
 
-// checkEpochs returns a *storage.CorruptError if a log that elections rely on has a leader epoch that cannot be right.
+// checkEpochs returns a *storage.CorruptError if a log has a leader epoch that cannot be right.
 //
 // After a crash the last batches have their epochs only in their headers, outside the CRC. Suppose that offset 7 was committed in epoch 2,
 // and reads 3 on this disk. This replica would conclude that each sound leader lacks its record, and have them marked lost one after
-// the other. Or it would be elected, and could not begin an epoch below that of its batch.
+// the other. Or it would be elected, and could not begin an epoch below that of its batch. Outside the ISR it would follow, and report
+// the record that it cuts as one that the leader has lost.
 func (r *reconciler) checkEpochs(to *placement, log *storage.Log, known replicaPoint) error {
 	reached := to.next.LeaderEpoch
 	// With a normal epoch beyond the partition's, it is the metadata that has gone back.
-	if known.normal == model.NoLeaderEpoch || known.normal > reached || !to.next.Trusts(r.node) {
+	if known.normal == model.NoLeaderEpoch || known.normal > reached {
 		return nil
 	}
-	if err := log.CheckLatestEpoch(reached); err != nil {
-		return err
+	trusted := to.next.Trusts(r.node)
+	if trusted { // any other replica cuts such a batch when it follows
+		if err := log.CheckLatestEpoch(reached); err != nil {
+			return err
+		}
 	}
-	// A mirror's cut may have replaced the record. An only replica has nobody to disagree with.
-	if !known.hasLastEpoch || to.view.Cut.Epoch > known.normal || to.next.ReplicaCount() == 1 {
+	// A mirror's cut or an unclean election may have replaced the record. An only replica has nobody to disagree with.
+	replaced := to.view.Cut.Epoch > known.normal || !trusted && to.view.Decisions.Unclean > known.normal
+	if !known.hasLastEpoch || replaced || log.EndOffset() < known.committed || to.next.ReplicaCount() == 1 {
 		return nil
 	}
 	return log.CheckEpochAt(known.committed-1, known.lastEpoch)
