@@ -5,7 +5,9 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/log/datadir"
@@ -162,5 +164,29 @@ func TestAPartitionIsMovedToWhereADeletedOneOfItsNameWas(t *testing.T) {
 				t.Errorf("t goes on at %d", got)
 			}
 		})
+	})
+}
+
+// The record of a deleted log has to leave its directory, but a new log of that name elsewhere must not wait for that.
+func TestANewPartitionDoesNotWaitForTheDiskOfADeletedOne(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		k := newKilledNode(t)
+		var hangs atomic.Bool
+		thawed := make(chan struct{})
+		disk := vfs.NewFaulty(k.disk, func(op vfs.Op) error {
+			if hangs.Load() && op.Kind.Changes() && strings.HasPrefix(op.Name, "/b") {
+				<-thawed
+			}
+			return nil
+		})
+		n := virtual.Start(t, broker.Options{FS: disk}, "log.dirs=/a,/b", "delete.topic.grace.ms=0")
+		defer close(thawed)
+		_, err := n.Client().Admin.DeleteTopics(t.Context(), "t", "u")
+		require.NoError(t, err)
+		time.Sleep(time.Second)
+		hangs.Store(true)
+		name := map[bool]string{true: "t", false: "u"}[k.ofT == "/b"]
+		n.Client().CreateTopic(name, 1, 1) // in the first of two empty directories
+		n.Client(testclient.Prompt()...).WriteUnique(name, "new")
 	})
 }

@@ -209,12 +209,13 @@ func (l *LogDirs) create(all []*subject) {
 }
 
 // forgetElsewhere removes the records of earlier logs of a name from the log directories that have no such log. The new log may be moved
-// to one of them by hand, and must not be taken for the earlier one there (storage/moved_by_hand.go).
+// to one of them by hand, and must not be taken for the earlier one there (storage/moved_by_hand.go). It does not wait for
+// their disks: one that hangs would keep the node from applying any metadata.
 func (l *LogDirs) forgetElsewhere(name model.TopicPartition) (err error) {
 	at := l.table.entry(name).at
 	for _, d := range l.all {
 		if !slices.Contains(at, d) {
-			err = errors.Join(err, d.Disk.Forget(name))
+			err = errors.Join(err, d.Disk.ForgetSoon(name))
 		}
 	}
 	return err

@@ -128,6 +128,7 @@ type Disk struct {
 	uncheckedBytesMax, diskUncheckedBytesMax int64
 	uncheckedBytes                           atomic.Int64  // of all open logs
 	muchUnchecked                            chan struct{} // capacity 1: uncheckedBytes is near its limit
+	forgotten                                chan struct{} // capacity 1: ForgetSoon has dropped a record that the offset files have
 	ledgerStepBytes                          int64         // the constant of that name, except in tests
 	ledgerBehind                             queue         // has no logs; woken when uncheckedBytes has grown by another step
 }
@@ -140,7 +141,7 @@ func NewDisk(o DiskOptions) *Disk {
 		volumes: make(chan vfs.Volume, syncsAtOnce+1), // and one for the journal's rotations
 		commit:  newQueue(), report: newQueue(), advancing: newQueue(), rolled: newQueue(), dirty: newQueue(),
 		recoveryPointInterval: o.RecoveryPointInterval, followerCacheBytes: o.FollowerCacheBytes, uncheckedBytesMax: uncheckedBytesMax,
-		diskUncheckedBytesMax: diskUncheckedBytesMax, muchUnchecked: make(chan struct{}, 1),
+		diskUncheckedBytesMax: diskUncheckedBytesMax, muchUnchecked: make(chan struct{}, 1), forgotten: make(chan struct{}, 1),
 		ledgerStepBytes: ledgerStepBytes, ledgerBehind: newQueue(),
 		zeros: make([]byte, aheadBytesMax+aheadBlock), writeFiles: cmp.Or(o.WriteFiles, NewWriteFiles(nil)),
 		fileRecordsMax: int64(cmp.Or(o.SendFilesMax, fileRecordsMax)), smallSegmentsMax: o.SmallSegmentsMax,

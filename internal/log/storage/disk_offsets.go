@@ -205,21 +205,36 @@ func (d *Disk) setPoints(tp model.TopicPartition, saved savedPoints) error {
 // apply to the new one after a crash: records below its recovery point would be missing, which
 // counts as damage. For a new name it costs nothing.
 func (d *Disk) Forget(tp model.TopicPartition) error {
+	if inFiles, err := d.dropRecord(tp); !inFiles {
+		return err
+	}
+	return d.writeAll()
+}
+
+// ForgetSoon is Forget without the wait for the disk: Run writes the files. It is for a partition that is made on another disk, and
+// must not depend on this one.
+func (d *Disk) ForgetSoon(tp model.TopicPartition) error {
+	inFiles, err := d.dropRecord(tp)
+	if inFiles {
+		signal(d.forgotten)
+	}
+	return err
+}
+
+// dropRecord removes the points of a partition that is not open from memory, and reports whether the files may still have any.
+func (d *Disk) dropRecord(tp model.TopicPartition) (inFiles bool, _ error) {
 	r, err := d.record(tp)
 	if err != nil {
-		return fmt.Errorf("forget %s: %w", tp, err)
+		return false, fmt.Errorf("forget %s: %w", tp, err)
 	}
 	p := &d.points
 	p.mu.Lock()
+	defer p.mu.Unlock()
 	if r.kafka != (savedPoints{}) || r.ledger != (ledgerEntry{}) {
 		p.dropLocked(tp)
 	}
-	_, inFiles := p.deleted[tp]
-	p.mu.Unlock()
-	if !inFiles {
-		return nil
-	}
-	return d.writeAll()
+	_, inFiles = p.deleted[tp]
+	return inFiles, nil
 }
 
 // writeAll writes the four files. Afterwards they have nothing about partitions that were

@@ -44,6 +44,8 @@ func (d *Disk) serveRecoveryPoints(ctx context.Context) {
 		select {
 		case <-d.muchUnchecked:
 			err = d.advanceLargest(ctx)
+		case <-d.forgotten:
+			err = d.writeAll()
 		case <-ctx.Done():
 			return
 		}
