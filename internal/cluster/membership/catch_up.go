@@ -33,7 +33,7 @@ func (r *Router) Newest(ctx context.Context) (*meta.Image, error) {
 }
 
 func (r *Router) catchUp(ctx context.Context) error {
-	leader := r.quorum.Leader()
+	leader := r.quorum.HeardLeader()
 	switch leader {
 	case model.NoNode:
 		return ErrNotController
@@ -50,7 +50,7 @@ func (r *Router) catchUp(ctx context.Context) error {
 func (r *Router) catchUpConfirmed(ctx context.Context) error {
 	var answer []byte
 	var err error
-	switch leader := r.quorum.Leader(); leader {
+	switch leader := r.quorum.HeardLeader(); leader {
 	case model.NoNode:
 		return ErrNotController
 	case r.quorum.Node():

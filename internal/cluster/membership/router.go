@@ -131,19 +131,27 @@ func (r *Router) cancelOnceReplaced(ctx context.Context, asked model.NodeID, can
 }
 
 // Status returns the quorum's status from its leader, which alone knows the progress of the other nodes. If the
-// leader cannot be asked, it returns the local view.
+// leader cannot be asked, it returns the local view. It waits for the leader only as long as this node hears it.
 func (r *Router) Status(ctx context.Context) quorum.Status {
+	if leader := r.quorum.HeardLeader(); r.network != nil && leader != r.quorum.Node() && leader != model.NoNode {
+		ctx, cancel := context.WithCancel(ctx)
+		defer cancel()
+		go func() {
+			defer cancel()
+			for r.quorum.HeardLeader() == leader {
+				if retry.Sleep(ctx, quorum.TickInterval) != nil {
+					return
+				}
+			}
+		}()
+		if answer, err := r.network.Request(ctx, leader, KindQuorum, nil); err == nil {
+			if status, err := decode[quorum.Status](answer); err == nil && status.Leader == leader {
+				return status
+			}
+		}
+	}
 	own := r.quorum.Status()
-	if r.network == nil || own.Leader == r.quorum.Node() || own.Leader == model.NoNode {
-		return own
-	}
-	answer, err := r.network.Request(ctx, own.Leader, KindQuorum, nil)
-	if err != nil {
-		return own
-	}
-	if status, err := decode[quorum.Status](answer); err == nil && status.Leader == own.Leader {
-		return status
-	}
+	own.Leader = r.quorum.HeardLeader()
 	return own
 }
 

@@ -414,11 +414,11 @@ func (q *Quorum) Await(ctx context.Context, until func(*meta.Image) bool) (*meta
 
 // Step handles a message from another node. It blocks while the queue is full.
 func (q *Quorum) Step(ctx context.Context, message *Message) error {
+	q.contacts.heard(message.GetFrom()) // here, since the loop may wait for the disk
 	return q.enqueue(ctx, func(m *Machine) {
 		if q.Withdrawn() != nil {
 			return
 		}
-		q.contacts.heard(message.GetFrom())
 		q.counter.received(message)
 		if err := m.Step(message); errors.Is(err, ErrForgotten) || errors.Is(err, errDiverged) {
 			q.outdated = err

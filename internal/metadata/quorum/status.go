@@ -87,6 +87,19 @@ func (q *Quorum) Node() model.NodeID { return q.o.Node }
 // Leader returns the leader as far as this node knows, or NoNode.
 func (q *Quorum) Leader() model.NodeID { return q.status.Load().Leader }
 
+// HeardLeader is Leader, but NoNode once the leader has been silent for the longest election timeout. A voter forgets its leader by
+// then, when it campaigns. A learner would name it for ever.
+func (q *Quorum) HeardLeader() model.NodeID {
+	leader := Replica{Node: q.Leader()}
+	if leader.Node != model.NoNode {
+		q.contacts.describe(&leader, false)
+	}
+	if leader.Silence > 2*electionTicks*TickInterval {
+		return model.NoNode
+	}
+	return leader.Node
+}
+
 // Status describes the quorum at this moment.
 func (q *Quorum) Status() Status {
 	s := *q.status.Load()

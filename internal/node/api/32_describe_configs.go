@@ -22,11 +22,15 @@ import (
 // Behaviour: returns the settings of topics, brokers, groups and subscriptions to client metrics with value, source, type,
 // documentation and synonyms. The empty broker name stands for the defaults of all brokers, and lists only what has been altered.
 // Settings of Kafka that do nothing here say so in their documentation. broker-loggers are the packages that the node logs from
-// (KIP-412). chronik adds two types of resource: groups of users, and topic policies.
+// (KIP-412). chronik adds two types of resource: groups of users, and topic policies. A topic that was created at another node a moment ago
+// is known, which it need not be in Kafka.
 // Versions: v0 says only whether a value is the default; v1 source and synonyms (KIP-226);
 // v3 type and documentation (KIP-569); v4 flexible.
 
-func (h *Handler) describeConfigs(_ context.Context, c call, r *kmsg.DescribeConfigsRequest) (kmsg.Response, error) {
+func (h *Handler) describeConfigs(ctx context.Context, c call, r *kmsg.DescribeConfigsRequest) (kmsg.Response, error) {
+	c = c.withFreshImage(ctx, len(r.Resources), func(c call, i int) bool {
+		return r.Resources[i].ResourceType != kmsg.ConfigResourceTypeTopic || c.hasTopic(r.Resources[i].ResourceName)
+	})
 	resp := kmsg.NewPtrDescribeConfigsResponse()
 	plain, described := make(defaultTopicConfigs), make(map[string]bool)
 	for _, asked := range r.Resources {

@@ -13,7 +13,8 @@ import (
 // Behaviour: returns the idempotent and transactional producers whose state the
 // partition's leader keeps.
 
-func (h *Handler) describeProducers(_ context.Context, c call, r *kmsg.DescribeProducersRequest) (kmsg.Response, error) {
+func (h *Handler) describeProducers(ctx context.Context, c call, r *kmsg.DescribeProducersRequest) (kmsg.Response, error) {
+	c = c.withFreshImage(ctx, len(r.Topics), func(c call, i int) bool { return c.hasTopic(r.Topics[i].Topic) })
 	resp := kmsg.NewPtrDescribeProducersResponse()
 	for _, t := range r.Topics {
 		topic := kmsg.NewDescribeProducersResponseTopic()

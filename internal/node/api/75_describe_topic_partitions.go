@@ -18,7 +18,8 @@ import (
 // and max.request.partition.size.limit allow, and says where to go on. The list of eligible leader replicas is always empty,
 // because chronik's clean elections choose only in-sync replicas.
 
-func (h *Handler) describeTopicPartitions(_ context.Context, c call, r *kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) {
+func (h *Handler) describeTopicPartitions(ctx context.Context, c call, r *kmsg.DescribeTopicPartitionsRequest) (kmsg.Response, error) {
+	c = c.withFreshImage(ctx, len(r.Topics), func(c call, i int) bool { return c.hasTopic(r.Topics[i].Topic) })
 	left := max(1, min(h.DescribePartitionsMax, int(r.ResponsePartitionLimit)))
 	resp := kmsg.NewPtrDescribeTopicPartitionsResponse()
 	if r.Cursor != nil && r.Cursor.Partition < 0 {

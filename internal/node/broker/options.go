@@ -159,7 +159,7 @@ func (b *Broker) apiServices() api.Services {
 	return api.Services{
 		Node: c.NodeID, Logger: b.logger, Stopping: b.stopping, Image: b.quorum.Image, AwaitImage: b.quorum.Await,
 		CatchUp: b.router.CatchUp, LastLeader: b.timeline.LastLeader, FellSilent: b.timeline.FellSilent,
-		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.Leader,
+		Controller: b.router, Members: b.router, Others: b.cluster, Quorum: b.router.Status, ControllerID: b.quorum.HeardLeader,
 		TopicNames: b.partitions.Dirs, Retention: b.partitions.Retention, Moves: b.partitions.Moves,
 		Partitions: b.partitions, Producers: b.producers, Groups: b.groups,
 		Transactions: b.transactions, ShareStates: b.shares.states, Shares: b.shares.queues, BucketJobs: b.restores,

@@ -7,7 +7,7 @@
 // Answers are linearizable. A committed write proves that its node was the leader, and what an id or a GUID stands for
 // never changes. Every other answer, refusals included, is sent only once the metadata quorum has confirmed the image
 // that it was made with: that the node leads, and which ACLs there are. Until the topic exists, each node answers as an
-// empty registry, confirmed in the same way.
+// empty registry, confirmed in the same way. While a node hears no controller, it is enough that the topic's partition still serves.
 //
 // A request is repeated through a change of leader, except for a DELETE that may have been carried out. If the leader cannot be
 // reached directly, another node passes requests on (detour).

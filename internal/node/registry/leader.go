@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/membership"
 	"github.com/chronik/chronik/internal/coordinator"
 	store "github.com/chronik/chronik/internal/coordinator/registry"
 	"github.com/chronik/chronik/internal/metadata/meta"
@@ -35,11 +36,14 @@ func (s *Service) lead(ctx context.Context, image *meta.Image, q *request) (answ
 	c := call{request: q, s: s, ctx: ctx, image: image}
 	a, err := c.run()
 	if err == nil && !c.settled {
-		if image, err = s.Relay.Newest(ctx); err != nil {
-			return answer{}, fmt.Errorf("%w: %w", errNotConfirmed, err)
-		}
-		if image.Index != c.image.Index { // the second attempt begins after its confirmation
-			c = call{request: q, s: s, ctx: ctx, image: image}
+		newest, unconfirmed := s.Relay.Newest(ctx)
+		switch _, exists := leaderIn(image); {
+		case errors.Is(unconfirmed, membership.ErrNotController) && exists && c.ready() == nil:
+			// There is no controller to ask. The partition still serves, so its replicas vouch that it has no other leader.
+		case unconfirmed != nil:
+			return answer{}, fmt.Errorf("%w: %w", errNotConfirmed, unconfirmed)
+		case newest.Index != image.Index: // the second attempt begins after its confirmation
+			c = call{request: q, s: s, ctx: ctx, image: newest}
 			a, err = c.run()
 		}
 	}
