@@ -42,6 +42,8 @@ func (m *Mirror) ListGroups(ctx context.Context) (groups []Group, err error) {
 	}
 	if err != nil {
 		err = fmt.Errorf("ask the source for its groups: %w", client.OrUnsupported(ctx, m.Source, kmsg.ListGroups.Int16(), err))
+	} else if err = client.CheckCoordinators(ctx, m.Source, client.OffsetsTopic); err != nil {
+		err = fmt.Errorf("ask the source for its groups: %w", err)
 	}
 	slices.SortFunc(groups, func(a, b Group) int { return cmp.Compare(a.ID, b.ID) })
 	return slices.CompactFunc(groups, func(a, b Group) bool { return a.ID == b.ID }), err

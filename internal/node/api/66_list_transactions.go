@@ -20,7 +20,7 @@ import (
 //
 // Behaviour: lists the transactional ids whose coordinator this node is. An id must match all filters. The response names any
 // state in the filter that does not exist. The duration counts from the start of an id's last transaction, in any state; the
-// pattern has to match the whole id.
+// pattern has to match the whole id. Like ListGroups, it answers with a complete list or with an error.
 // Versions: v1 filter by duration (KIP-994); v2 filter by a pattern of the id (KIP-1152).
 // Divergence: a pattern that takes too long to match is an INVALID_REGULAR_EXPRESSION.
 
@@ -61,7 +61,11 @@ func (h *Handler) listTransactions(ctx context.Context, c call, r *kmsg.ListTran
 	}
 	// The ids are matched and sorted here, where no producer waits for the coordinator's lock.
 	type listed = kmsg.ListTransactionsResponseTransactionState
-	list, err := h.Transactions.List(ctx, &filter)
+	var list []listed
+	err := c.awaitCoordinators(ctx, transaction.StateTopic)
+	if err == nil {
+		list, err = h.Transactions.List(ctx, &filter)
+	}
 	resumeStopwatch(ctx)
 	list = slices.DeleteFunc(list, func(t listed) bool {
 		return !c.mayList(acl.TransactionalID, t.TransactionalID) || matcher != nil && !matcher.Matches(t.TransactionalID)

@@ -42,6 +42,7 @@ func (c call) report(q nodeinfo.Request) *nodeinfo.Report {
 	r := &nodeinfo.Report{
 		Node: int32(c.h.Node), Time: time.Now().UnixMilli(), Index: c.image.Index, Led: c.h.ControllerID() != model.NoNode,
 		Watching: c.h.Report.Timeline.ServingSince(), Limited: !c.hasRight(acl.Describe, acl.Cluster, acl.ClusterName),
+		Uncoordinated: c.uncoordinated(),
 	}
 	if q.Layout {
 		r.Layout = c.reportLayout(q, r.Limited)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client"
 	"github.com/chronik/chronik/internal/kafka/extension/insight"
 )
 
@@ -44,7 +45,8 @@ func WorstFirst(groups []*Summary) []*Summary {
 	return behind
 }
 
-// List returns the groups of the nodes that answer, sorted by id, and an error or nil for each node.
+// List returns the groups of the nodes that answer, sorted by id, and an error or nil for each node. One more error follows
+// those if some groups have no coordinator.
 func (c Client) List(ctx context.Context, nodes []int32, l ListOptions) ([]*Summary, []error) {
 	parts, failures := make([][]*Summary, len(nodes)), make([]error, len(nodes))
 	var measured, known atomic.Int64
@@ -66,7 +68,16 @@ func (c Client) List(ctx context.Context, nodes []int32, l ListOptions) ([]*Summ
 			}
 		})
 	}
+	var incomplete error
+	asking.Go(func() {
+		ctx, cancel := context.WithTimeout(ctx, c.Timeout)
+		defer cancel()
+		incomplete = client.CheckCoordinators(ctx, c.anyNode(), client.OffsetsTopic)
+	})
 	asking.Wait()
+	if incomplete != nil {
+		failures = append(failures, incomplete)
+	}
 	groups := []*Summary{}
 	for _, g := range slices.Concat(parts...) {
 		if l.Topic != "" {

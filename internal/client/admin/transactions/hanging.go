@@ -61,19 +61,7 @@ func describeAtCoordinators(ctx context.Context, c *client.Cluster, about []Open
 	for _, o := range about {
 		producers = append(producers, o.ProducerID)
 	}
-	// A node lists only the ids that it coordinates, so those of a leaderless partition would wrongly look unknown.
-	const stateTopic = "__transaction_state"
-	topics, err := c.ListTopicsWithInternal(ctx)
-	if err != nil {
-		return nil, err
-	}
-	for _, p := range topics[stateTopic].Partitions.Sorted() {
-		if p.Leader < 0 {
-			return nil, fmt.Errorf("%s has no leader, so hanging transactions cannot be identified",
-				Place{stateTopic, p.Partition})
-		}
-	}
-	ids, err := c.ListTransactions(ctx, producers, nil)
+	ids, err := c.ListTransactions(ctx, producers, nil) // fails if a coordinator is missing, whose transactions would seem to hang
 	if err != nil || len(ids) == 0 {
 		return nil, err
 	}

@@ -2,7 +2,6 @@ package service
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 	"github.com/chronik/chronik/internal/coordinator/group"
 	"github.com/chronik/chronik/internal/coordinator/group/undo"
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
 // DescribeGroups describes groups that this node coordinates.
@@ -52,50 +52,27 @@ func (c *Coordinator) DescribeStreams(ctx context.Context, id string) (g kmsg.St
 	return g
 }
 
-// ListGroups lists the groups that this node coordinates. While a shard is loading the list would be
-// incomplete, so the client gets a retriable error.
+// ListGroups lists the groups that this node coordinates, or answers with an error if it cannot list them all.
 func (c *Coordinator) ListGroups(ctx context.Context, r *kmsg.ListGroupsRequest) *kmsg.ListGroupsResponse {
-	resp := r.ResponseKind().(*kmsg.ListGroupsResponse)
-	shards := c.runtime.Shards()
-	if c.awaitsShards(shards) {
-		resp.ErrorCode = coordinator.CodeOf(coordinator.ErrLoading).Code
-		return resp
-	}
-	filter := group.FilterOf(r)
-	for _, p := range shards {
+	resp, filter := r.ResponseKind().(*kmsg.ListGroupsResponse), group.FilterOf(r)
+	err := c.listLed(func(p model.Partition) error {
 		var groups []kmsg.ListGroupsResponseGroup
-		switch err := c.read(ctx, p, func(s *group.Groups) { groups = s.List(filter) }); {
-		case errors.Is(err, coordinator.ErrNotLeader):
-			continue // another node lists these
-		case err != nil:
-			resp.ErrorCode, resp.Groups = coordinator.CodeOf(err).Code, nil
-			return resp
+		err := c.read(ctx, p, func(s *group.Groups) { groups = s.List(filter) })
+		if err == nil {
+			resp.Groups = append(resp.Groups, groups...)
 		}
-		resp.Groups = append(resp.Groups, groups...)
+		return err
+	})
+	if err != nil {
+		resp.ErrorCode, resp.Groups = coordinator.CodeOf(err).Code, nil
 	}
 	slices.SortFunc(resp.Groups, func(a, b kmsg.ListGroupsResponseGroup) int { return strings.Compare(a.Group, b.Group) })
 	return resp
 }
 
-// awaitsShards reports whether this node has just been elected leader of a partition of the offsets
-// topic, and has no shard for it yet.
-func (c *Coordinator) awaitsShards(shards []model.Partition) bool {
-	topic := c.image().Topics.ByName(group.OffsetsTopic)
-	if topic == nil {
-		return false
-	}
-	has := make([]bool, len(topic.Partitions))
-	for _, p := range shards {
-		if int(p) < len(has) {
-			has[p] = true
-		}
-	}
-	for i := range topic.Partitions {
-		if topic.Partitions[i].Leader == c.node && !has[i] {
-			return true
-		}
-	}
-	return false
+// listLed is coordinator.ListLed for the offsets topic.
+func (c *Coordinator) listLed(list func(model.Partition) error) error {
+	return coordinator.ListLed(c.node, func() *meta.Topic { return c.image().Topics.ByName(group.OffsetsTopic) }, list)
 }
 
 // DeleteGroups deletes groups that have no members. A group that is named twice is answered once,

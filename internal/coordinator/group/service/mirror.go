@@ -2,12 +2,11 @@ package service
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"time"
 
-	"github.com/chronik/chronik/internal/coordinator"
 	"github.com/chronik/chronik/internal/coordinator/group"
+	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/meta"
 )
 
@@ -39,20 +38,17 @@ func (c *Coordinator) TopicsInUse(ctx context.Context, id string, topics []strin
 
 // MirrorStates is group.Groups.MirrorStates for all groups that this node coordinates.
 func (c *Coordinator) MirrorStates(ctx context.Context, mirror *meta.Mirror, topics map[string]*meta.Topic) ([]group.MirrorState, error) {
-	shards := c.runtime.Shards()
-	if c.awaitsShards(shards) {
-		return nil, coordinator.ErrLoading
-	}
 	var all []group.MirrorState
-	for _, p := range shards {
+	err := c.listLed(func(p model.Partition) error {
 		var some []group.MirrorState
-		switch err := c.read(ctx, p, func(s *group.Groups) { some = s.MirrorStates(mirror, topics) }); {
-		case errors.Is(err, coordinator.ErrNotLeader):
-			continue // another node has these
-		case err != nil:
-			return nil, err
+		err := c.read(ctx, p, func(s *group.Groups) { some = s.MirrorStates(mirror, topics) })
+		if err == nil {
+			all = append(all, some...)
 		}
-		all = append(all, some...)
+		return err
+	})
+	if err != nil {
+		return nil, err
 	}
 	return all, nil
 }

@@ -197,17 +197,16 @@ func (c *Coordinator) Ongoing(id string) (found *description) {
 	return found
 }
 
-// List returns this node's transactional ids that match a filter. It fails if one of its partitions is still
-// loading.
-func (c *Coordinator) List(ctx context.Context, f *transaction.Filter) (list []listed, err error) {
-	for _, p := range c.runtime.Shards() {
-		some, failed := askPartition[[]listed](ctx, c, p, func(s *machine, now time.Time, w *waiter) outcome {
-			return s.List(now, w, f)
-		})
-		if failed != nil && !errors.Is(failed, kerr.NotCoordinator) { // another node lists those
-			return nil, failed
-		}
+// List returns this node's transactional ids that match a filter. It fails if it cannot list them all.
+func (c *Coordinator) List(ctx context.Context, f *transaction.Filter) (list []listed, _ error) {
+	topic := func() *meta.Topic { return c.relay.Image().Topics.ByName(transaction.StateTopic) }
+	err := coordinator.ListLed(c.relay.Node, topic, func(p model.Partition) error {
+		some, err := askPartition[[]listed](ctx, c, p, func(s *machine, now time.Time, w *waiter) outcome { return s.List(now, w, f) })
 		list = append(list, some...)
+		return err
+	})
+	if err != nil {
+		return nil, coordinator.CodeOf(err)
 	}
 	return list, nil
 }

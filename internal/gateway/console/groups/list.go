@@ -65,7 +65,9 @@ func listChosen(
 		answer.Groups = append(answer.Groups, r)
 	}
 	for i, err := range failures {
-		if err != nil {
+		if i >= len(nodes) {
+			answer.Problems = append(answer.Problems, "Groups may be missing. "+endpoint.Explain(err))
+		} else if err != nil {
 			answer.Problems = append(answer.Problems,
 				fmt.Sprintf("Groups of node %d, or their figures, may be missing. %s", nodes[i], endpoint.Explain(err)))
 		}

@@ -36,8 +36,12 @@ func list(ctx context.Context, c endpoint.Call) (listing, error) {
 	for i, b := range cluster.Brokers {
 		asking.Go(func() { parts[i], failures[i] = listAt(ctx, c.Cluster, b.NodeID) })
 	}
+	incomplete := client.CheckCoordinators(ctx, c.Cluster.Broker(c.Node), client.TransactionsTopic)
 	asking.Wait()
 	answer := listing{[]transaction{}, []string{}}
+	if incomplete != nil {
+		answer.Problems = append(answer.Problems, "Transactional ids may be missing. "+endpoint.Explain(incomplete))
+	}
 	for i, b := range cluster.Brokers {
 		answer.Transactions = append(answer.Transactions, parts[i]...)
 		if failures[i] != nil {

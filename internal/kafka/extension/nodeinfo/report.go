@@ -6,7 +6,7 @@ import "github.com/chronik/chronik/internal/platform/host"
 type Report struct {
 	Node int32 `json:"node"`
 	Time int64 `json:"time"`
-	// Index is how far the node has applied the metadata log. Led is set if the node knows the active controller.
+	// Index is how far the node has applied the metadata log. Led is set if the node hears the active controller.
 	Index uint64 `json:"index"`
 	Led   bool   `json:"led"`
 	// Watching is the time since which the node has followed the cluster without a break; 0 while it is fenced.
@@ -16,6 +16,9 @@ type Report struct {
 	Limited bool `json:"limited,omitempty"`
 	// NoMirrors is set if the cluster has no mirror, which spares a client the question.
 	NoMirrors bool `json:"no_mirrors,omitempty"`
+	// Uncoordinated counts the partitions without a leader in the topics of the group and transaction coordinators, by topic.
+	// Every client gets it, since it says whether a list of groups or transactions is complete.
+	Uncoordinated map[string]int `json:"uncoordinated,omitempty"`
 
 	Layout  *Layout  `json:"layout,omitempty"`
 	Logs    []Log    `json:"logs,omitempty"`

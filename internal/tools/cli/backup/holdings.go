@@ -1,6 +1,7 @@
 package backup
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -58,7 +59,8 @@ func positionName(group, topic string) string { return group + " in " + topic }
 // addPositions adds where the cluster's groups have offsets.
 func addPositions(ctx context.Context, c *client.Cluster, h *loss.Holdings) {
 	offsets, failed, err := holdings.Offsets(ctx, c)
-	groups, _ := c.ListGroups(ctx)
+	groups, unlisted := c.ListGroups(ctx)
+	err = cmp.Or(err, unlisted)
 	for _, o := range offsets {
 		if groups[o.Group].ProtocolType == "share" {
 			h.Add(loss.KindQueue, positionName(o.Group, o.Topic), "")
