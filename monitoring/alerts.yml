@@ -64,7 +64,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: 'There is no active controller.'
+          summary: 'There is no active controller, so the metadata cannot change, and no leader is replaced.'
           description: 'Start the voters that are down, or repair the network between them.'
 
       # A voter that is fenced has an alert of its own.

@@ -127,7 +127,7 @@ tests:
         eval_time: 11m
         exp_alerts:
           - exp_labels: {severity: critical, job: j}
-            exp_annotations: {summary: 'There is no active controller.', description: 'Start the voters that are down, or repair the network between them.'}
+            exp_annotations: {summary: 'There is no active controller, so the metadata cannot change, and no leader is replaced.', description: 'Start the voters that are down, or repair the network between them.'}
 
   - interval: 1m
     input_series:

@@ -63,7 +63,7 @@ func LostQuorum(ctx context.Context, node kmsg.Requestor) *NoQuorumError {
 }
 
 // refusesMetadata reports whether a node closes the connection at a Metadata request. That is how a lost quorum shows on a
-// node that is no voter, since it keeps naming the last leader.
+// node of 0.7 that is no voter, since it keeps naming the last leader.
 func refusesMetadata(ctx context.Context, node kmsg.Requestor) bool {
 	_, err := (&kmsg.MetadataRequest{Topics: []kmsg.MetadataRequestTopic{}}).RequestWith(ctx, node)
 	return closedByPeer(err)

@@ -138,7 +138,12 @@ type Reassignment = kmsg.ListPartitionReassignmentsResponseTopicPartition
 // Reassigning returns the partitions that are being reassigned. It does not use kadm, which cannot list all
 // reassignments: it sends nothing for an empty list.
 func (c *Cluster) Reassigning(ctx context.Context) (map[model.TopicPartition]Reassignment, error) {
-	answer, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, c)
+	return ReassigningAt(ctx, c)
+}
+
+// ReassigningAt is like Cluster.Reassigning, but sends the request to the given node.
+func ReassigningAt(ctx context.Context, node kmsg.Requestor) (map[model.TopicPartition]Reassignment, error) {
+	answer, err := kmsg.NewPtrListPartitionReassignmentsRequest().RequestWith(ctx, node)
 	if err == nil {
 		err = ResponseError(answer.ErrorCode, answer.ErrorMessage)
 	}

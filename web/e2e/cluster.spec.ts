@@ -162,9 +162,8 @@ test("nodes hang, die and come back while one looks", async ({ page, startCluste
     await reloadUntil(page, "Producing and consuming have stopped.");
     await expect(link(page, "Nodes up 1 of 3")).toBeVisible();
     await expect(finding(page, "")).toHaveCount(1);
-    await expect(page.getByText("Partitions served None")).toBeVisible();
-    await expect(link(page, /^(Offline|Out of sync) \d/)).toHaveCount(0);
-    await expect(region(page, "Nodes")).toContainText(/No node serves its partitions.*Leaders \(last known\)/);
+    await expect(link(page, /^Offline [1-9]/)).toBeVisible();
+    await expect(region(page, "Nodes")).toContainText(/No leader is replaced.*Leaders \(last known\)/);
     await expect(region(page, "Elections")).toContainText(new RegExp(`until most voters are back.*History.*Node ${other} went down`));
     await screenshots(page, "cluster-no-quorum");
     await page.getByRole("navigation").getByRole("link", { name: "Doctor" }).click();

@@ -274,6 +274,15 @@ func (c *Cluster) SetCut(a, b int, cut bool) {
 	c.network.SetCut(b, a, cut)
 }
 
+// SetSilent cuts a node off from all other nodes and from the clients, or repairs that. To them, it is like a process that is paused.
+func (c *Cluster) SetSilent(id int, silent bool) {
+	for _, other := range []int{1, 2, 3, clientMachine} {
+		if other != id {
+			c.SetCut(id, other, silent)
+		}
+	}
+}
+
 // SetDelay adds to the latency of all routes of a node.
 func (c *Cluster) SetDelay(id int, delay time.Duration) { c.network.SetDelay(id, delay) }
 

@@ -10,8 +10,8 @@ import (
 	"github.com/chronik/chronik/internal/platform/printable"
 )
 
-// warnOfLostQuorum is called on connecting. A node without a quorum may still answer, with stale metadata, and the
-// command would then print that or wait without a reason.
+// warnOfLostQuorum is called on connecting. A node without a quorum may still answer, with metadata that can be stale, and
+// a command that changes metadata would wait without a reason.
 func (e *Env) warnOfLostQuorum(ctx context.Context) {
 	if lost := client.LostQuorum(ctx, e.cluster.open.Seed()); lost != nil {
 		e.Notef("Warning: %v.", lost)

@@ -56,14 +56,20 @@ type Env struct {
 // Options returns the connection options, for a command that needs its own client. After Connect they list only the
 // bootstrap server that answered.
 func (e *Env) Options() (client.Options, error) {
+	return e.OptionsWithin(context.Background(), e.Timeout())
+}
+
+// OptionsWithin is Options with another timeout for requests. In a container it asks the node there, until ctx ends.
+func (e *Env) OptionsWithin(ctx context.Context, timeout time.Duration) (client.Options, error) {
 	e.cluster.Lock()
 	defer e.cluster.Unlock()
 	o, err := e.options()
+	o.Timeout = timeout
 	if e.cluster.open != nil {
 		o.Servers = e.cluster.open.Seeds
 	}
 	if err == nil {
-		o, _ = fromHere(context.Background(), o)
+		o, _ = fromHere(ctx, o)
 	}
 	return o, err
 }
@@ -109,7 +115,7 @@ func (e *Env) Connect(ctx context.Context) (*client.Cluster, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := e.checkBrokers(ctx); err != nil {
+	if err := e.CheckBrokers(ctx); err != nil {
 		c.Close()
 		return nil, err
 	}
@@ -118,9 +124,10 @@ func (e *Env) Connect(ctx context.Context) (*client.Cluster, error) {
 	return c, nil
 }
 
-// checkBrokers refuses bootstrap servers of several clusters, of which the fastest would get the command. Those of a repeated
+// CheckBrokers refuses bootstrap servers of several clusters, of which the fastest would get the command. Those of a repeated
 // --brokers count too, and for a destructive command those of an overruled profile: a tunnel leads to the same cluster.
-func (e *Env) checkBrokers(ctx context.Context) error {
+// Connect calls it. A command with connections of its own does so after Options.
+func (e *Env) CheckBrokers(ctx context.Context) error {
 	t := e.found.target
 	earlier := &target{Brokers: e.flags.earlierBrokers, Settings: t.Settings, origin: "--brokers is given twice: the first"}
 	if e.destructive {

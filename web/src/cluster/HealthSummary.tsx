@@ -12,21 +12,22 @@ const headlines = {
   withheld: { tone: "neutral", text: "No fault was found in what you may see." },
   degraded: { tone: "warn", text: "The cluster works, but needs attention." },
   unavailable: { tone: "bad", text: "The cluster refuses some requests." },
+  frozen: { tone: "bad", text: "The quorum is lost, so the metadata cannot change." },
   stopped: { tone: "bad", text: "Producing and consuming have stopped." },
   stale: { tone: "warn", text: "The state of the cluster is unknown." },
 } as const;
 
-/** Whether the quorum is lost, or no partition of the cluster has a leader. */
-function hasStopped(overview: Overview): boolean {
-  const { states, partitions, limited, hidden_topics } = overview;
-  if (hasLostQuorum(overview)) return true;
-  return partitions > 0 && states.offline.count === partitions && !limited && hidden_topics === 0;
+function headlineOf(overview: Overview): keyof typeof headlines {
+  const { status, states, partitions, limited, hidden_topics, lacks_only_rights } = overview;
+  if (partitions > 0 && states.offline.count === partitions && !limited && hidden_topics === 0) return "stopped";
+  if (hasLostQuorum(overview)) return "frozen";
+  return lacks_only_rights ? "withheld" : status;
 }
 
 /** `stale` means that the last refresh has failed, so "healthy" may no longer be true. */
 export function HealthSummary({ overview, stale }: { overview: Overview; stale: boolean }) {
-  const { status, findings, failed_checks, limited, withheld, lacks_only_rights } = overview;
-  const { tone, text } = headlines[stale ? "stale" : hasStopped(overview) ? "stopped" : lacks_only_rights ? "withheld" : status];
+  const { status, findings, failed_checks, limited, withheld } = overview;
+  const { tone, text } = headlines[stale ? "stale" : headlineOf(overview)];
   return (
     <section class={`notice cluster-health tone-${tone}`} aria-label="Health">
       <Icon name={tone} />

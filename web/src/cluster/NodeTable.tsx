@@ -69,7 +69,7 @@ export function NodeTable({ overview, traffic }: { overview: Overview; traffic: 
   }
   return (
     <>
-      {hasLostQuorum(overview) && <p>No node serves its partitions while the quorum is lost. The counts show the last known state.</p>}
+      {hasLostQuorum(overview) && <p>No leader is replaced while the quorum is lost. The counts show the last known state.</p>}
       <Table id="nodes" label="Nodes" rows={overview.nodes} rowKey={(node) => node.id} columns={columns} empty="No node has registered." />
     </>
   );

@@ -8,7 +8,7 @@ import { Elections } from "./Elections";
 import { HealthSummary } from "./HealthSummary";
 import { Moves } from "./Moves";
 import { NodeTable } from "./NodeTable";
-import { hasLostQuorum, useOverview } from "./overview";
+import { useOverview } from "./overview";
 import { NeedsDescribe } from "./phrases";
 import { StoreCard } from "./StoreCard";
 import { states } from "./states";
@@ -68,22 +68,18 @@ function Figures({ overview }: { overview: Overview }) {
       {controller === null && !limited && <Stat label="Active controller" value="None" href={href(["nodes"])} tone="bad" />}
       <Stat label="Topics" value={count(overview.topics + internal_topics)} hint={including(internal_topics)} href={href(["topics"])} />
       <Stat label="Partitions" value={count(overview.partitions)} hint={including(internal_partitions)} href={href(["partitions"])} />
-      {hasLostQuorum(overview) ? (
-        <Stat label="Partitions served" value="None" tone="bad" />
-      ) : (
-        (["out-of-sync", "offline"] as const).map((state) => {
-          const n = overview.states[state].count;
-          return (
-            <Stat
-              key={state}
-              label={states[state].label}
-              value={count(n)}
-              href={href(["partitions"], { state })}
-              tone={n > 0 ? states[state].tone : "neutral"}
-            />
-          );
-        })
-      )}
+      {(["out-of-sync", "offline"] as const).map((state) => {
+        const n = overview.states[state].count;
+        return (
+          <Stat
+            key={state}
+            label={states[state].label}
+            value={count(n)}
+            href={href(["partitions"], { state })}
+            tone={n > 0 ? states[state].tone : "neutral"}
+          />
+        );
+      })}
     </Stats>
   );
 }

@@ -13,7 +13,7 @@ export function useOverview(): Resource<Overview> {
   return resource;
 }
 
-/** Whether most voters are gone, which is more than an election. No partition is served then, whatever the metadata says. */
+/** Whether most voters are gone, which is more than an election. The metadata cannot change then. */
 export function hasLostQuorum({ findings, nodes }: Overview): boolean {
   const voters = nodes.filter(({ role }) => role !== "learner");
   const up = voters.filter(({ state }) => state === "up");

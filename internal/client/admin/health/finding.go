@@ -230,7 +230,7 @@ func (e *examination) blame(cause, f *Finding, line string) {
 		return
 	}
 	f.CausedBy, f.Cause = cmp.Or(cause.CausedBy, cause.Kind), cmp.Or(cause.Cause, cause.Reason)
-	if line != "" && f.CausedBy != NoQuorum { // the partitions may be stale then, and none is served
+	if line != "" {
 		e.effects[f.Cause] = append(e.effects[f.Cause], Effect{f.Kind, f.Status, line})
 	}
 }

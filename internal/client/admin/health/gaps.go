@@ -64,7 +64,7 @@ func (e *examination) findGaps() {
 	if e.QuorumErr != nil && e.Lost == nil {
 		add(true, Gap{Area: Quorum, What: "the metadata quorum", Why: e.QuorumErr.Error(), Denied: survey.Denied(e.QuorumErr), Vital: true})
 	}
-	if err := e.PartitionsErr; err != nil && !e.QuorumLost() {
+	if err := e.PartitionsErr; err != nil {
 		add(true, Gap{Area: Replication, What: "the partitions", Why: err.Error(), Vital: true})
 	}
 	if err := e.MirrorsErr; err != nil {

@@ -15,8 +15,9 @@ func (e *examination) checkQuorum() {
 	}
 	how, commands := e.howToStart()
 	f := Finding{
-		Kind: NoQuorum, What: "the metadata quorum has no leader", Meaning: "No leader can be replaced, and no topic or setting can be changed.",
-		Commands: commands,
+		Kind: NoQuorum, What: "the metadata quorum has no leader", Commands: commands,
+		Meaning: "The metadata cannot change: no leader can be replaced, and no topic or setting can be changed. " +
+			"A partition is served for as long as its leader and enough of its in-sync replicas are up.",
 	}
 	f.Reason = f.What
 	if lost := e.Lost; lost != nil {
@@ -25,7 +26,7 @@ func (e *examination) checkQuorum() {
 			voters = survey.Named("voter", lost.Voters)
 		}
 		f.What = fmt.Sprintf("the metadata quorum is lost: node %d reaches no majority of %s", lost.Node, voters)
-		f.Meaning, f.Reason = "Producers and consumers are not served, and nothing can be changed.", "the metadata quorum is lost"
+		f.Reason = "the metadata quorum is lost"
 	}
 	start := "a majority of the voters"
 	if silent := e.IDs(notUp); len(silent) > 0 {

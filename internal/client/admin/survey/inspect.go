@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/client/admin/mirrors"
 	"github.com/chronik/chronik/internal/kafka/extension/mirrorjob"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
+	"github.com/chronik/chronik/internal/kafka/isr"
 	"github.com/chronik/chronik/internal/kafka/model"
 )
 
@@ -59,6 +60,7 @@ func (s *State) AddReports(ctx context.Context, c Connections, timeout time.Dura
 		}
 	}
 	asking.Wait()
+	s.dropUnbackedLeaders()
 	s.AddReported()
 }
 
@@ -114,6 +116,7 @@ func FromReports(described *nodeinfo.Report, reports []*nodeinfo.Report, silent 
 	} else if described.Led {
 		s.QuorumErr = kerr.ClusterAuthorizationFailed
 	}
+	s.dropUnbackedLeaders()
 	return s
 }
 
@@ -121,6 +124,20 @@ func FromReports(described *nodeinfo.Report, reports []*nodeinfo.Report, silent 
 func (s *State) AddReported() {
 	s.dropClosedLeaders()
 	s.addStalls()
+}
+
+// dropUnbackedLeaders takes the leader from each partition that is not served for lack of a quorum. A leader of chronik then goes on only
+// while a majority of the ISR follows it, and nobody can take a node that is down out of the ISR.
+func (s *State) dropUnbackedLeaders() {
+	if !s.Chronik || !s.QuorumLost() {
+		return
+	}
+	down := s.Down()
+	for i := range s.Partitions {
+		if p := &s.Partitions[i]; len(p.InSync(down)) < isr.Majority(len(p.ISR)+len(p.Lost)) {
+			p.Leader = -1
+		}
+	}
 }
 
 // dropClosedLeaders takes the leader from each partition whose leading replica is damaged and closed. The metadata keeps such a
@@ -161,8 +178,9 @@ func (s *State) addStalls() {
 	}
 }
 
-// AddMirrors asks the controller about the mirrors, if the nodes' reports say that there may be some to see.
-func (s *State) AddMirrors(ctx context.Context, c *client.Cluster, timeout time.Duration) {
+// AddMirrors asks the controller about the mirrors, if the nodes' reports say that there may be some to see. c is as
+// mirrors.Client.Cluster.
+func (s *State) AddMirrors(ctx context.Context, c kmsg.Requestor, timeout time.Duration) {
 	if !slices.ContainsFunc(s.reports(), func(r *nodeinfo.Report) bool { return !r.Limited && !r.NoMirrors }) {
 		return
 	}
@@ -213,6 +231,13 @@ func AskShortfalls(ctx context.Context, node kmsg.Requestor) (*Shortfalls, error
 		s.topics[t.Name] = t.Partitions
 	}
 	return s, nil
+}
+
+// leaderless reports whether some partition has no leader. s may be nil.
+func (s *Shortfalls) leaderless() bool {
+	return s != nil && slices.ContainsFunc(s.layout.Topics, func(t nodeinfo.Topic) bool {
+		return slices.ContainsFunc(t.Partitions, func(p nodeinfo.Partition) bool { return p.Leader < 0 })
+	})
 }
 
 // Of returns a partition, or nil if there is nothing to say about it. s may be nil.

@@ -28,6 +28,17 @@ const (
 	doubtMax, doubtPoll = 2 * time.Second, 50 * time.Millisecond
 )
 
+var errNoneAnswers = errors.New("no node answers at the address that it advertises: check advertised.listeners")
+
+// halfway returns a context that ends halfway to the deadline of ctx, if that has one. A step that may wait in vain uses it, and so
+// leaves time for the steps after it.
+func halfway(ctx context.Context) (context.Context, context.CancelFunc) {
+	if deadline, ok := ctx.Deadline(); ok {
+		return context.WithTimeout(ctx, time.Until(deadline)/2)
+	}
+	return context.WithCancel(ctx)
+}
+
 // Take fetches the cluster's state over a client's connections. timeout bounds each step. Its goroutines end before it returns.
 func Take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State, error) {
 	s, err := take(ctx, c, timeout)
@@ -59,23 +70,31 @@ func take(ctx context.Context, c *client.Cluster, timeout time.Duration) (*State
 	})
 	up := s.IDs(Node.Serves)
 	if len(up) == 0 {
-		return nil, cmp.Or(ctx.Err(), errors.New("no node answers at the address that it advertises: check advertised.listeners"))
+		return nil, cmp.Or(ctx.Err(), errNoneAnswers)
 	}
 	allAnswer := len(up) == len(s.Nodes)
 	s.complete(ctx, c.Broker(up[0]), metadata, timeout)
 	// This request goes to the node that the metadata names as the controller, which might be one that is down.
 	if s.HasQuorum() && allAnswer {
-		moving, err := c.Reassigning(ctx)
-		if err != nil {
+		if err := s.addMoves(ctx, c); err != nil {
 			return nil, err
-		}
-		for i := range s.Partitions {
-			p := &s.Partitions[i]
-			_, p.Moving = moving[p.Name]
-			p.Adding = moving[p.Name].AddingReplicas
 		}
 	}
 	return s, cmp.Or(s.PartitionsErr, ctx.Err())
+}
+
+// addMoves notes which partitions are being reassigned.
+func (s *State) addMoves(ctx context.Context, controller kmsg.Requestor) error {
+	moving, err := client.ReassigningAt(ctx, controller)
+	if err != nil {
+		return err
+	}
+	for i := range s.Partitions {
+		p := &s.Partitions[i]
+		_, p.Moving = moving[p.Name]
+		p.Adding = moving[p.Name].AddingReplicas
+	}
+	return nil
 }
 
 // complete adds what one node can say of the whole cluster, once all nodes have been probed.
@@ -91,16 +110,22 @@ func (s *State) complete(ctx context.Context, node kmsg.Requestor, metadata *kms
 		}
 	}
 	short, err := s.askShortfalls(ctx, node, timeout)
+	if silent && s.Lost == nil && short.leaderless() { // the node may just have been fenced; an answer to Metadata waits for the elections
+		if newer, failed := kmsg.NewPtrMetadataRequest().RequestWith(ctx, node); failed == nil {
+			metadata = newer
+			short, err = s.askShortfalls(ctx, node, timeout)
+		}
+	}
 	s.addPartitions(metadata.Topics, short)
 	s.addFenced(ctx, node, short)
+	s.PartitionsErr = cmp.Or(s.PartitionsErr, err, s.addMinISR(ctx, node))
 	s.askQuorum(ctx, node, timeout)
 	if s.QuorumErr != nil && silent && s.Lost == nil { // this needs no ACL
 		s.Lost = client.LostQuorum(ctx, node)
 	}
-	if s.Lost != nil {
+	if s.QuorumLost() {
 		s.doubtControllers()
 	}
-	s.PartitionsErr = cmp.Or(s.PartitionsErr, err, s.addMinISR(ctx, node))
 }
 
 // doubtControllers is for a cluster without a quorum. Only the metadata says that a dedicated controller is up, and that is stale then.
@@ -116,6 +141,8 @@ func (s *State) doubtControllers() {
 // it has lost its majority. So if we reach no majority ourselves, askQuorum waits to see whether the leader still hears one.
 func (s *State) askQuorum(ctx context.Context, node kmsg.Requestor, timeout time.Duration) {
 	heard := make(map[int32]int64) // at the first answer
+	waiting, cancel := halfway(ctx)
+	defer cancel()
 	for began := time.Now(); ; {
 		asking, cancel := context.WithTimeout(ctx, timeout)
 		q, err := client.QuorumAt(asking, node)
@@ -143,7 +170,10 @@ func (s *State) askQuorum(ctx context.Context, node kmsg.Requestor, timeout time
 			s.Lost = &client.NoQuorumError{Node: append(s.IDs(Node.Serves), s.Leader)[0], Voters: s.IDs(Node.Votes)}
 			return
 		}
-		if retry.Sleep(ctx, doubtPoll) != nil {
+		if retry.Sleep(waiting, doubtPoll) != nil {
+			if s.Leader >= 0 {
+				s.QuorumErr = errors.New("there was no time to see whether its leader hears a majority of the voters")
+			}
 			return
 		}
 	}

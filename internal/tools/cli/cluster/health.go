@@ -27,6 +27,9 @@ is listed as "not checked". chronik doctor shows these faults too, and adds risk
 A user without DESCRIBE on the cluster cannot see the quorum. The best result for such a user is
 "no fault found", with the status unknown and exit code 1.
 
+A check ends within five seconds, whatever hangs, since --timeout is 2s for this command. On a
+slow network, raise --timeout. A check then takes up to twice that long.
+
 Exit code 2 is a usage error. --watch prints every change until Ctrl+C, and then exits
 with the code of the last status.
 
@@ -54,7 +57,12 @@ func healthCommand(env *cli.Env) *cobra.Command {
   # the same, while the object store is down
   chronik cluster health --wait 5m --skip store`,
 		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return h.run(cmd.Context(), env) },
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if !cmd.Flags().Changed("timeout") {
+				return h.run(cmd.Context(), env, healthTimeout)
+			}
+			return h.run(cmd.Context(), env, env.Timeout())
+		},
 	}
 	c.Flags().BoolVarP(&h.watch, "watch", "w", false, "keep running, and print every change")
 	c.Flags().DurationVar(&h.wait, "wait", 0, "wait for up to this `time` for the cluster to be healthy")
@@ -64,25 +72,25 @@ func healthCommand(env *cli.Env) *cobra.Command {
 	return c
 }
 
-func (h *healthFlags) run(ctx context.Context, env *cli.Env) error {
+func (h *healthFlags) run(ctx context.Context, env *cli.Env, timeout time.Duration) error {
 	if h.interval <= 0 || h.wait < 0 {
 		return cli.Usagef("--interval and --wait must be more than 0")
 	}
-	var skip []health.Area
+	c := &checker{env: env, timeout: timeout}
 	for _, name := range h.skip {
 		if area := health.Area(name); area != health.Store && area != health.Mirrors {
 			return cli.Usagef("--skip: %q is neither store nor mirrors", name)
 		}
-		skip = append(skip, health.Area(name))
-	}
-	if _, err := env.Options(); err != nil { // waiting would not fix this
-		return err
+		c.skip = append(c.skip, health.Area(name))
 	}
 	progress := env.Progress("Waiting for the cluster", 0)
 	defer progress.Done()
 	var shown healthReport
 	for began := time.Now(); ; {
-		now := checkHealth(ctx, env, skip)
+		now, err := c.check(ctx)
+		if err != nil { // waiting would not fix this
+			return err
+		}
 		if ctx.Err() != nil {
 			break
 		}

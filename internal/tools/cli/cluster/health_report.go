@@ -2,8 +2,8 @@ package cluster
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -36,42 +36,67 @@ type healthReport struct {
 	quorumLost bool
 }
 
-// inspect surveys the cluster for a verdict. Without a quorum the usual client may not connect, so it then asks each node directly.
-func inspect(ctx context.Context, env *cli.Env) (*survey.State, error) {
-	c, s, err := Survey(ctx, env)
-	if err == nil {
-		err = s.OldNodes()
-	}
-	if err == nil {
-		s.Inspect(ctx, c, env.Timeout())
-		return s, nil
-	}
-	if o, invalid := env.Options(); invalid == nil && errors.As(err, new(*client.NoQuorumError)) {
-		if d, failed := survey.TakeDirect(ctx, o); failed == nil {
-			defer d.Close()
-			if d.QuorumLost() { // otherwise it has just come back, and the mirrors would go unchecked
-				d.AddReports(ctx, d, env.Timeout())
-				return d.State, d.OldNodes()
-			}
-		}
-	}
-	return nil, err
+const (
+	// healthTimeout is the default of --timeout for this command, and checkMin the time that a whole check may take with it. That leaves
+	// the process time to start and to print within five seconds.
+	healthTimeout = 2 * time.Second
+	checkMin      = 4500 * time.Millisecond
+)
+
+// checker checks a cluster's health, once or again and again.
+type checker struct {
+	env     *cli.Env
+	timeout time.Duration
+	skip    []health.Area
+	// answered has the addresses of the nodes that have answered in an earlier check. They stand in for a bootstrap server that restarts.
+	answered []string
 }
 
-// checkHealth surveys the cluster once.
-func checkHealth(ctx context.Context, env *cli.Env, skip []health.Area) healthReport {
+// check surveys the cluster once. It fails only if the flags or the profile cannot be used.
+func (c *checker) check(ctx context.Context) (healthReport, error) {
+	ctx, cancel := context.WithTimeout(ctx, max(2*c.timeout, checkMin))
+	defer cancel()
+	preparing, prepared := context.WithTimeout(ctx, c.timeout)
+	defer prepared()
+	o, err := c.env.OptionsWithin(preparing, c.timeout)
+	if err != nil {
+		return healthReport{}, err
+	}
+	s, err := c.inspect(ctx, o)
+	return c.report(s, err), nil
+}
+
+// inspect asks each node directly. The usual client would choose the node for a request itself, and might wait for one that hangs.
+func (c *checker) inspect(ctx context.Context, o client.Options) (*survey.State, error) {
+	if err := c.env.CheckBrokers(ctx); err != nil {
+		return nil, err
+	}
+	o.Servers = slices.Compact(slices.Sorted(slices.Values(slices.Concat(o.Servers, c.answered))))
+	d, err := survey.TakeDirect(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	defer d.Close()
+	c.answered = nil
+	for id := range d.To {
+		c.answered = append(c.answered, d.Node(id).Address)
+	}
+	return d.State, d.Inspect(ctx)
+}
+
+// report judges a state, or the failure to get one.
+func (c *checker) report(s *survey.State, err error) healthReport {
 	var v health.Verdict
-	s, err := inspect(ctx, env)
 	if err != nil {
 		s, v = &survey.State{Leader: -1}, health.Unreached(err)
 	} else {
-		v = health.Examine(s, skip...)
+		v = health.Examine(s, c.skip...)
 	}
 	for i := range v.Findings {
 		f := &v.Findings[i]
-		f.IfGone = env.Suggest(f.IfGone)
+		f.IfGone = c.env.Suggest(f.IfGone)
 		for i, command := range f.Commands {
-			f.Commands[i] = env.Suggest(command)
+			f.Commands[i] = c.env.Suggest(command)
 		}
 	}
 	down := s.Down()
@@ -111,9 +136,9 @@ func (r healthReport) counts() string {
 	switch {
 	case r.Nodes == 0:
 		return ""
-	case r.quorumLost:
+	case r.quorumLost && r.Partitions == 0:
 		return up
-	case r.verdict.Served == r.Partitions && len(r.UnderReplicated) == 0:
+	case !r.quorumLost && r.verdict.Served == r.Partitions && len(r.UnderReplicated) == 0:
 		return fmt.Sprintf("%s, %d of %[2]d partitions in sync", up, r.Partitions)
 	}
 	return fmt.Sprintf("%s, %d of %d partitions served", up, r.verdict.Served, r.Partitions)
