@@ -55,7 +55,8 @@ func (b *Broker) listenBeforeFounding(ctx context.Context) error {
 	if _, err := b.fs.Stat(filepath.Join(b.config.DataDir, datadir.MetadataLog)); err == nil {
 		return &JoinedError{joined}
 	}
-	if joined.Cluster.Exists = b.isCalled(ctx, joined, b.config.ClusterID); joined.Cluster.Exists {
+	if b.isCalled(ctx, joined, b.config.ClusterID) {
+		joined.Cluster.Exists = true
 		return &JoinedError{joined}
 	}
 	return nil
