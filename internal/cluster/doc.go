@@ -3,7 +3,7 @@
 //   - replica is the pure state machine of one replica; lifecycle plans when it is created, opened and given up.
 //   - partition is the shell of both, with the log and the waiters.
 //   - peer connects nodes; replication carries all partitions' batches over it; throttle limits followers out of sync.
-//   - membership registers a node, holds its lease, and runs the active controller; bootstrap founds and joins a cluster.
+//   - membership registers a node, holds its lease and backing, and runs the active controller; bootstrap founds and joins a cluster.
 //   - relay takes a node's own requests to a partition's leader; balancer reassigns partitions automatically.
 //   - repair replaces damaged segments with the other replicas' records.
 //   - tierpolicy decides which records of a tiered topic are copied, evicted and expired. The folder bucket acts on it.
