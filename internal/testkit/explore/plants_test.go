@@ -14,7 +14,7 @@ import (
 var plants = flag.Bool("plants", false, "plant mistakes and search for them: takes minutes")
 
 // planted returns the bounds within which each planted mistake violates an invariant. It leaves out:
-//   - what is not modelled: leases, reads above the high watermark, sequence numbers, metadata snapshots and Raft;
+//   - what is not modelled: the controller's leases, reads above the high watermark, sequence numbers, metadata snapshots and Raft;
 //   - newer-epoch-appended and gap-appended, since a leader reads its log as it sends, and a stream loses only its end;
 //   - epoch-start-not-recorded, since an epoch's first record reveals its start, as on disk (not found in 120,000 states
 //     of four variants);
@@ -34,9 +34,7 @@ func planted() map[string]Bounds {
 		return Bounds{Records: 1, Elections: elections, Changes: changes, Delays: delays, InFlight: 1, MinInsync: 1}
 	}
 	// A leader asks for backing, and is fenced.
-	backed := func(crashes, changes, delays int) Bounds {
-		return Bounds{Rounds: 2, Elections: 1, Crashes: crashes, Changes: changes, Delays: delays, InFlight: 1, MinInsync: 1}
-	}
+	backed := Bounds{Rounds: 2, Elections: 1, Delays: 1, InFlight: 1, MinInsync: 1}
 	// Processes are killed, and nothing is lost.
 	killed := Bounds{Records: 1, Crashes: 2, Elections: 1, Delays: 2, InFlight: 1, MinInsync: 1}
 	return map[string]Bounds{
@@ -61,12 +59,8 @@ func planted() map[string]Bounds {
 		// The follower cuts, finds its leader again, and does not get back what it had.
 		"truncate-to-hw": {Records: 1, Elections: 1, Breaks: 1, Delays: 3, InFlight: 1, MinInsync: 1},
 
-		"backed-by-a-minority":      backed(0, 0, 1),
-		"backed-in-any-epoch":       backed(0, 0, 1),
-		"backed-by-the-current-isr": backed(0, 1, 2),
-		"promise-not-kept":          backed(0, 0, 1),
-		"promise-forgotten":         backed(1, 0, 1),
-		"promise-returned-early":    backed(0, 0, 1),
+		"backed-by-a-minority": backed,
+		"promise-not-kept":     backed,
 
 		"answer-before-applied":      alive(2, 0, 2),
 		"last-record-epoch-compared": {Records: 2, Elections: 3, Delays: 2, InFlight: 1, MinInsync: 1},

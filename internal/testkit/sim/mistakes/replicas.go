@@ -8,6 +8,7 @@ const (
 	commitGo   = replicaDir + "/commit.go"
 	isrGo      = replicaDir + "/isr.go"
 	backingGo  = replicaDir + "/backing.go"
+	exploreDir = "internal/testkit/explore"
 	promisesGo = replicaDir + "/promises.go"
 )
 
@@ -167,19 +168,22 @@ func clients() []Mistake {
 		simulated("backed-by-a-minority", "serves without the controller although no majority of the ISR backs it",
 			Edit{backingGo, `return ends[len(ends)-isr.Majority(len(ends))]`, `return ends[len(ends)-isr.Majority(1)]`},
 		),
-		simulated("backed-in-any-epoch", "takes any broker that answers for a backer, whichever leader that follows",
-			Edit{backingGo, `from != nil && from.backs[l] {`, `from != nil {`},
+		tested("backed-in-any-epoch", "takes any broker that answers for a backer, whichever leader that follows",
+			replicaDir, "TestABackerBacksOnlyWhatItsMetadataHas", Edit{backingGo, `from != nil && from.backs[l] {`, `from != nil {`},
 		),
-		simulated("backed-by-the-current-isr", "serves with the backing of the current ISR alone while an ISR change is pending",
+		tested("backed-by-the-current-isr", "serves with the backing of the current ISR alone while an ISR change is pending",
+			exploreDir, "TestBackingIsSearchedToItsEnd",
 			Edit{backingGo, `if p := &r.lead.pending; p.open {`, `if p := &r.lead.pending; false {`},
 		),
 		simulated("promise-not-kept", "answers in an election while it backs the former leader",
 			Edit{promisesGo, `p.LeaderEpoch < election.Epoch && given.until.After(until) {`, `false {`},
 		),
-		simulated("promise-forgotten", "answers in an election at once after a restart",
+		tested("promise-forgotten", "answers in an election at once after a restart",
+			exploreDir, "TestBackingIsSearchedToItsEnd",
 			Edit{promisesGo, `until = s.forgottenUntil`, `_ = s.forgottenUntil`},
 		),
-		simulated("promise-returned-early", "takes each request of a leader as the return of its earlier promises",
+		tested("promise-returned-early", "takes each request of a leader as the return of its earlier promises",
+			exploreDir, "TestBackingIsSearchedToItsEnd",
 			Edit{promisesGo, `p.round < r.ReliesOn`, `p.round < r.Round`},
 		),
 		simulated("read-above-hw", "lets consumers read above the high watermark",
