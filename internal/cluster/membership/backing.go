@@ -2,7 +2,6 @@ package membership
 
 import (
 	"context"
-	"errors"
 	"sync"
 	"time"
 
@@ -14,8 +13,6 @@ import (
 const roundsPerLease = 4
 
 func (o *Options) roundInterval() time.Duration { return o.leaseLength() / roundsPerLease }
-
-var errNotRegistered = errors.New("this node has not registered yet")
 
 // keepBacking has the other brokers back this one whenever the controller's answer is overdue (replica/backing.go). It sleeps while
 // the answers are in time.
@@ -122,6 +119,7 @@ func (m *Member) requestBacking(ctx context.Context, node model.NodeID, r replic
 }
 
 // HandleBacking serves KindBacking. Before its registration, a node's metadata may be older than what its last run has told an election.
+// So it backs no partition then, and only shows the leader that it is not cut off.
 func (m *Member) HandleBacking(leader model.NodeID, body []byte) ([]byte, error) {
 	request, err := decode[replica.BackingRequest](body)
 	if err != nil {
@@ -131,7 +129,7 @@ func (m *Member) HandleBacking(leader model.NodeID, body []byte) ([]byte, error)
 	registered := m.mu.epoch != 0
 	m.mu.Unlock()
 	if !registered {
-		return nil, errNotRegistered
+		return encode(replica.BackingAnswer{Up: true}), nil
 	}
 	// The image is read under the lock, so it is no older than any answer that has been let through.
 	m.answers.promised.Lock()

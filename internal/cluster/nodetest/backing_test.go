@@ -12,6 +12,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"github.com/chronik/chronik/internal/client/schemaclient"
+	"github.com/chronik/chronik/internal/schema/rest"
 	"github.com/chronik/chronik/internal/testkit/brokertest"
 	"github.com/chronik/chronik/internal/testkit/logtest"
 	"github.com/chronik/chronik/internal/testkit/require"
@@ -57,13 +59,20 @@ func TestClientsGoOnForTenMinutesWithoutAController(t *testing.T) {
 			require.Eventually(t, func() error { return client.Admin.CommitAllOffsets(t.Context(), "g", offsets) })
 			slowest = max(slowest, time.Since(began))
 		}
+		register := func(schema string) error {
+			_, err := rest.Call[rest.Schema](t.Context(), schemaclient.Over(client), "POST", "/subjects/s/versions", map[string]string{"schema": schema})
+			return err
+		}
 		work(0)
+		require.NoError(t, register(`"int"`))
 		slowest = 0
 		cluster.Controller.Stop()
 		rounds := 1
 		during(4*time.Second, func() { work(rounds); rounds++ })
 		<-time.After(10 * time.Minute)
 		work(rounds)
+		require.NoError(t, register(`"int"`)) // as a serializer does that starts
+		require.NoError(t, register(`"long"`))
 		member := cluster.Client(kgo.ConsumeTopics("t"), kgo.ConsumerGroup("new"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		member.Read(3 * (rounds + 1))
 		cluster.StartController()
@@ -106,6 +115,11 @@ func TestWithoutAControllerEachPartitionNeedsAMajorityOfItsISR(t *testing.T) {
 		require.Until(t, "the leader serves again", served["with-3"])
 		cluster.Stop(2, 3)
 		expect("the others have stopped", map[string]bool{"alone": true})
+		time.AfterFunc(time.Second, func() {
+			expect("another broker waits to register", map[string]bool{"alone": true})
+			cluster.StartController()
+		})
+		cluster.Start(2)
 	})
 }
 
