@@ -161,7 +161,7 @@ func TestAClusterOfTwoSaysWhatItCannotDo(t *testing.T) {
 		t.Fatal(err)
 	}
 	require.NoError(t, g.Nodes[1].Interrupt(brokertest.Context(t)))
-	g.Nodes[0].Await("nothing is served until it is")
+	g.Nodes[0].Await("The active controller is unreachable")
 	for _, topic := range topics {
 		answer := brokertest.ProduceTo((&brokertest.Broker{Addr: g.servers()[0]}).Raw(t), topic, brokertest.GoodBatch(record.CodecNone, []byte("v")))
 		if answer.ErrorCode != kerr.NotEnoughReplicas.Code || answer.ErrorMessage == nil ||
