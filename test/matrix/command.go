@@ -25,7 +25,7 @@ type options struct {
 	target                    string
 	clientNames, eventNames   string
 	parallel, kafkaRuns       int
-	resume                    bool
+	resume, dedicated         bool
 
 	tools  *toolchain.Tools
 	report *checks.Report
@@ -40,6 +40,7 @@ func Run(ctx context.Context, args []string) int {
 	set.StringVar(&o.target, "target", "chronik", "chronik or kafka")
 	set.StringVar(&o.clientNames, "clients", "", "clients to run, by comma, as sarama or sarama-1.45.2 or sarama-1.45.2-idempotent (empty: all)")
 	set.StringVar(&o.eventNames, "events", "", "events to run, by comma (empty: all): "+strings.Join(eventNames(), ", "))
+	set.BoolVar(&o.dedicated, "dedicated", false, "give the three brokers of every event three dedicated controllers")
 	set.IntVar(&o.parallel, "parallel", 2, "how many events run side by side")
 	set.IntVar(&o.kafkaRuns, "kafka-runs", 3, "how often a cell that fails is tried on Kafka, until it fails there as badly")
 	set.StringVar(&o.cache, "cache", ".cache/interop", "directory that keeps what is installed")
@@ -64,6 +65,9 @@ func (o *options) run(ctx context.Context) error {
 	if o.target != "chronik" && o.target != "kafka" || o.parallel < 1 {
 		return errors.New("-target is chronik or kafka, and -parallel at least 1")
 	}
+	if o.dedicated {
+		o.logs = filepath.Join(o.logs, "dedicated") // so that -resume does not mix the results
+	}
 	if err := o.install(ctx, subjects); err != nil {
 		return err
 	}
@@ -71,6 +75,7 @@ func (o *options) run(ctx context.Context) error {
 	var running errgroup.Group
 	running.SetLimit(o.parallel)
 	for i, e := range chosen {
+		e.dedicated = e.dedicated || o.dedicated
 		running.Go(func() error {
 			if ctx.Err() == nil {
 				columns[i] = column{e, o.runEvent(ctx, e, subjects)}

@@ -37,6 +37,8 @@ type event struct {
 	idempotence  bool      // only idempotent producers take part
 	bucket       bool      // the topics are tiered
 	transactions bool      // producers write transactions; only libraries that can take part
+	dedicated    bool      // nodes 1 to 3 are only brokers, and nodes 4 to 6 their controllers
+	assigns      bool      // consumers that can assign themselves partitions 0 and 1, instead of joining their group
 	onlyChronik  bool      // Kafka has nothing like it
 }
 
@@ -81,7 +83,7 @@ func events() []event {
 			run: droppedConnections, proxies: true, transactions: true},
 		{name: "transaction-timeout", what: "A transaction times out before its commit.", run: transactionTimeout, transactions: true,
 			options: []string{"transaction.timeout.ms=10000"}},
-	}, slices.Concat(coordinatorEvents(), slowReadEvents(), retryEvents())...)
+	}, slices.Concat(outageEvents(), coordinatorEvents(), slowReadEvents(), retryEvents())...)
 }
 
 // settings returns the event's settings for the nodes.
@@ -101,6 +103,9 @@ func (t *trial) bucketURL() string { return "file://" + filepath.Join(t.dir, "bu
 
 // arguments returns the event's options for a client's program.
 func (e event) arguments(c *client) []string {
+	if e.assigns && c.Assigns {
+		return append([]string{"assign=2"}, e.options...)
+	}
 	if e.clientRack && c.Racks {
 		return append([]string{"rack=rack-3"}, e.options...)
 	}
@@ -110,7 +115,7 @@ func (e event) arguments(c *client) []string {
 func rollingRestart(t *trial) {
 	t.begin()
 	t.send(load{handover: true})
-	for _, id := range t.IDs() {
+	for _, id := range t.AllIDs() {
 		t.stop(id)
 		t.awaitDeposed(id)
 		t.start(id)
@@ -121,25 +126,25 @@ func rollingRestart(t *trial) {
 func stopAll(t *trial) {
 	t.begin()
 	for range 2 {
-		t.stop(1, 2, 3)
+		t.stop(t.AllIDs()...)
 		t.pass(2 * time.Second)
-		t.start(1, 2, 3)
+		t.start(t.AllIDs()...)
 		t.flow("after a start")
 	}
 }
 
 func killAll(t *trial) {
 	t.begin()
-	t.signal((*cluster.Node).Kill, 1, 2, 3)
+	t.signal((*cluster.Node).Kill, t.AllIDs()...)
 	t.pass(2 * time.Second)
-	t.start(1, 2, 3)
+	t.start(t.AllIDs()...)
 }
 
 func pauseAll(t *trial) {
 	t.begin()
-	t.signal((*cluster.Node).Pause, 1, 2, 3)
+	t.signal((*cluster.Node).Pause, t.AllIDs()...)
 	t.pass(12 * time.Second) // longer than the nodes' sessions in both systems
-	t.signal((*cluster.Node).Resume, 1, 2, 3)
+	t.signal((*cluster.Node).Resume, t.AllIDs()...)
 	t.awaitInSync()
 }
 
@@ -339,7 +344,7 @@ func restore(t *trial) {
 	})
 	t.flow("after the restore point")
 	t.killClients()
-	t.signal((*cluster.Node).Kill, 1, 2, 3)
+	t.signal((*cluster.Node).Kill, t.AllIDs()...)
 	t.site = t.newSite(t.event.settings(t)...)
 	t.chronik("cluster", "restore", "--from", t.bucketURL())
 	t.startClients()

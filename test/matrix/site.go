@@ -26,7 +26,7 @@ import (
 	"github.com/chronik/chronik/test/interop/harness/sites"
 )
 
-// site is three nodes of chronik or Kafka, with the driver's own connection to them.
+// site is three nodes of chronik or Kafka, and perhaps three dedicated controllers, with the driver's own connection to them.
 type site struct {
 	sites.Site
 	network   *network
@@ -44,34 +44,13 @@ func kafkaSettings() []string {
 	return []string{"log.initial.task.delay.ms=1000", "log.cleaner.dedupe.buffer.size=4194304", "transaction.state.log.num.partitions=1"}
 }
 
-// newSite starts three empty nodes, which are closed after the event.
+// newSite starts empty nodes, which are closed after the event.
 func (t *trial) newSite(settings ...string) *site {
 	nodes, err := cluster.Bare()
 	t.NoError(err)
 	s := &site{Cluster: nodes, network: newNetwork(t.event.encrypts)}
 	t.sites = append(t.sites, s)
-	specs, err := cluster.NewSpecs(cluster.Size, nodes.Dir)
-	t.NoError(err)
-	var peers []string
-	for i := range specs {
-		specs[i].Host = harness.Loopback
-		s.bootstrap = append(s.bootstrap, t.route(s, specs[i].ID, specs[i].Addr(), false))
-		peers = append(peers, fmt.Sprint(specs[i].ID, "@", t.route(s, specs[i].ID, specs[i].ClusterAddr(), true)))
-	}
-	for i, spec := range specs {
-		spec.Peers, spec.Settings = peers, slices.Concat(siteSettings(), settings)
-		if t.event.racks {
-			spec.Settings = append(spec.Settings, fmt.Sprint("broker.rack=rack-", spec.ID),
-				"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
-		}
-		if t.onKafka {
-			nodes.Nodes = append(nodes.Nodes, t.kafkaNode(s, spec, s.bootstrap[i]))
-			continue
-		}
-		n := cluster.ChronikNode(t.server, spec)
-		n.AdvertiseProxy(s.bootstrap[i])
-		nodes.Nodes = append(nodes.Nodes, n)
-	}
+	t.prepareNodes(s, settings)
 	// Up to this version, Fetch names topics.
 	versions := kversion.Stable()
 	versions.SetMaxKeyVersion(kmsg.Fetch.Int16(), 11)
@@ -80,13 +59,66 @@ func (t *trial) newSite(settings ...string) *site {
 	t.NoError(err)
 	s.Admin = kadm.NewClient(s.Client)
 	var formatting errgroup.Group
-	for _, n := range nodes.Nodes {
+	for _, n := range nodes.All() {
 		formatting.Go(func() error { return n.Format(t.ctx) })
 	}
 	t.NoError(formatting.Wait())
-	t.startAt(s, 1, 2, 3)
+	t.startAt(s, nodes.AllIDs()...)
 	t.await(func(ctx context.Context) error { return harness.AwaitBrokers(ctx, nodes) })
 	return s
+}
+
+// prepareNodes adds a site's nodes, without starting them.
+func (t *trial) prepareNodes(s *site, settings []string) {
+	size := cluster.Size
+	if t.event.dedicated {
+		size *= 2
+	}
+	specs, err := cluster.NewSpecs(size, s.Dir)
+	t.NoError(err)
+	if t.event.dedicated {
+		cluster.Dedicate(specs)
+	}
+	var peers []string
+	for i := range specs {
+		specs[i].Host = harness.Loopback
+		peers = append(peers, fmt.Sprint(specs[i].ID, "@", t.route(s, specs[i].ID, specs[i].ClusterAddr(), true)))
+	}
+	voters := peers[size-cluster.Size:]
+	for i, spec := range specs {
+		spec.Peers, spec.Settings = voters, slices.Concat(siteSettings(), settings)
+		if spec.Role == cluster.ControllerOnly {
+			s.Add(spec, t.prepare(spec))
+			continue
+		}
+		advertised := t.route(s, spec.ID, spec.Addr(), false)
+		s.bootstrap = append(s.bootstrap, advertised)
+		if t.event.racks {
+			spec.Settings = append(spec.Settings, fmt.Sprint("broker.rack=rack-", spec.ID),
+				"replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector")
+		}
+		if t.onKafka {
+			spec.Settings = append(spec.Settings, t.kafkaListeners(s, spec, advertised)...)
+		} else if spec.Role == cluster.BrokerOnly {
+			spec.Peers = append(slices.Clone(voters), peers[i]) // its own entry is the address that it tells the others
+		}
+		n := t.prepare(spec)
+		if !t.onKafka {
+			n.AdvertiseProxy(advertised)
+		}
+		s.Add(spec, n)
+	}
+}
+
+// prepare prepares a node of the trial's system. For Kafka, the spec's peers are the voters.
+func (t *trial) prepare(spec cluster.Spec) *cluster.Node {
+	if !t.onKafka {
+		return cluster.ChronikNode(t.server, spec)
+	}
+	spec.Settings = slices.Concat(spec.Settings, kafkaSettings(), []string{"controller.quorum.voters=" + strings.Join(spec.Peers, ",")})
+	n, err := cluster.KafkaNode(kafka.JVM(t.tools.Kafka.Java("512m")), spec, spec.DataDir+"-config")
+	t.NoError(err)
+	return n
 }
 
 // route returns the address by which others reach an address of a node. Only events that disturb the network get proxies, since a proxy
@@ -100,18 +132,18 @@ func (t *trial) route(s *site, node int, addr string, fromNodes bool) string {
 	return proxy
 }
 
-// kafkaNode prepares a node of Kafka. Its followers have a listener of their own, so that they can be cut off apart from the clients.
-func (t *trial) kafkaNode(s *site, spec cluster.Spec, advertised string) *cluster.Node {
+// kafkaListeners returns the listeners of a broker of Kafka. Its followers have their own, so that they can be cut off apart from the clients.
+func (t *trial) kafkaListeners(s *site, spec cluster.Spec, advertised string) []string {
 	ports, err := cluster.NewSpec(spec.ID, s.Dir)
 	t.NoError(err)
 	internal := fmt.Sprint(harness.Loopback, ":", ports.Port)
-	spec.Settings = slices.Concat(spec.Settings, kafkaSettings(), []string{"controller.quorum.voters=" + strings.Join(spec.Peers, ","),
-		fmt.Sprintf("listeners=PLAINTEXT://%s,INTERNAL://%s,CONTROLLER://%s", spec.Addr(), internal, spec.ClusterAddr()),
+	listeners := fmt.Sprintf("listeners=PLAINTEXT://%s,INTERNAL://%s", spec.Addr(), internal)
+	if spec.Role != cluster.BrokerOnly {
+		listeners += ",CONTROLLER://" + spec.ClusterAddr()
+	}
+	return []string{listeners,
 		fmt.Sprintf("advertised.listeners=PLAINTEXT://%s,INTERNAL://%s", advertised, t.route(s, spec.ID, internal, true)),
-		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=INTERNAL"})
-	n, err := cluster.KafkaNode(kafka.JVM(t.tools.Kafka.Java("512m")), spec, spec.DataDir+"-config")
-	t.NoError(err)
-	return n
+		"listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:PLAINTEXT,CONTROLLER:PLAINTEXT", "inter.broker.listener.name=INTERNAL"}
 }
 
 // close ends a site, and moves its logs to a directory.
@@ -121,7 +153,7 @@ func (s *site) close(logs string) error {
 	}
 	err := s.Close(true)
 	s.network.close()
-	for _, n := range s.Nodes {
+	for _, n := range s.All() {
 		if text, missing := os.ReadFile(n.LogPath); missing == nil {
 			err = errors.Join(err, os.WriteFile(logs+"-"+filepath.Base(n.LogPath), text, 0o600))
 		}
@@ -155,7 +187,7 @@ func (t *trial) stop(ids ...int) {
 		t.NoError(t.Node(id).Interrupt())
 	}
 	for _, id := range ids {
-		if t.onKafka && len(ids) == cluster.Size {
+		if t.onKafka && len(ids) >= cluster.Size {
 			// Kafka's last node waits for minutes for a controller. A service manager kills it, and so does this.
 			_ = t.Node(id).AwaitExitWithin(20 * time.Second)
 		} else {

@@ -17,6 +17,7 @@ type Library struct {
 	Transactions     bool // transactional=, transaction.timeout.ms= and isolation=
 	Idempotence      bool // idempotent=
 	ConsumerProtocol bool // protocol=consumer (KIP-848)
+	Assigns          bool // assign=
 	RenewsTimestamps bool // a retry after a broken connection has new timestamps
 
 	install installer
@@ -35,10 +36,11 @@ func All() []Library {
 		{Name: "java", Version: "4.4.0", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true, install: java},
 		{Name: "java", Version: toolchain.Kafka39, Racks: true, Transactions: true, Idempotence: true, install: olderJava},
 		{Name: "librdkafka", Version: "2.17.0", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
-			install: python(newestPython, confluent)},
+			Assigns: true, install: python(newestPython, confluent)},
 		{Name: "librdkafka", Version: "2.12.2", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
-			install: python(librdkafka212, confluent)},
-		{Name: "librdkafka", Version: "2.6.1", Racks: true, Transactions: true, Idempotence: true, install: python(olderPython, confluent)},
+			Assigns: true, install: python(librdkafka212, confluent)},
+		{Name: "librdkafka", Version: "2.6.1", Racks: true, Transactions: true, Idempotence: true,
+			Assigns: true, install: python(olderPython, confluent)},
 		{Name: "franz-go", Version: "1.22.6", Racks: true, Transactions: true, Idempotence: true, ConsumerProtocol: true,
 			install: golang("franz")},
 		{Name: "franz-go", Version: "1.18.0", Racks: true, Transactions: true, Idempotence: true, install: olderGolang("franz")},

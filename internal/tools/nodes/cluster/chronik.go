@@ -54,6 +54,9 @@ func (s Spec) ChronikArgs() []string {
 	for _, setting := range s.Settings {
 		args = append(args, "-o", setting)
 	}
+	if s.Role != "" {
+		args = append(args, "-o", "process.roles="+string(s.Role))
+	}
 	if standalone {
 		return args
 	}

@@ -15,7 +15,9 @@ const Size = 3
 // Cluster is a set of nodes with a temporary directory.
 type Cluster struct {
 	Nodes []*Node // Nodes[i] has id i+1
-	Dir   string
+	// Controllers are the dedicated controllers, if any. Their ids follow those of Nodes.
+	Controllers []*Node
+	Dir         string
 }
 
 // Place is where a node runs: its host address, and the command prefix (such as nsenter) that runs a program there.
@@ -90,12 +92,14 @@ func (c *Cluster) Start(ctx context.Context, ids ...int) error {
 }
 
 // Node returns the node with the given id.
-func (c *Cluster) Node(id int) *Node { return c.Nodes[id-1] }
+func (c *Cluster) Node(id int) *Node { return c.All()[id-1] }
 
-// IDs returns the ids of all nodes.
-func (c *Cluster) IDs() []int {
+// IDs returns the ids of Nodes.
+func (c *Cluster) IDs() []int { return idsOf(c.Nodes) }
+
+func idsOf(some []*Node) []int {
 	var ids []int
-	for _, n := range c.Nodes {
+	for _, n := range some {
 		ids = append(ids, n.ID)
 	}
 	return ids
@@ -115,7 +119,7 @@ func (c *Cluster) Running() []*Node {
 // UnexpectedExits returns an error for each node that has exited unexpectedly, or nil.
 func (c *Cluster) UnexpectedExits() error {
 	var gone []error
-	for _, n := range c.Nodes {
+	for _, n := range c.All() {
 		gone = append(gone, n.UnexpectedExit())
 	}
 	return errors.Join(gone...)
@@ -145,7 +149,7 @@ func (c *Cluster) SecureAddrs() []string {
 // Close kills the running nodes, and removes the directory unless keep is set.
 func (c *Cluster) Close(keep bool) error {
 	var failures []error
-	for _, n := range c.Nodes {
+	for _, n := range c.All() {
 		failures = append(failures, n.Kill())
 	}
 	if !keep {

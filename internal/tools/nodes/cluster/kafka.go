@@ -1,6 +1,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -50,17 +51,24 @@ type KafkaCommands interface {
 	Broker(properties string) []string
 }
 
-// KafkaNode prepares one Kafka node, both broker and controller, and writes its server.properties to configDir. The voters
-// are the node and its peers. Call Format before Start.
+// KafkaNode prepares one Kafka node, and writes its server.properties to configDir. The voters are its peers, and the node
+// unless it is only a broker. Call Format before Start.
 func KafkaNode(commands KafkaCommands, s Spec, configDir string) (*Node, error) {
 	voters := append([]string{s.AsPeer()}, s.Peers...)
-	slices.Sort(voters)
 	controller := "CONTROLLER://" + s.ClusterAddr()
+	listeners := []string{"PLAINTEXT://" + s.Addr(), controller}
+	switch s.Role {
+	case BrokerOnly:
+		voters, listeners = voters[1:], listeners[:1]
+	case ControllerOnly:
+		listeners = listeners[1:]
+	}
+	slices.Sort(voters)
 	properties := append([]string{
-		"process.roles=broker,controller",
+		"process.roles=" + cmp.Or(string(s.Role), "broker,controller"),
 		fmt.Sprint("node.id=", s.ID),
 		"controller.quorum.voters=" + strings.Join(voters, ","),
-		fmt.Sprintf("listeners=PLAINTEXT://%s,%s", s.Addr(), controller),
+		"listeners=" + strings.Join(listeners, ","),
 		"controller.listener.names=CONTROLLER",
 		"log.dirs=" + s.DataDir,
 	}, s.Settings...)

@@ -22,6 +22,8 @@ type Spec struct {
 	Peers []string
 	// Bootstrap makes a chronik node with an empty data directory form a new cluster with Peers, instead of joining them.
 	Bootstrap bool
+	// Role is empty for a node that is both broker and controller. Dedicate sets it.
+	Role Role
 
 	DataDir string
 	LogPath string // the file to which the output is appended

@@ -78,7 +78,9 @@ def consume(options: lines.Options, source: lines.Source, stop: threading.Event)
         # The library wants a group's name even from a consumer that never joins it.
         settings |= {"group.id": "unused", "enable.auto.commit": False}
     consumer = confluent_kafka.Consumer(configure(options, settings))
-    if source.group:
+    if source.group and options.assigned_partitions:
+        consumer.assign([confluent_kafka.TopicPartition(source.topic, p) for p in range(options.assigned_partitions)])
+    elif source.group:
         consumer.subscribe([source.topic])
     else:
         start = confluent_kafka.TopicPartition(source.topic, source.partition, confluent_kafka.OFFSET_BEGINNING)

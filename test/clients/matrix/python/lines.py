@@ -28,6 +28,7 @@ class Options:
     transaction_timeout_ms: int | None
     isolation: str | None
     protocol: str | None
+    assigned_partitions: int
 
 
 class Producer(Protocol):
@@ -178,6 +179,7 @@ def _parse(bootstrap: str, *arguments: str) -> Options:
         transaction_timeout_ms=int(timeout) if timeout else None,
         isolation=named.pop("isolation", None),
         protocol=named.pop("protocol", None),
+        assigned_partitions=int(named.pop("assign", "0")),
     )
     if named:
         raise ValueError(f"unknown options {named}")
