@@ -45,6 +45,7 @@ func scenarios() []scenario {
 		{"first-record", "a new test cluster's first record, beside Kafka's embedded cluster (needs root)", firstRecordFlags, ""},
 		{"metadata", "the metadata of 1,000,000 partitions, in this process", metadataFlags, ""},
 		{"failover", "how long clients wait when a node dies, is paused or restarts", failoverFlags, ""},
+		{"outages", "how long clients wait while dedicated controllers are away, beside Kafka (needs root)", outagesFlags, ""},
 		{"large", "30 nodes that lose a rack, restart in turn and are balanced, under load", largeFlags, ""},
 		{"distant", "three nodes with 2 ms and with 40 ms between them (needs root)", distantFlags, ""},
 		{"catchup", "how fast a returning follower catches up, and the latency meanwhile", catchupFlags, ""},

@@ -37,6 +37,7 @@ func TestCommandLinesAreChecked(t *testing.T) {
 		{"operator -records 0", "-records and -partitions"},
 		{"failover -kinds=", ""},
 		{"failover -kinds nothing,fire", "no kind"},
+		{"outages -target pulsar", "-target pulsar"},
 		{"failover -client sarama", "-client sarama"},
 		{"mirroring -nodes 1 -record-bytes 8", ""},
 		{"mirroring -jvm-warm-up-max 1m", "-jvm-warm-up must be"},

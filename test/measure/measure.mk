@@ -20,11 +20,14 @@ BENCHTIME ?= 100ms
 # What share of their partitions, producers, connections and consumers the workloads of stress have.
 SHARE ?= 1
 
-.PHONY: failover catchup figures operator figures-retries figures-schemas figures-many console-figures compare compare-tiering \
+.PHONY: failover outages catchup figures operator figures-retries figures-schemas figures-many console-figures compare compare-tiering \
 	compare-mirror measure-idle-mirror performance performance-compare profile bench guard stress
 
 failover: build ## measure how long clients are held up when a node dies, is paused, restarts: TRIALS=20 CLIENT=java|franz|both TARGET=chronik|kafka
 	go run ./test measure failover -server bin/chronik-server -trials $(TRIALS) -client '$(CLIENT)' -target '$(TARGET)'
+
+outages: build ## measure how long clients are held up while dedicated controllers are away, beside Kafka, as root: ARGS="-stopped 10m"
+	go run ./test measure outages -server bin/chronik-server $(ARGS)
 
 catchup: build ## measure a node that comes back and has missed a lot, and clients meanwhile: GIB=10
 	go run ./test measure catchup -server bin/chronik-server -gib $(GIB)
@@ -71,12 +74,13 @@ measure-idle-mirror: build ## what an idle mirror exchanges with its source
 # a clone, so the figures that one part writes into this checkout do not change what the next part measures.
 COMMIT ?= $(shell git log -1 --format=%h -- . ':!docs' ':!*.md' 2>/dev/null)
 MEASURED := .cache/performance/$(shell git rev-parse --short=12 '$(COMMIT)' 2>/dev/null)
-PARTS ?= compare tiering mirroring failover slow-disk many schemas large distant first-record
+PARTS ?= compare tiering mirroring failover outages slow-disk many schemas large distant first-record
 
 # Each part but compare is a scenario of test/measure, and writes the block of its name.
 PART_tiering := stress -tiering -bench $(MEASURED)/chronik-bench -only produce,read -columns kafka,directory -gib 1.5 -turns 1 -seconds 6
 PART_mirroring := mirroring -gib 0.5 -seconds 8
 PART_failover := failover -client java -trials 3 -kinds 'nothing,leader killed,both killed,leader paused,leader cut off,leader restarted'
+PART_outages := outages -stopped 10m
 PART_slow-disk := stress -only slow-disk -seconds 10
 PART_many := figures-many -idle 10s -settle 5s
 PART_schemas := figures-schemas -runs 1 -validated 800000

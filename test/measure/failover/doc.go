@@ -9,6 +9,8 @@
 //
 // Kafka is warmed before the first trial, and again after each trial that has restarted a node, which takes minutes each time.
 //
+// outages.go measures in the same way what dedicated controllers' absence costs a producer and a consumer, with both systems in turn.
+//
 // One goroutine runs the trials. Each client has one that produces or, for Java, reads the process's output. The package
 // imports nothing of the broker.
 package failover

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/chronik/chronik/internal/tools/bench/nodes"
 	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
 	"github.com/chronik/chronik/test/measure/table"
@@ -18,11 +17,7 @@ func (t *trial) report(node *cluster.Node, m times) {
 		return t.results.Row(t.kind.name+measure).Add(column+", ms", stats.Milliseconds(value))
 	}
 	for i, c := range t.clients {
-		var acks []time.Time
-		for _, a := range t.histories[i].Acks() {
-			acks = append(acks, a.At)
-		}
-		gap := nodes.LongestGap(acks, m.injected)
+		gap := longestGap(t.histories[i], m.injected)
 		withGoal := add("", c.name(), gap)
 		if franz, ok := c.(*franzClient); ok && !franz.hitStaleConnection(m.injected, node.ID) {
 			add(": without stale connections", c.name(), gap).Detail()

@@ -28,8 +28,8 @@ type Cluster struct {
 
 	Measured *nodes.Measured
 	Driver   comparison.Driver // runs its shapes with Load
-	// CutOff drops all packets between a node and the others, until heal is called. It is nil except in WithNetwork.
-	CutOff func(node int) (heal func() error, err error)
+	// CutOff drops all packets between some nodes and the others, until heal is called. It is nil except in WithNetwork and WithDedicated.
+	CutOff func(nodes ...int) (heal func() error, err error)
 
 	env *Env
 	mu  struct {
