@@ -20,12 +20,14 @@ import (
 //   - those are in two racks, if the nodes have racks;
 //   - the same holds for the registry's topic, if the partition's values are validated.
 //
+// The voters are needed only to replace a leader. loseControllers checks the partitions that keep theirs.
+//
 // A cut route has two ends, and costs one of them. That is the end which the scenario has marked, unless that node is the active
-// controller: then the other end gets no lease, and counts as down (docs/guarantees.md).
+// controller: then the controller fences the other end, which counts as down (docs/guarantees.md).
 
 // serve checks the guarantee amid whatever faults there are. Nodes may have just crashed or started, so the bound is generous.
 func (w *world) serve(arguments) bool {
-	if w.damaged || w.lateMoves || slices.ContainsFunc(w.nodes, (*node).plansCrash) {
+	if w.damaged || w.lateMoves || slices.ContainsFunc(w.members(), (*node).plansCrash) {
 		return false // the metadata does not tell who is well, or that is about to change
 	}
 	w.restartCrashed()
@@ -72,6 +74,11 @@ func (w *world) duePartitions(image *meta.Image, voters, faulty []*node) []*part
 	if 2*len(without(voters, faulty)) <= len(voters) {
 		return nil
 	}
+	return w.wellPartitions(image, faulty)
+}
+
+// wellPartitions returns the partitions whose own replicas can serve them while some nodes are faulty.
+func (w *world) wellPartitions(image *meta.Image, faulty []*node) []*partition {
 	if schemas := image.Topics.ByName(meta.SchemasTopic); w.validated() && (schemas == nil || !w.mostlyWell(&schemas.Partitions[0], 0, faulty)) {
 		return nil
 	}
@@ -117,11 +124,12 @@ func (t *topic) minISR(current *meta.Topic) (most int) {
 	return most
 }
 
-// awaitService requires each partition to be served within a bound, with all its records.
+// awaitService requires each partition to be served within a bound, with all its records unless a controller that is cut off
+// may have swept the way to them.
 func (w *world) awaitService(due []*partition, bound time.Duration) {
-	began := time.Now()
+	began, whole := time.Now(), w.store == nil || !w.store.outruns.Load() || len(w.faulty) == 0
 	for _, p := range due {
-		if err := w.awaitServed(p, began, bound, true); err != nil {
+		if err := w.awaitServed(p, began, bound, whole); err != nil {
 			w.failUnserved(p, bound, err)
 		}
 	}
@@ -170,9 +178,6 @@ func (w *world) writeAndRead(p *partition, whole bool) error {
 
 // voters returns the voters of the metadata quorum.
 func (w *world) voters() (voters []*node, _ error) {
-	if w.controller != nil {
-		return []*node{w.controller}, nil
-	}
 	resp, err := ask[*kmsg.DescribeQuorumResponse](w, w.anyNode(), 1, &kmsg.DescribeQuorumRequest{
 		Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}},
 	})
@@ -180,7 +185,7 @@ func (w *world) voters() (voters []*node, _ error) {
 		return nil, err
 	}
 	for _, v := range resp.Topics[0].Partitions[0].CurrentVoters {
-		voters = append(voters, w.node(int(v.ReplicaID)))
+		voters = append(voters, w.member(v.ReplicaID))
 	}
 	return voters, nil
 }

@@ -26,7 +26,7 @@ const sweepInterval = time.Second
 func (w *world) image() *meta.Image {
 	w.quiesce()
 	newest := new(meta.Image)
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		if b := n.process.Broker; n.process.Ready() && b.Image().Index > newest.Index {
 			newest = b.Image()
 		}

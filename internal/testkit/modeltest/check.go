@@ -93,6 +93,9 @@ func (w *world) outwaitMoves() {
 // was deleted. Coordinators report those transactions as complete, and retry every second.
 const markersAfterUndeleteMax = 3 * time.Second
 
+// markersMax is how long coordinators take to write a transaction's markers, and to record that they have.
+const markersMax = 200 * time.Millisecond
+
 // stabilize heals the cluster and completes everything in flight. It returns the topics.
 func (w *world) stabilize() []kmsg.MetadataResponseTopic {
 	w.repairStore(nil)
@@ -103,7 +106,7 @@ func (w *world) stabilize() []kmsg.MetadataResponseTopic {
 	w.resolveSettings()
 	w.resolveSchemas()
 	w.awaitInSync()
-	if w.damaged && len(w.nodes) > 1 {
+	if w.damaged && len(w.members()) > 1 {
 		w.awaitVotes()
 	}
 	for _, p := range w.producers {
@@ -113,7 +116,7 @@ func (w *world) stabilize() []kmsg.MetadataResponseTopic {
 		time.Sleep(markersAfterUndeleteMax)
 		w.undeleted = false
 	}
-	time.Sleep(200 * time.Millisecond) // for coordinators to record that their markers are written
+	time.Sleep(markersMax)
 	topics := w.awaitInSync()
 	w.checkTopics(topics)
 	w.checkPolicies()

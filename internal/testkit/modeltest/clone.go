@@ -14,7 +14,7 @@ type clone struct {
 	site    *site
 	network *inprocess.Network
 	client  *requester
-	disks   []*vfs.Mem
+	disks   []*vfs.Mem // in the order of the site's members
 }
 
 // copyDisks takes a snapshot of all disks at one moment, for a cluster with a store.
@@ -22,12 +22,17 @@ func (w *world) copyDisks(s *store) *clone {
 	c := &clone{site: &site{store: s}, network: inprocess.NewNetwork(w.latency())}
 	c.client = &requester{host: c.network.Attach(inprocess.ClientMachine)}
 	w.quiesce()
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		copied := &node{id: n.id, config: w.configFor(n, s), cloned: true}
 		copied.harmed.Store(n.harmed.Load())
 		n.process.mu.Lock()
-		c.site.nodes, c.disks = append(c.site.nodes, copied), append(c.disks, n.process.disk.Clone())
+		c.disks = append(c.disks, n.process.disk.Clone())
 		n.process.mu.Unlock()
+		if isController(n.id) {
+			c.site.controllers = append(c.site.controllers, copied)
+		} else {
+			c.site.nodes = append(c.site.nodes, copied)
+		}
 	}
 	return c
 }
@@ -46,14 +51,14 @@ func (w *world) onClone(c *clone, f func()) {
 
 // launchClone starts a clone's nodes together, and waits until they serve. It is called within onClone.
 func (w *world) launchClone(c *clone) {
-	for i, n := range w.nodes {
+	for i, n := range w.members() {
 		w.launchOn(n, c.disks[i])
 	}
 	w.heal()
 }
 
 func (c *clone) end() {
-	for _, n := range c.site.nodes {
+	for _, n := range c.site.members() {
 		n.process.crash(false, 0)
 	}
 	c.client.host.Detach(false)
@@ -106,7 +111,7 @@ func (w *world) cloneCluster(a arguments) bool {
 
 // runOutdated runs a clone that must not sweep, since its folder has a later history or is taken over.
 func (w *world) runOutdated(c *clone) {
-	for _, n := range c.site.nodes {
+	for _, n := range c.site.members() {
 		n.outdated = true
 	}
 	w.runClone(c, func() {})

@@ -18,16 +18,17 @@ func (w *world) startCopies(a arguments) bool {
 	all := placements(w.stabilize())
 	c := w.copyDisks(nil)
 	ends := map[*partition]int64{}
-	for i := range w.nodes {
-		n := w.node(a["node"] + i)
+	members := w.members()
+	for i := range members {
+		at := (a["node"] - 1 + i) % len(members)
+		n := members[at]
 		w.trickle(arguments{"batches": 1, "pause-ms": 100}) // the pause is for the last follower
 		for _, p := range w.partitions() {
 			if slices.Contains(p.among(all).Replicas, int32(n.id)) {
 				ends[p] = p.end
 			}
 		}
-		at := slices.Index(w.nodes, n)
-		c.disks[at], c.site.nodes[at].olderCopy = w.copyDisk(n, a["cold"] == 1), true
+		c.disks[at], c.site.members()[at].olderCopy = w.copyDisk(n, a["cold"] == 1), true
 	}
 	defer c.end()
 	w.onClone(c, func() {
@@ -42,7 +43,7 @@ func (w *world) startCopies(a arguments) bool {
 
 func (w *world) copyDisk(n *node, cold bool) *vfs.Mem {
 	if cold {
-		w.stop(arguments{"node": n.id})
+		w.stop(n.asTarget())
 	}
 	w.quiesce()
 	disk := n.process.watch.disk.Clone()

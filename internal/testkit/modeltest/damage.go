@@ -82,7 +82,7 @@ func (w *world) replaceDisk(a arguments) bool {
 // putDisk gives a node that is down another disk.
 func (w *world) putDisk(n *node, disk *vfs.Mem, situation Situation) {
 	// An old copy is empty too if the last start was the first after a restore.
-	if len(contentOf(disk, filepath.Join(logDirs(1)[0], datadir.MetaFile))) == 0 {
+	if len(w.controllers) == 0 && len(contentOf(disk, filepath.Join(logDirs(1)[0], datadir.MetaFile))) == 0 {
 		// As if controller.quorum.voters named the node: it has to join, and must not found a cluster.
 		n.config.Cluster.Bootstrap, n.config.Cluster.Agreement = false, true
 	}
@@ -101,7 +101,7 @@ func (w *world) prepareDamage(a arguments) (n *node, alone bool) {
 	if w.damaged {
 		w.check(nil)
 	}
-	n = w.node(a["node"])
+	n = w.target(a)
 	if n.earlier == nil {
 		w.stop(a)
 	}
@@ -109,8 +109,11 @@ func (w *world) prepareDamage(a arguments) (n *node, alone bool) {
 	w.outwaitMoves()
 	alone = slices.ContainsFunc(w.deleted[:], func(t *topic) bool { return t != nil && !t.replicated }) || len(w.nodes) == 1 ||
 		slices.ContainsFunc(placements(w.awaitInSync()), n.hasAlone)
+	alone = alone && !isController(n.id)
 	if a["behind"] == 1 {
-		w.slow(arguments{"node": a["node"] + 1, "ms": 150})
+		behind := w.next(n).asTarget()
+		behind["ms"] = 150
+		w.slow(behind)
 	}
 	w.trickle(arguments{"batches": 1})
 	return n, alone
@@ -120,8 +123,20 @@ func (w *world) prepareDamage(a arguments) (n *node, alone bool) {
 func (w *world) takeDown(n *node, stop int, all bool) *vfs.Mem {
 	victims := []*node{n}
 	if all {
-		victims = w.nodes
+		victims = w.members()
 	}
+	w.endProcesses(victims, stop)
+	w.calm = false
+	if !slices.Contains(w.faulty, n) {
+		w.faulty = append(w.faulty, n)
+	}
+	n.process.mu.Lock()
+	defer n.process.mu.Unlock()
+	return n.process.disk
+}
+
+// endProcesses ends the processes of some nodes at once, and waits for that.
+func (w *world) endProcesses(victims []*node, stop int) {
 	for _, v := range victims {
 		if stop == cleanStop {
 			v.process.Stop()
@@ -136,17 +151,10 @@ func (w *world) takeDown(n *node, stop int, all bool) *vfs.Mem {
 			w.fail(kindNode, "node %d does not stop within %s", v.id, healthyTimeout)
 		}
 	}
-	w.calm = false
-	if !slices.Contains(w.faulty, n) {
-		w.faulty = append(w.faulty, n)
-	}
-	n.process.mu.Lock()
-	defer n.process.mu.Unlock()
-	return n.process.disk
 }
 
 func (w *world) restartOthers(n *node) {
-	for _, other := range w.nodes {
+	for _, other := range w.members() {
 		if other != n {
 			w.repair(other)
 		}
@@ -160,19 +168,24 @@ func (w *world) noteDamage(n *node, s Situation) {
 }
 
 // restartWorstFirst starts a damaged node and the next one, which may be behind, and leaves them time for an election before it starts the
-// others.
+// others. The election of a broker needs the dedicated controllers too.
 func (w *world) restartWorstFirst(n *node) {
 	w.repair(n)
-	w.repair(w.node(n.id + 1))
+	w.repair(w.next(n))
+	if !isController(n.id) {
+		for _, c := range w.controllers {
+			w.repair(c)
+		}
+	}
 	time.Sleep(1500 * time.Millisecond)
 	w.restartOthers(n)
 }
 
-// awaitVotes waits until every node is a voter, as one with an empty disk has to become again by itself.
+// awaitVotes waits until all voters have their votes. One with an empty disk has to get its vote back by itself.
 func (w *world) awaitVotes() {
 	w.must("get all votes back", func() error {
 		voters, err := w.voters()
-		if err == nil && len(voters) != len(w.nodes) {
+		if err == nil && len(voters) != len(w.electorate()) {
 			return fmt.Errorf("the voters are %v", voters)
 		}
 		return err

@@ -130,7 +130,7 @@ func (p *partition) expires() bool {
 }
 
 // learnStart checks and records the log start offset that a leader has returned. A deposed leader may return an older
-// one until its lease expires.
+// one until its lease and its followers' backing have ended.
 func (w *world) learnStart(l leader, p *partition, start, end int64) {
 	if start < p.start && l.epoch == p.epoch {
 		w.report(kindStartBack, "%s at node %d starts at %d, and has started at %d", p, l.id, start, p.start)

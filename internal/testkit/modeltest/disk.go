@@ -67,7 +67,7 @@ func (w *world) failJournal(a arguments) bool {
 // read what their disks lack. Once the producer's retry is acknowledged, they lose power.
 func (w *world) failSyncs(a arguments) bool {
 	w.heal()
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		plan := &plannedFailure{counts: func(op vfs.Op) bool {
 			return (op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncData) && (a["segments"] == 0 || filepath.Ext(op.Name) == ".log")
 		}}
@@ -78,7 +78,7 @@ func (w *world) failSyncs(a arguments) bool {
 	for writes := 0; writes <= a["syncs"] && !failed; writes++ {
 		w.writeIdempotent(a)
 		w.quiesce()
-		failed = slices.ContainsFunc(w.nodes, func(n *node) bool { return n.process.failed.Load() != nil })
+		failed = slices.ContainsFunc(w.members(), func(n *node) bool { return n.process.failed.Load() != nil })
 	}
 	w.heal()
 	w.writeIdempotent(arguments{"partition": a["partition"], "producer": a["producer"]})

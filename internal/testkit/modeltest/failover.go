@@ -26,7 +26,7 @@ func (w *world) failover(a arguments) bool {
 	c.rewinds, c.settled = true, calm && a["lost"] == 0
 	audit := w.beginAudit(c)
 	if a["crash"] == 1 {
-		for _, n := range w.nodes {
+		for _, n := range w.members() {
 			n.process.crash(true, w.nextNumber())
 		}
 	}

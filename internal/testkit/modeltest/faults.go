@@ -8,7 +8,7 @@ import (
 // markFaulty returns the node that a fault targets, and marks it as faulty. If that would exceed the scenario's
 // faulty-max, it repairs the oldest faulty node: most scenarios keep a majority running.
 func (w *world) markFaulty(a arguments) *node {
-	n := w.node(a["node"])
+	n := w.target(a)
 	w.calm, n.onlyCut = false, false
 	if slices.Contains(w.faulty, n) {
 		return n
@@ -48,7 +48,7 @@ func (w *world) crashLater(a arguments) bool {
 	p := w.markFaulty(a).process
 	plan := &plannedCrash{power: a["power"] == 1, seed: w.nextNumber()}
 	plan.left.Store(int64(a["disk-operations"]))
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		if n.process == p || a["all"] == 1 {
 			plan.victims = append(plan.victims, n.process)
 		}
@@ -59,7 +59,7 @@ func (w *world) crashLater(a arguments) bool {
 
 // restartCrashed starts the nodes that have crashed along with a faulty one.
 func (w *world) restartCrashed() {
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		if n.process.Killed() && !slices.Contains(w.faulty, n) {
 			w.repair(n)
 		}
@@ -68,11 +68,11 @@ func (w *world) restartCrashed() {
 
 // crashAll crashes all nodes at once, and starts them again, except for one that stays down.
 func (w *world) crashAll(a arguments) bool {
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		n.process.crash(a["power"] == 1, w.nextNumber())
 	}
 	late := w.markFaulty(a)
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		if n != late {
 			w.repair(n)
 		}
@@ -102,6 +102,7 @@ func (w *world) isolate(a arguments) bool {
 }
 
 func (w *world) setIsolated(n *node, isolated bool) {
+	w.noteOutrun(isolated && isController(n.id))
 	for _, other := range w.members() {
 		w.network.SetCut(n.id, other.id, isolated)
 		w.network.SetCut(other.id, n.id, isolated)
@@ -116,7 +117,7 @@ const (
 
 // cut cuts the routes between two nodes: out of the first, into it, or both.
 func (w *world) cut(a arguments) bool {
-	n, other := w.node(a["node"]), w.node(a["other"])
+	n, other := w.target(a), w.node(a["other"])
 	onlyCut := n.onlyCut || !slices.Contains(w.faulty, n)
 	w.markFaulty(a)
 	n.onlyCut = onlyCut
@@ -128,6 +129,7 @@ func (w *world) cut(a arguments) bool {
 }
 
 func (w *world) cutRoutes(n *node, ways int, others ...*node) {
+	w.noteOutrun(isController(n.id))
 	for _, other := range others {
 		if ways&outward != 0 {
 			w.network.SetCut(n.id, other.id, true)
@@ -140,6 +142,7 @@ func (w *world) cutRoutes(n *node, ways int, others ...*node) {
 
 // setBlocked blocks or unblocks the connections that a node opens to the others, or that they open to it.
 func (w *world) setBlocked(n *node, ways int, blocked bool) {
+	w.noteOutrun(blocked && isController(n.id))
 	for _, other := range w.members() {
 		if ways&outward != 0 && other != n {
 			w.network.SetBlocked(n.id, other.id, blocked)
@@ -161,7 +164,7 @@ func (w *world) repair(n *node) {
 	w.faulty = slices.DeleteFunc(w.faulty, func(f *node) bool { return f == n })
 	w.setIsolated(n, false)
 	n.cutFrom, n.onlyCut = nil, false
-	for _, other := range w.nodes {
+	for _, other := range w.members() {
 		other.cutFrom = without(other.cutFrom, []*node{n})
 	}
 	w.setBlocked(n, inward|outward, false)
@@ -189,10 +192,10 @@ func (w *world) repairOldest(arguments) bool {
 
 // heal repairs all nodes, and waits until they serve.
 func (w *world) heal() {
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		n.process.planned.Store(nil) // first, since it may also crash nodes that are already repaired
 	}
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		w.repair(n)
 	}
 	for _, n := range w.members() {

@@ -111,7 +111,8 @@ func (l *heldLog) hasKey(key string) bool {
 func (w *world) readHoldings(s *site) *holdings {
 	h := &holdings{at: time.Now()}
 	w.at(s, func() {
-		serving := slices.DeleteFunc(slices.Concat(without(w.nodes, w.faulty), w.faulty), func(n *node) bool { return !n.process.Serving() })
+		serving := slices.DeleteFunc(slices.Concat(without(w.nodes, w.faulty), without(w.faulty, w.controllers)),
+			func(n *node) bool { return !n.process.Serving() })
 		if len(serving) == 0 {
 			h.err = errNotSent
 			return

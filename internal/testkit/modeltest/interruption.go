@@ -96,7 +96,7 @@ func (w *world) planKill(a arguments, at *site, controller *process) *plannedCra
 	if a["after-fence"] == 1 {
 		plan.counts = watchFences(slices.Concat(w.nodes, w.mirror.standby.nodes))
 	}
-	for _, n := range at.nodes {
+	for _, n := range at.members() {
 		if a["kill"] != killCommand && (a["kill"] != killController || n.process == controller) {
 			plan.victims = append(plan.victims, n.process)
 		}
@@ -110,8 +110,11 @@ func (w *world) controllerOf(s *site) *process {
 		resp, err := ask[*kmsg.DescribeQuorumResponse](w, n, 1, &kmsg.DescribeQuorumRequest{
 			Topics: []kmsg.DescribeQuorumRequestTopic{{Topic: "__cluster_metadata", Partitions: []kmsg.DescribeQuorumRequestTopicPartition{{}}}},
 		})
-		if err == nil && int(resp.Topics[0].Partitions[0].LeaderID) == n.id {
-			return n.process
+		if err != nil {
+			continue
+		}
+		if active := s.member(resp.Topics[0].Partitions[0].LeaderID); active == n || slices.Contains(s.controllers, active) {
+			return active.process
 		}
 	}
 	return nil

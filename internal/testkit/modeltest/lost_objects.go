@@ -130,7 +130,7 @@ func (w *world) damageObject(a arguments) bool {
 	}
 	w.reconfigure(p.topic, before)
 	if a["kind"] == folderMarker && len(keys) > 0 {
-		w.checkHeld(p, w.nodes)
+		w.checkHeld(p, w.members())
 		w.accept(bucketjob.Accept{})
 	}
 	return len(keys) > 0

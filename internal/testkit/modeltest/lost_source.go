@@ -84,7 +84,7 @@ func (w *world) haveAccident(a arguments, p *partition) (kept int, start, end in
 		v := w.examine(p)
 		kept, start, end = len(p.batches), v.start, v.end
 		w.quiesce()
-		for _, n := range w.nodes {
+		for _, n := range w.members() {
 			snapshots = append(snapshots, n.process.disk.Clone())
 		}
 	}
@@ -103,7 +103,7 @@ func (w *world) haveAccident(a arguments, p *partition) (kept int, start, end in
 		w.forceLeader(at, only, p.epoch)
 	case lostWrites:
 		w.takeDown(only, kill, true)
-		for i, n := range w.nodes {
+		for i, n := range w.members() {
 			w.putDisk(n, snapshots[i], diskOutdated)
 		}
 		for _, other := range w.partitions() {

@@ -80,10 +80,10 @@ func (w *world) healStandby() {
 func (w *world) cutLink(a arguments) bool {
 	w.mirror.apart, w.mirror.routesCut = true, true
 	if a["node"] == 0 {
-		w.setLink(w.nodes, true)
+		w.setLink(w.machines(), true)
 		w.mirror.linkCut = true
 	} else {
-		w.setLink([]*node{w.node(a["node"])}, true)
+		w.setLink([]int{w.node(a["node"]).id}, true)
 	}
 	if a["reset"] == 1 {
 		w.network.Reset(betweenSites)
@@ -92,16 +92,25 @@ func (w *world) cutLink(a arguments) bool {
 }
 
 func (w *world) repairLink(arguments) bool {
-	w.setLink(w.nodes, false)
+	w.setLink(w.machines(), false)
 	w.mirror.linkCut, w.mirror.routesCut = false, false
 	return true
 }
 
-func (w *world) setLink(nodes []*node, cut bool) {
-	for _, n := range nodes {
-		for _, other := range w.mirror.standby.nodes {
-			w.network.SetCut(n.id, other.id, cut)
-			w.network.SetCut(other.id, n.id, cut)
+// machines returns the ids of a cluster's nodes, also of the dedicated controllers that it may get later.
+func (s *site) machines() []int {
+	ids := s.controllerIDs()
+	for _, n := range s.nodes {
+		ids = append(ids, n.id)
+	}
+	return ids
+}
+
+func (w *world) setLink(machines []int, cut bool) {
+	for _, id := range machines {
+		for _, other := range w.mirror.standby.machines() {
+			w.network.SetCut(id, other, cut)
+			w.network.SetCut(other, id, cut)
 		}
 	}
 }
@@ -191,4 +200,6 @@ func (w *world) checkPositions(l leader, p *partition) error {
 }
 
 // betweenSites reports whether a is a node of the first cluster, and b one of the second.
-func betweenSites(a, b int) bool { return a >= 1 && a <= nodesMax && b > secondSite }
+func betweenSites(a, b int) bool {
+	return a >= 1 && a < thirdSite && a != operatorMachine && b > secondSite
+}

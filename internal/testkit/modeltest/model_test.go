@@ -32,7 +32,7 @@ var (
 	adopted   = flag.Bool("model.adopted", false, "skip the seeds that do not begin with Kafka's directories")
 	disks     = flag.Bool("model.disks", false, "skip the seeds without faulty disks")
 	harmless  = flag.Bool("model.harmless", false, "skip the seeds with faults")
-	dedicated = flag.Bool("model.dedicated", false, "skip the seeds without a dedicated controller")
+	dedicated = flag.Bool("model.dedicated", false, "skip the seeds without dedicated controllers")
 	patience  = flag.Duration("model.patience", 2*time.Minute, "the real time after which a scenario counts as hanging")
 	replay    = flag.String("model.replay", "", "a file with a scenario, or a seed, whose trace TestReplay prints")
 )
@@ -149,7 +149,7 @@ func runSeeds(t *testing.T, count uint64) *tally {
 				seed := *from + n - 1
 				if *tiered && !Tiered(seed) || *mirrored && !Mirrored(seed) || *schemas && !HasSchemas(seed) || *adopted && !Adopted(seed) ||
 					*disks && !FaultyDisks(seed) || *staged && !Staged(seed) || *sided && !HasSides(seed) || *harmless && !Harmless(seed) ||
-					*dedicated && !Generate(seed).has("dedicate-controller") {
+					*dedicated && !Generate(seed).dedicated() {
 					continue
 				}
 				for _, f := range found.add(seed, w.run(Generate(seed))) {

@@ -81,13 +81,10 @@ type plannedCrash struct {
 	then    func()      // may be nil
 }
 
-// configure returns a node's configuration. Intervals are short, so that retention and compaction run within seconds of
-// virtual time: even idle nodes cost CPU time for each heartbeat.
-func configure(id int, cluster arguments, s *store, defaults map[string]any) (*config.Config, error) {
-	var ids []int
-	for i := range cluster["nodes"] {
-		ids = append(ids, id/thirdSite*thirdSite+i+1)
-	}
+// settingsOf returns what a node's file has, in a cluster with some store. Intervals are short, so that retention and compaction
+// run within seconds of virtual time: even idle nodes cost CPU time for each heartbeat.
+func (w *world) settingsOf(n *node, s *store) map[string]any {
+	id, cluster := n.id, w.cluster
 	dirs := logDirs(cluster["log-dirs"])
 	values := map[string]any{
 		"log.dir": dirs[0], "log.dirs": strings.Join(dirs, ","),
@@ -135,8 +132,43 @@ func configure(id int, cluster arguments, s *store, defaults map[string]any) (*c
 		maps.Copy(values, loginSettings(id))
 		values["allow.everyone.if.no.acl.found"] = cluster["sides"] == 0 // there is no authorizer then
 	}
-	maps.Copy(values, defaults)
-	return inprocess.Configure(id, ids, values)
+	maps.Copy(values, w.defaults)
+	if len(w.controllers) > 0 {
+		return w.withRole(n, values)
+	}
+	return values
+}
+
+// load turns a node's settings into its configuration.
+func (w *world) load(n *node, values map[string]any) *config.Config {
+	var ids []int
+	for _, other := range w.nodes {
+		ids = append(ids, other.id)
+	}
+	c, err := inprocess.Configure(n.id, ids, values)
+	if err != nil {
+		w.fail(kindNode, "node %d cannot be configured: %v", n.id, err)
+	}
+	if c.Cluster != nil {
+		c.Cluster.AutoJoin = w.harmsDisks
+	}
+	return c
+}
+
+// configFor returns a node's configuration in a cluster with some store.
+func (w *world) configFor(n *node, s *store) *config.Config {
+	c := w.load(n, w.settingsOf(n, s))
+	if c.Cluster != nil && n.config != nil && len(w.controllers) == 0 { // see putDisk
+		c.Cluster.Bootstrap, c.Cluster.Agreement = n.config.Cluster.Bootstrap, n.config.Cluster.Agreement
+	}
+	return c
+}
+
+// reconfigureAll gives all nodes the cluster's present settings, from their next start on.
+func (w *world) reconfigureAll() {
+	for _, n := range w.members() {
+		n.config = w.configFor(n, w.store)
+	}
 }
 
 // snapshotLimits has the metadata snapshotted after so many entries, or as usual if that is 0. Few entries are kept, so that a node
@@ -297,7 +329,8 @@ func (l *nodeLog) expectedOfStore(text string) bool {
 	case strings.HasPrefix(text, lossMessage):
 		return l.world.losesRecords.Load() || l.node.cloned
 	case strings.HasPrefix(text, "an object in the store is missing or damaged"):
-		return s.everHarmed.Load() || l.process.outdated || s.hangs.Load() && strings.Contains(text, objstore.ErrNotFound.Error())
+		swept := (s.hangs.Load() || s.outruns.Load()) && strings.Contains(text, objstore.ErrNotFound.Error())
+		return s.everHarmed.Load() || l.process.outdated || swept
 	default:
 		return false
 	}

@@ -42,7 +42,8 @@ func clusterLine() *operation {
 		oneOf("volume-kib", 0, 0, 32, 256), oneOf("log-dirs", 1, 1, 2), oneOf("reserve-kib", 0, 0, 64),
 		oneOf("snapshot-entries", 0, 5, 30), oneOf("log-files", 0, 1, 3),
 		oneOf("windows", 0), oneOf("tiered", 0), oneOf("mirrored", 0), oneOf("schemas", 0), oneOf("staged", 0), oneOf("sides", 0),
-		oneOf("producer-states", 0), oneOf("racks", 0), oneOf("checksums", 0), oneOf("logins", 0), // Generate sets these
+		oneOf("producer-states", 0), oneOf("racks", 0), oneOf("checksums", 0), oneOf("logins", 0),
+		oneOf("controllers", 0), oneOf("bare", 0), // Generate sets these
 		oneOf("object-bytes", 1<<20, 1, 300), oneOf("cache-bytes", 1<<20, 1<<20, 1), oneOf("copy-ms", 700, 700, 2500, 3_600_000),
 		oneOf("bucket-lag-ms", 1000, 1000, 1000, 200, -1), oneOf("points-ms", 0, 2000), oneOf("grace-ms", 3_600_000, 3000),
 		oneOf("retention-check-ms", 700, 150))
@@ -127,7 +128,7 @@ func operations() []*operation {
 func allOperations() []*operation {
 	return slices.Concat(operations(), addedOperations(),
 		[]*operation{policyOperation(), serveOperation(), outlastOperation(), preferRackOperation(), moveByHandOperation(), dedicateOperation()},
-		[]*operation{failSyncsOperation()},
+		[]*operation{failSyncsOperation(), loseControllersOperation()}, controllerOperations(),
 		plannedOperations(), diskOperations(), storeOperations(), schemaOperations(), mirrorOperations(),
 		stagedOperations(), sidesOperations())
 }

@@ -9,7 +9,6 @@ import (
 
 	"github.com/chronik/chronik/internal/kafka/extension/bucketjob"
 	"github.com/chronik/chronik/internal/kafka/model"
-	"github.com/chronik/chronik/internal/node/config"
 	"github.com/chronik/chronik/internal/platform/objstore/memstore"
 )
 
@@ -28,7 +27,7 @@ func (w *world) unmount(a arguments) bool {
 	w.store.harm()
 	w.failStore(arguments{"calls": allCalls, "how": int(memstore.Unmounted), "node": a["node"]})
 	if a["watch"] == 1 {
-		inDoubt := w.nodes
+		inDoubt := w.members()
 		if a["node"] != 0 {
 			inDoubt = []*node{w.node(a["node"])}
 		}
@@ -94,24 +93,10 @@ func (w *world) copyStore() *store {
 	return copied
 }
 
-// configFor returns a node's configuration with another store.
-func (w *world) configFor(n *node, s *store) *config.Config {
-	c, err := configure(n.id, w.cluster, s, w.defaults)
-	if err != nil {
-		w.fail(kindNode, "node %d cannot be configured: %v", n.id, err)
-	}
-	if c.Cluster != nil {
-		*c.Cluster = *n.config.Cluster
-	}
-	return c
-}
-
 // restartWith starts a cluster that is down with another store.
 func (w *world) restartWith(s *store) {
 	w.store = s
-	for _, n := range w.nodes {
-		n.config = w.configFor(n, s)
-	}
+	w.reconfigureAll()
 	w.heal()
 	w.awaitInSync()
 }

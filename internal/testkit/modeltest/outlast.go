@@ -45,7 +45,7 @@ const (
 // When the fault ends, the cluster has to become healthy by itself. With vote=0 the victim has no vote meanwhile.
 func (w *world) outlast(a arguments) bool {
 	p := w.partition(a)
-	if p == nil || len(w.nodes) == 1 {
+	if p == nil || len(w.members()) == 1 {
 		return false
 	}
 	if w.damaged {
@@ -53,11 +53,8 @@ func (w *world) outlast(a arguments) bool {
 	}
 	all := placements(w.stabilize())
 	at := p.among(all)
-	n, voters := w.victim(at, a["victim"]), w.nodes
-	losesVote := a["vote"] == 0 && w.controller == nil
-	if w.controller != nil {
-		voters = []*node{w.controller}
-	}
+	n, voters := w.victim(at, a), w.electorate()
+	losesVote := a["vote"] == 0 && slices.Contains(voters, n) && len(voters) > 1
 	if losesVote {
 		voters = slices.DeleteFunc(slices.Clone(voters), func(v *node) bool { return v == n })
 		w.setVote(n, false)
@@ -65,8 +62,11 @@ func (w *world) outlast(a arguments) bool {
 	if a["fault"] >= badSegment { // a leader serves small batches from memory
 		w.write(arguments{"partition": a["partition"], "acks": -1, "kib": largeBatchKiB})
 	}
-	w.markFaulty(arguments{"node": n.id})
+	w.markFaulty(n.asTarget())
 	due := w.duePartitions(w.image(), voters, w.faulty)
+	if isController(n.id) { // no partition needs a new leader, so none needs a quorum
+		due = w.wellPartitions(w.image(), w.faulty)
+	}
 	w.inject(a["fault"], n, p)
 	settled := time.Now().Add(handoverMax) // a fault may take a while to show
 	w.awaitService(due, handoverMax)
@@ -88,14 +88,16 @@ func (w *world) outlast(a arguments) bool {
 	return len(due) > 0
 }
 
-func (w *world) victim(at placement, role int) *node {
-	switch role {
+func (w *world) victim(at placement, a arguments) *node {
+	switch a["victim"] {
 	case aFollower:
 		return w.node(int(at.Replicas[(slices.Index(at.Replicas, at.Leader)+1)%len(at.Replicas)]))
 	case theController:
 		controller := w.controllerOf(w.site)
-		if i := slices.IndexFunc(w.nodes, func(n *node) bool { return n.process == controller }); i >= 0 {
-			return w.nodes[i]
+		for _, n := range w.members() {
+			if n.process == controller && (a["fault"] != badSegment || !isController(n.id)) {
+				return n
+			}
 		}
 	}
 	return w.node(int(at.Leader))
@@ -103,11 +105,12 @@ func (w *world) victim(at placement, role int) *node {
 
 // inject begins one of outlast's faults.
 func (w *world) inject(fault int, n *node, p *partition) {
+	a := n.asTarget()
 	switch fault {
 	case killed, powerLost:
 		n.process.crash(fault == powerLost, w.nextNumber())
 	case stopped:
-		w.stop(arguments{"node": n.id})
+		w.stop(a)
 	case isolated:
 		w.setIsolated(n, true)
 	case cutOutward:
@@ -119,11 +122,14 @@ func (w *world) inject(fault int, n *node, p *partition) {
 	case blockedInward:
 		w.setBlocked(n, inward, true)
 	case hungDisk:
-		w.slowDisk(arguments{"node": n.id, "ms": hung})
+		a["ms"] = hung
+		w.slowDisk(a)
 	case slowSyncs:
-		w.slowDisk(arguments{"node": n.id, "ms": 1500})
+		a["ms"] = 1500
+		w.slowDisk(a)
 	case fullDisk:
-		w.fillDisk(arguments{"node": n.id, "to": exhausted})
+		a["to"] = exhausted
+		w.fillDisk(a)
 	case badSegment:
 		w.failReads(n, w.oldestSegment(n, p))
 	case badDisk:

@@ -16,7 +16,7 @@ import (
 func (o *operation) harmless() bool {
 	return slices.Contains(strings.Fields(`check wait write trickle write-idempotent raise-epoch resend reuse-sequence write-txn offsets-txn end-txn
 		fence read commit leave consume-shared retry-shared delete-records configure create add-partition delete-topic undelete backup
-		reassign cordon cancel move-dir elect tune policy serve roll elect-under-load move-under-load
+		reassign cordon cancel move-dir elect tune policy serve roll elect-under-load move-under-load dedicate-controllers controller-roll
 		register delete-schemas set-level trickle-levels read-schemas evolve write-invalid registry-elect registry-reassign`), o.name)
 }
 
@@ -53,8 +53,8 @@ func (w *world) roll(a arguments) bool {
 		w.delayRoute(w.node(a["node"]), n, a)
 	}
 	w.must("have all nodes ready", func() error {
-		if i := slices.IndexFunc(w.nodes, func(n *node) bool { return !n.process.Serving() }); i >= 0 {
-			return fmt.Errorf("node %d is not", w.nodes[i].id)
+		if i := slices.IndexFunc(w.members(), func(n *node) bool { return !n.process.Serving() }); i >= 0 {
+			return fmt.Errorf("node %d is not", w.members()[i].id)
 		}
 		return nil
 	})

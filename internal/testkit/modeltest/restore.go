@@ -145,9 +145,7 @@ func (w *world) keepPoints(keep bool) {
 	if keep {
 		w.defaults = nil
 	}
-	for _, n := range w.nodes {
-		n.config = w.configFor(n, w.store)
-	}
+	w.reconfigureAll()
 }
 
 // doubtMax is how long a node in doubt may wait before it looks at the store again.
@@ -211,17 +209,17 @@ func (w *world) transactDuringCut(a arguments) {
 
 // destroyDisks ends all processes, and starts a new cluster.
 func (w *world) destroyDisks() {
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		n.process.crash(false, 0)
 	}
 	w.quiesce()
 	w.checkKafkasFiles(w.nodes)
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		n.process.mu.Lock()
 		n.process.disk, n.kafkas = w.newDisk(), nil
 		n.process.mu.Unlock()
 		n.earlier = nil
-		if c := n.config.Cluster; c != nil { // see replaceDisk
+		if c := n.config.Cluster; c != nil && len(w.controllers) == 0 { // see putDisk
 			c.Bootstrap, c.Agreement = true, false
 		}
 	}

@@ -126,17 +126,22 @@ func Harmless(seed uint64) bool { return seed%24 == 10 || seed%48 == 6 || seed%4
 // Adopted reports whether a seed's cluster continues one of Kafka. None of these has Windows' rules.
 func Adopted(seed uint64) bool { return seed%7 == 2 && seed%4 != 0 && !Harmless(seed) }
 
-// Generate returns a seed's scenario. In one of three, settings of the nodes change now and then. If it is adopted, Kafka has
-// created its first topic. Half of the clusters with more than three nodes have racks, prefer one for leaders, and lose one.
-// One in four has topic policies. Where nodes have two log directories, an operator moves partitions between them by hand.
-// Some clusters hand the metadata quorum over to a dedicated controller. In some, a sync fails on every node.
+// Generate returns a seed's scenario.
 func Generate(seed uint64) Scenario {
-	if Staged(seed) {
-		return generateStaged(seed)
+	switch {
+	case Staged(seed):
+		return withControllers(seed, generateStaged(seed))
+	case HasSides(seed):
+		return withControllers(seed, generateSides(seed))
 	}
-	if HasSides(seed) {
-		return generateSides(seed)
-	}
+	return withControllers(seed, generateOrdinary(seed))
+}
+
+// generateOrdinary returns the scenario of any other seed. In one of three, settings of the nodes change now and then. If it is adopted,
+// Kafka has created its first topic. Half of the clusters with more than three nodes have racks, prefer one for leaders, and lose one.
+// One in four has topic policies. Where nodes have two log directories, an operator moves partitions between them by hand.
+// In some clusters, a sync fails on every node.
+func generateOrdinary(seed uint64) Scenario {
 	s, added := generateSteps(seed), addedOperations()
 	adopt, tune, crashRack := added[0], added[1], added[2]
 	g := generator{rand: rand.New(rand.NewPCG(seed, 1)), values: map[string][]int{}}
@@ -178,11 +183,6 @@ func Generate(seed uint64) Scenario {
 	if s.cluster.args["log-dirs"] > 1 && !Harmless(seed) {
 		for range 1 + len(s.steps)/16 {
 			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(moveByHandOperation()))
-		}
-	}
-	if s.mayDedicate() && g.rand.IntN(3) == 0 {
-		for range 1 + len(s.steps)/16 {
-			s.steps = slices.Insert(s.steps, 1+g.rand.IntN(len(s.steps)), g.step(dedicateOperation()))
 		}
 	}
 	if !Mirrored(seed) && !Harmless(seed) && g.rand.IntN(3) > 0 {

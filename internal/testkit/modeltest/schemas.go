@@ -193,7 +193,7 @@ func (w *world) trickleLevels(a arguments) (written bool) {
 // readBack follows an acknowledged write. With read-back=1 it reads from all nodes, the faulty ones first.
 func (w *world) readBack(a arguments) bool {
 	if a["read-back"] == 1 {
-		for _, n := range slices.Concat(w.faulty, w.nodes) {
+		for _, n := range slices.Concat(without(w.faulty, w.controllers), w.nodes) {
 			_ = w.readSchemasAt(n, a) // a node need not answer
 		}
 	}

@@ -50,7 +50,7 @@ func (w *world) keepApart(by int) {
 		w.cutLink(arguments{"reset": 1})
 	case byOutage:
 		w.mirror.standby.calm = false
-		for _, n := range w.mirror.standby.nodes {
+		for _, n := range w.mirror.standby.members() {
 			n.process.crash(false, 0)
 		}
 	}

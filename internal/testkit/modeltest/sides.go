@@ -334,7 +334,7 @@ func (w *world) grant(a arguments) bool {
 // restartSide stops or kills one node of a cluster or all, and starts them after down-ms.
 func (w *world) restartSide(a arguments) bool {
 	w.at(w.side(a), func() {
-		w.takeDown(w.node(a["node"]), a["stop"], a["all"] == 1)
+		w.takeDown(w.target(a), a["stop"], a["all"] == 1)
 		time.Sleep(a.duration("down-ms"))
 		w.heal()
 		w.awaitInSync()

@@ -42,6 +42,7 @@ const (
 
 	faultyLeaderReplaced    Situation = "faulty leader replaced"
 	servedDuringFault       Situation = "served during a fault"
+	workedWithoutController Situation = "worked without a controller"
 	cutOffNodeNeeded        Situation = "cut-off node was needed"
 	leaderAloneAcknowledged Situation = "acks=1 in planned work"
 
@@ -96,7 +97,7 @@ func Situations() []Situation {
 		auditFindsLoss, commandRefused, partitionOffline,
 		replayAfterLargeBatch, singleNodeRecovers, backupRepeated, syncDelayed, readFails, writeFindsNoSpace,
 		diskReplaced, diskOutdated, snapshotWritten, snapshotCopied, faultyLeaderReplaced, servedDuringFault, leaderAloneAcknowledged,
-		cutOffNodeNeeded, crashWhileSpacing,
+		cutOffNodeNeeded, crashWhileSpacing, workedWithoutController,
 	}
 	for how := range damageNames() {
 		all = append(all, fileDamaged(how))
@@ -213,7 +214,7 @@ func (d *diskWatch) seeStart(left *vfs.Mem) {
 	for _, dir := range logDirs(d.world.cluster["log-dirs"]) {
 		if lacksJournaledBytes(left, dir) {
 			d.world.count(replayRestores)
-			if len(d.world.nodes) == 1 {
+			if len(d.world.members()) == 1 {
 				d.world.count(singleNodeRecovers)
 			}
 		}

@@ -105,7 +105,7 @@ func (w *world) beginStaged() {
 // endStaged ends the nodes of all clusters.
 func (w *world) endStaged() {
 	for _, s := range w.stages.sites() {
-		for _, n := range s.nodes {
+		for _, n := range s.members() {
 			n.process.crash(false, 0)
 		}
 	}
@@ -215,8 +215,8 @@ func (w *world) commitTo(s *site, t *stagedTopic, number int) {
 
 // setStagedLink cuts or repairs the routes between the two sides.
 func (w *world) setStagedLink(cut bool) {
-	for _, a := range w.stages.sides[0].nodes {
-		for _, b := range w.stages.sides[1].nodes {
+	for _, a := range w.stages.sides[0].members() {
+		for _, b := range w.stages.sides[1].members() {
 			w.network.SetCut(a.id, b.id, cut)
 			w.network.SetCut(b.id, a.id, cut)
 		}

@@ -105,8 +105,8 @@ const (
 
 // site is a cluster's nodes and their faults.
 type site struct {
-	nodes        []*node
-	controller   *node          // nil unless a dedicated controller is the only voter
+	nodes        []*node        // the brokers
+	controllers  []*node        // the dedicated ones, which are the only voters if there are any
 	store        *store         // nil: the cluster has no object store
 	faulty       []*node        // oldest fault first
 	calm         bool           // there has been no fault and no move since the last check
@@ -175,13 +175,14 @@ func Run(t *testing.T, s Scenario, trace io.Writer) Result {
 	runtime.GC()
 	runtime.GC()
 	var stalled *stalls
-	if s.has("slow-disk", "outlast-disk", "crash-between-generations", "crash-throttled") {
+	if s.has("slow-disk", "controller-slow-disk", "outlast-disk", "crash-between-generations", "crash-throttled") {
 		stalled = new(stalls)
 		defer stalled.watch(t)()
 	}
 	synctest.Test(t, func(t *testing.T) {
 		w := &world{t: t, cluster: s.cluster.args, began: time.Now(), trace: trace, result: &result}
-		w.stalls, w.harmsDisks = stalled, s.has("damage", "replace-disk", "lose-replica") || s.losesSourceDisk()
+		w.stalls = stalled
+		w.harmsDisks = s.has("damage", "replace-disk", "controller-damage", "controller-replace-disk", "lose-replica") || s.losesSourceDisk()
 		w.harmless, w.hasItems = s.harmless(), s.has("tune", "policy", "consume-shared", "retry-shared")
 		if stalled != nil {
 			defer stalled.enter()()
@@ -256,21 +257,16 @@ func (w *world) startSite(base int, adoption arguments) {
 		w.store = w.newStore(memstore.New())
 	}
 	for id := base + 1; id <= base+w.cluster["nodes"]; id++ {
-		c, err := configure(id, w.cluster, w.store, nil)
-		if err != nil {
-			w.fail(kindNode, "node %d cannot be configured: %v", id, err)
-		}
-		if c.Cluster != nil {
-			c.Cluster.AutoJoin = w.harmsDisks
-		}
-		w.nodes = append(w.nodes, &node{id: id, config: c})
+		w.nodes = append(w.nodes, &node{id: id})
 	}
+	w.addControllers(w.cluster["controllers"])
+	w.reconfigureAll()
 	diskOf := func(*node) *vfs.Mem { return w.newDisk() }
 	if adoption != nil {
 		k := w.newKafka(adoption)
 		diskOf, w.adopted = k.adoptOn, k.topic
 	}
-	for _, n := range w.nodes {
+	for _, n := range w.members() {
 		w.launchOn(n, diskOf(n))
 	}
 	w.heal()
@@ -286,7 +282,7 @@ func (w *world) end() {
 		}
 	}
 	if w.mirror != nil {
-		for _, n := range w.mirror.standby.nodes {
+		for _, n := range w.mirror.standby.members() {
 			n.process.crash(false, 0)
 		}
 	}
