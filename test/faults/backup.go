@@ -53,9 +53,14 @@ func (o *operator) backUp(ctx context.Context, name string) (err error) {
 
 // chronik runs the command line against the cluster.
 func (o *operator) chronik(ctx context.Context, args ...string) error {
+	return o.chronikAt(ctx, o.cluster.Bootstrap(), args...)
+}
+
+// chronikAt runs the command line against any cluster.
+func (o *operator) chronikAt(ctx context.Context, brokers []string, args ...string) error {
 	ctx, cancel := context.WithTimeout(ctx, commandMax)
 	defer cancel()
-	command := exec.CommandContext(ctx, o.cli, append(args, "--brokers", strings.Join(o.cluster.Bootstrap(), ","))...)
+	command := exec.CommandContext(ctx, o.cli, append(args, "--brokers", strings.Join(brokers, ","))...)
 	command.Env = []string{"HOME=" + o.dir} // keeps the user's own profiles out
 	if out, err := command.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w: %s", err, out)

@@ -122,7 +122,11 @@ func runAll(ctx context.Context, o options) (broken int, err error) {
 		if ctx.Err() != nil {
 			return rep.broken, ctx.Err()
 		}
-		res, err := e.runWithRetries(ctx, plan.New(o.seed+n, o.length, o.kinds))
+		p := plan.New(o.seed+n, o.length, o.kinds)
+		if !e.target.ChangesMembers() {
+			p.Controllers = 0
+		}
+		res, err := e.runWithRetries(ctx, p)
 		if err != nil {
 			return rep.broken, fmt.Errorf("seed %d: %w; see %s", o.seed+n, err, e.dir(o.seed+n))
 		}
@@ -137,7 +141,8 @@ func runAll(ctx context.Context, o options) (broken int, err error) {
 
 // applies reports whether a target has what a fault needs.
 func applies(k plan.Kind, t cluster.Target) bool {
-	return (t.ChangesMembers() || !k.ChangesMembers()) && (t.RepairsDisks() || !k.DestroysData()) && (t.HasStore() || !k.HitsStore())
+	return (t.ChangesMembers() || !k.ChangesMembers() && !k.HitsControllers()) && (t.RepairsDisks() || !k.DestroysData()) &&
+		(t.HasStore() || !k.HitsStore())
 }
 
 // environment is what all runs share.

@@ -28,7 +28,8 @@ const (
 // destroy runs a fault that destroys fsynced data on a member of every ISR, and waits for the repair.
 //
 // Only one disk may be bad at a time. So no other disk is full, slow or failing meanwhile, and all such faults of a run hit
-// the victim of the first: a flipped bit stays unnoticed until it is read.
+// the victim of the first: a flipped bit stays unnoticed until it is read. A dedicated controller has only the metadata, which it
+// gets back as a whole, so it may be hit beside that broker.
 func (s *injector) destroy(do handler) handler {
 	return func(ctx context.Context, b activeFault, imp *impact) error {
 		defer s.lockAllDisks()()
@@ -36,9 +37,12 @@ func (s *injector) destroy(do handler) handler {
 			imp.what = "the cluster is not whole"
 			return ctx.Err()
 		}
-		// The role may have moved while it waited.
-		s.damagedNode = cmp.Or(s.damagedNode, s.victim(ctx, b.Fault))
-		b.node, b.others, imp.victim = s.cluster.Node(s.damagedNode), plan.Others(s.damagedNode), s.damagedNode
+		b.node = s.victim(ctx, b.Fault) // the role may have moved while it waited
+		if !s.isController(b.node) {
+			s.damagedNode = cmp.Or(s.damagedNode, b.node.ID)
+			b.node = s.cluster.Node(s.damagedNode)
+		}
+		b.others, imp.victim = s.cluster.Others(b.node), b.node.ID
 		if err := do(ctx, b, imp); err != nil || !imp.effective {
 			return err
 		}
@@ -62,7 +66,7 @@ func (s *injector) lockAllDisks() (unlock func()) {
 	return func() { s.disks.Unlock(); s.voting.Unlock(); s.moving.Unlock() }
 }
 
-// awaitWhole waits until all nodes are voters, and in the ISR of every partition.
+// awaitWhole waits until all voters have their votes, and all brokers are in the ISR of every partition.
 func (s *injector) awaitWhole(ctx context.Context, b activeFault) error {
 	ctx, cancel := context.WithTimeout(ctx, wholeMax)
 	defer cancel()
@@ -75,11 +79,12 @@ func (s *injector) awaitWhole(ctx context.Context, b activeFault) error {
 // takeDown ends the victim in one of three ways, and returns the nodes that have to be started again, the victim first. If
 // all go down, nobody removes the victim from the ISRs, and it may be elected when they return.
 func (s *injector) takeDown(b activeFault, imp *impact) ([]*cluster.Node, error) {
+	all := len(s.cluster.Members())
 	way := oneOf(b.rng, []struct {
 		name   string
 		nodes  int
 		signal syscall.Signal
-	}{{"killed", 1, syscall.SIGKILL}, {"all killed", plan.Nodes, syscall.SIGKILL}, {"all stopped", plan.Nodes, syscall.SIGTERM}}...)
+	}{{"killed", 1, syscall.SIGKILL}, {"all killed", all, syscall.SIGKILL}, {"all stopped", all, syscall.SIGTERM}}...)
 	down := s.victims(b, way.nodes)
 	imp.what += way.name + "; "
 	_, err := signalAll(down, way.signal)

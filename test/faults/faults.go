@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"syscall"
 	"time"
 
@@ -26,9 +27,9 @@ const (
 	fullLeft = 256 << 10
 )
 
-// kill ends one process, two or three with SIGKILL, at the same time.
+// kill ends one process, two or all with SIGKILL, at the same time.
 func (s *injector) kill(ctx context.Context, b activeFault, imp *impact) error {
-	victims := s.victims(b, map[plan.Kind]int{plan.KillOne: 1, plan.KillTwo: 2, plan.KillAll: 3}[b.Kind])
+	victims := s.victims(b, map[plan.Kind]int{plan.KillOne: 1, plan.KillTwo: 2, plan.KillAll: len(s.cluster.Members())}[b.Kind])
 	killed, err := killAll(victims)
 	imp.effective, imp.what = killed > 0, fmt.Sprintf("%d killed", killed)
 	b.hold(ctx)
@@ -90,14 +91,18 @@ func (s *injector) cut(ctx context.Context, b activeFault, imp *impact) error {
 	switch victim := b.node.ID; b.Kind {
 	case plan.Isolate:
 		links = nets.Between([]int{victim}, b.others)
+	case plan.ControllersCut:
+		links = nets.Between(cluster.IDs(s.cluster.Controllers), plan.All())
 	case plan.Unplug:
 		links = s.cluster.Unplug(victim)
 	case plan.OneWay, plan.OneWayNoVote:
 		switch b.rng.IntN(3) {
 		case 0:
-			imp.what, links = "nothing gets out, ", []nets.Link{{From: victim, To: b.others[0]}, {From: victim, To: b.others[1]}}
+			imp.what = "nothing gets out, "
+			links = slices.DeleteFunc(nets.Between([]int{victim}, b.others), func(l nets.Link) bool { return l.To == victim })
 		case 1:
-			imp.what, links = "nothing gets in, ", []nets.Link{{From: b.others[0], To: victim}, {From: b.others[1], To: victim}}
+			imp.what = "nothing gets in, "
+			links = slices.DeleteFunc(nets.Between([]int{victim}, b.others), func(l nets.Link) bool { return l.From == victim })
 		default:
 			imp.what, begin = "nothing gets to its cluster port, ", func() (func() error, error) { return s.cluster.BlockPeers(victim) }
 		}
@@ -205,7 +210,7 @@ func lost(l disk.Loss) string {
 // losePower kills one node or all, and discards what they had not fsynced. It cuts their network first, because a machine
 // without power does not close its connections.
 func (s *injector) losePower(ctx context.Context, b activeFault, imp *impact) error {
-	victims := s.victims(b, map[plan.Kind]int{plan.PowerOne: 1, plan.PowerAll: 3}[b.Kind])
+	victims := s.victims(b, map[plan.Kind]int{plan.PowerOne: 1, plan.PowerAll: len(s.cluster.Members())}[b.Kind])
 	var links []nets.Link
 	for _, n := range victims {
 		links = append(links, s.cluster.Unplug(n.ID)...)
@@ -230,7 +235,8 @@ func (s *injector) losePower(ctx context.Context, b activeFault, imp *impact) er
 func (s *injector) rollingRestart(ctx context.Context, b activeFault, imp *impact) error {
 	var codes []int
 	back := 0
-	for _, n := range s.victims(b, plan.Nodes) {
+	all := s.victims(b, len(s.cluster.Members()))
+	for _, n := range all {
 		if s.harmless {
 			s.observer.ExpectLeaders(int32(n.ID))
 		}
@@ -251,7 +257,7 @@ func (s *injector) rollingRestart(ctx context.Context, b activeFault, imp *impac
 		cancel()
 	}
 	imp.effective, imp.what = len(codes) > 0, fmt.Sprintf("%d of %d stopped in time, with exit codes %d; all in sync again %d times",
-		len(codes), plan.Nodes, codes, back)
+		len(codes), len(all), codes, back)
 	sleepUntil(ctx, b.end)
 	return nil
 }

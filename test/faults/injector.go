@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronik/chronik/test/faults/admin"
 	"github.com/chronik/chronik/test/faults/cluster"
+	"github.com/chronik/chronik/test/faults/history"
 	"github.com/chronik/chronik/test/faults/load"
 	"github.com/chronik/chronik/test/faults/plan"
 
@@ -51,6 +52,7 @@ type injector struct {
 	probe    *load.Probe // nil unless the target is chronik
 	harmless bool        // as the plan
 	observer *observer.Observer
+	history  *history.Recorder
 	// judging is held while a fault's effect on availability is measured. No other fault begins meanwhile.
 	judging sync.Mutex
 	// active counts the running faults, apart from the store's.
@@ -59,14 +61,14 @@ type injector struct {
 	// It is taken after voting, and before syncing and filling.
 	disks sync.RWMutex
 	// syncing is held, per node, by a fault that makes its fsyncs fail or wait.
-	syncing [plan.Nodes + 1]sync.Mutex
+	syncing [lastID + 1]sync.Mutex
 	// moving is held during reassignments, and while a node's data is destroyed, because the other replicas must then stay
 	// in place.
 	moving sync.Mutex
 	moved  bool // a reassignment was requested; guarded by moving
 	// damagedNode is the node whose data was destroyed, or 0. It is guarded by moving.
 	damagedNode int
-	// voting is held while a voter is removed, so that two of the three nodes are always voters. It is taken after moving.
+	// voting is held while a voter is removed, so that two of the three voters always stay. It is taken after moving.
 	voting sync.Mutex
 	// filling is shared by the faults that fill a disk, and held exclusively while a topic is soft-deleted, because a full
 	// disk would purge the topic.
@@ -124,7 +126,7 @@ func sleepUntil(ctx context.Context, t time.Time) bool {
 type activeFault struct {
 	plan.Fault
 	node   *cluster.Node
-	others []int // in order
+	others []int // as cluster.Others returns them
 	end    time.Time
 	rng    *rand.Rand
 	alone  bool // the plan leaves it some time before the next fault
@@ -135,8 +137,8 @@ type activeFault struct {
 // inject injects one fault and heals it.
 func (s *injector) inject(ctx context.Context, inject plan.Fault, end time.Time, alone bool) (impact, error) {
 	victim := s.victim(ctx, inject)
-	b := impact{fault: inject, victim: victim}
-	err := s.handler(inject.Kind)(ctx, activeFault{Fault: inject, node: s.cluster.Node(victim), others: plan.Others(victim),
+	b := impact{fault: inject, victim: victim.ID}
+	err := s.handler(inject.Kind)(ctx, activeFault{Fault: inject, node: victim, others: s.cluster.Others(victim),
 		end: end, rng: rand.New(rand.NewPCG(inject.Seed, 0)), alone: alone, awaitService: func() {}}, &b)
 	return b, err
 }
@@ -157,12 +159,16 @@ func (s *injector) handler(kind plan.Kind) handler {
 		plan.BitFlips: damage, plan.Truncations: damage, plan.MissingFiles: damage, plan.MissingDirs: damage,
 		plan.OldDisk: s.destroy(s.restoreOldDisk), plan.LostDisk: s.destroy(s.loseDisk), plan.RollingRestart: s.rollingRestart,
 		plan.Move: s.move, plan.ElectPreferred: s.electPreferred, plan.Votes: s.toggleVoter,
+		plan.ControllersDown: s.judged(s.endControllers), plan.ControllersCut: cut,
 		plan.StoreDown: s.onStore(s.failStore), plan.StoreUnmounted: s.onStore(s.unmountStore), plan.LostObjects: s.onStore(s.loseObjects),
 	}[kind]
 }
 
 // victim returns the node that has the fault's role, or the plan's fallback if that is unknown.
-func (s *injector) victim(ctx context.Context, fault plan.Fault) int {
+func (s *injector) victim(ctx context.Context, fault plan.Fault) *cluster.Node {
+	if fault.Kind.HitsControllers() {
+		return s.cluster.Controllers[0]
+	}
 	found, err := 0, error(nil)
 	switch fault.Role {
 	case plan.Any:
@@ -171,10 +177,11 @@ func (s *injector) victim(ctx context.Context, fault plan.Fault) int {
 	case plan.Controller:
 		found, err = s.admin.Controller(ctx)
 	}
-	if found == 0 || found > plan.Nodes || err != nil { // a dedicated controller is no victim
-		return fault.Victim
+	n := s.cluster.Node(found) // nil for the controller that toggleVoter adds
+	if n == nil || err != nil || s.isController(n) && !s.mayHitController(fault.Kind) {
+		return s.cluster.Node(fault.Victim)
 	}
-	return found
+	return n
 }
 
 // tryLockForDeletion excludes the faults that would purge a soft-deleted topic, or overlook it. It returns false if one of
@@ -192,7 +199,7 @@ func (s *injector) tryLockForDeletion() (release func(), ok bool) {
 
 // checkExits reports nodes that exited unexpectedly, unless their disk was full, unreadable, or had failed an fsync.
 func (s *injector) checkExits(res *result) {
-	for _, n := range s.cluster.Nodes {
+	for _, n := range s.cluster.Members() {
 		ended := n.Ended()
 		if len(ended) > 0 && !s.diskFailed[n.ID] {
 			res.problem("node %d ended %d times by itself: %q; see its log", n.ID, len(ended), ended[0])

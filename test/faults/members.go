@@ -7,11 +7,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronik/chronik/test/faults/cluster"
 	"github.com/chronik/chronik/test/faults/plan"
 )
 
 // toggleVoter repeatedly removes the victim from the metadata quorum's voters and adds it again. The other two stay voters.
-// Every other time, a dedicated controller has the third vote meanwhile.
+// Every other time, a new dedicated controller has the third vote meanwhile. If the voters are dedicated controllers anyway, one of
+// them gives its vote to a broker, and gets it back.
 func (s *injector) toggleVoter(ctx context.Context, b activeFault, imp *impact) error {
 	s.voting.Lock()
 	defer s.voting.Unlock()
@@ -21,13 +23,20 @@ func (s *injector) toggleVoter(ctx context.Context, b activeFault, imp *impact) 
 		imp.what = "another has no vote yet"
 		return ctx.Err()
 	}
-	taken, given, dedicated := 0, 0, b.rng.IntN(2) == 0
+	taken, given, dedicated := 0, 0, b.rng.IntN(2) == 0 && len(s.cluster.Controllers) == 0
+	if len(s.cluster.Controllers) > 0 && !s.isController(b.node) {
+		b.node = oneOf(b.rng, s.cluster.Controllers...)
+		imp.victim = b.node.ID
+	}
 	for within.Err() == nil {
-		if dedicated {
+		switch { // another fault may be in the way of the new vote
+		case dedicated:
 			if err := s.cluster.StartController(); err != nil {
 				return err
 			}
-			_ = s.admin.AddVoters(within, s.cluster.ControllerID()) // another fault may be in the way
+			_ = s.admin.AddVoters(within, s.cluster.ControllerID())
+		case s.isController(b.node):
+			_ = s.admin.AddVoters(within, b.Victim)
 		}
 		if s.admin.RemoveVoter(within, b.node.ID) == nil {
 			taken++
@@ -50,8 +59,17 @@ func (s *injector) toggleVoter(ctx context.Context, b activeFault, imp *impact) 
 	return ctx.Err()
 }
 
-// restoreVoters makes all nodes voters, and removes a dedicated controller.
+// restoreVoters gives the votes to the nodes that began with them, and removes a controller that toggleVoter has added.
 func (s *injector) restoreVoters(ctx context.Context) error {
+	if len(s.cluster.Controllers) > 0 {
+		err := s.admin.AddVoters(ctx, cluster.IDs(s.cluster.Controllers)...)
+		for _, id := range plan.All() {
+			if err == nil {
+				err = s.admin.RemoveVoter(ctx, id)
+			}
+		}
+		return err
+	}
 	if err := s.admin.AddVoters(ctx, plan.All()...); err != nil || !s.cluster.HasController() {
 		return err
 	}

@@ -46,7 +46,7 @@ func (e *environment) mirror(ctx context.Context, c *cluster.Cluster, res *resul
 	if !ours || !res.plan.Mirrored {
 		return func(load.Options) error { return nil }, nil
 	}
-	m, err := startMirrors(ctx, e, c, target.Server, res.dir)
+	m, err := startMirrors(ctx, e, c, target.Server, res)
 	return func(o load.Options) (err error) {
 		if res.mirrored, err = m.stop(); err != nil {
 			return err
@@ -56,11 +56,11 @@ func (e *environment) mirror(ctx context.Context, c *cluster.Cluster, res *resul
 }
 
 // startMirrors starts the standby, both mirrors, and a producer that writes each record's offset as its value.
-func startMirrors(ctx context.Context, e *environment, c *cluster.Cluster, server, dir string) (m *mirrors, err error) {
+func startMirrors(ctx context.Context, e *environment, c *cluster.Cluster, server string, res *result) (m *mirrors, err error) {
 	starting, cancel := context.WithTimeout(ctx, startMax)
 	defer cancel()
-	m = &mirrors{brokers: strings.Join(c.Bootstrap(), ","), cli: e.cli, dir: dir}
-	if m.standby, err = c.StartStandby(starting, server, dir); err != nil {
+	m = &mirrors{brokers: strings.Join(c.Bootstrap(), ","), cli: e.cli, dir: res.dir}
+	if m.standby, err = c.StartStandby(starting, server, res.aclSettings()); err != nil {
 		return nil, err
 	}
 	if m.producer, err = kgo.NewClient(kgo.SeedBrokers(m.standby.Address), kgo.DefaultProduceTopic(inboundTopic)); err != nil {

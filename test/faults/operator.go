@@ -44,16 +44,18 @@ func operatedSettings(topic string) map[string]string {
 // history. Reassignments and elections count as faults, and include these topics.
 type operator struct {
 	*injector
-	history *history.Recorder
 	seed    uint64
 	cli     string // chronik
 	dir     string // for backups
+	hasACLs bool
 
 	backups int
 	// backupErr collects the errors of backups that succeeded but could not be read.
 	backupErr error
 	// policyErr is set if a topic policy was not enforced.
 	policyErr error
+	// aclErr is set if an ACL was not enforced.
+	aclErr error
 }
 
 // start starts the operations, each kind in its own goroutine so that a slow one does not delay the others. stop waits for
@@ -72,6 +74,7 @@ func (o *operator) start(ctx context.Context) (stop func() error) {
 		{3 * time.Second, o.tune},
 		{5 * time.Second, o.tryPolicies},
 		{8 * time.Second, o.preferRacks},
+		{2 * time.Second, o.tryForbidden},
 	} {
 		rng := rand.New(rand.NewPCG(o.seed, uint64(100+i)))
 		running.Go(func() {
@@ -83,7 +86,7 @@ func (o *operator) start(ctx context.Context) (stop func() error) {
 	return func() error {
 		cancel()
 		running.Wait()
-		return errors.Join(o.backupErr, o.policyErr)
+		return errors.Join(o.backupErr, o.policyErr, o.aclErr)
 	}
 }
 

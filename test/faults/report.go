@@ -81,6 +81,9 @@ func (r *report) add(res *result) {
 	if res.store != nil {
 		fmt.Fprintf(r.out, "   tiered storage: the final read got %d offsets from the store\n", res.remoteOnly)
 	}
+	if res.plan.Controllers > 0 {
+		fmt.Fprintf(r.out, "   dedicated controllers: %d; ACLs: %t; restored from the store: %t\n", res.plan.Controllers, res.hasACLs(), res.restored)
+	}
 	if res.retried != nil {
 		fmt.Fprintf(r.out, "   the first attempt to recover: %.400q\n", res.retried)
 	}

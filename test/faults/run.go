@@ -28,6 +28,8 @@ const (
 	// partitions.
 	topic      = "faults"
 	partitions = 4
+	// lastID is the highest id that a node of any run has.
+	lastID = plan.Nodes + cluster.SpareIDs + plan.ControllersMax
 	// startMax is how long three nodes may take to form a cluster, a JVM each on a busy
 	// machine.
 	startMax = 2 * time.Minute
@@ -56,6 +58,8 @@ type result struct {
 	remoteOnly int64
 	// mirrored counts the records that the cluster has mirrored.
 	mirrored int64
+	// restored is set if the cluster was restored from the store.
+	restored bool
 	// probed counts the probe's records that were acknowledged.
 	probed   load.ProbeCounts
 	observer observer.Observer
@@ -64,6 +68,9 @@ type result struct {
 
 // ok reports whether all guarantees held.
 func (r *result) ok() bool { return r.checked.OK() && len(r.problems) == 0 }
+
+// hasSecret reports whether the run's nodes prove to each other who they are.
+func (r *result) hasSecret() bool { return r.plan.Seed%4 >= 2 }
 
 func (r *result) problem(format string, args ...any) {
 	r.problems = append(r.problems, fmt.Sprintf(format, args...))
@@ -92,7 +99,7 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	res = &result{plan: p, dir: e.dir(p.Seed)}
-	for id := 1; id <= plan.Nodes; id++ {
+	for id := 1; id <= lastID; id++ {
 		mount.Detach(cluster.DiskDir(res.dir, id)) // left over from a run that was killed
 	}
 	if err := errors.Join(os.RemoveAll(res.dir), os.MkdirAll(res.dir, 0o755)); err != nil {
@@ -105,14 +112,15 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 	if err != nil {
 		return nil, err
 	}
-	nodes := cluster.Options{Target: e.target, Nodes: plan.Nodes, Work: res.dir, Disk: e.disk, Racks: p.Seed%3 != 0}
+	nodes := cluster.Options{Target: e.target, Nodes: plan.Nodes, Controllers: p.Controllers, Work: res.dir, Disk: e.disk,
+		Racks: p.Seed%3 != 0, BrokerSettings: res.aclSettings()}
 	if p.Tiered && e.target.HasStore() {
 		if res.store, err = newStore(res.dir); err != nil {
 			return nil, errors.Join(err, h.Close())
 		}
-		nodes.Settings = res.store.settings()
+		nodes.Settings, nodes.BrokerSettings = res.store.access(), append(nodes.BrokerSettings, res.store.settings()...)
 	}
-	if p.Seed%4 >= 2 { // Kafka ignores the setting
+	if res.hasSecret() { // Kafka ignores the setting
 		nodes.Settings = append(nodes.Settings, "cluster.secret=known to the nodes of a run")
 	}
 	c, err := cluster.New(nodes)
@@ -132,7 +140,7 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 	o := load.Options{Bootstrap: c.Bootstrap(), Topic: topic, Partitions: partitions, Group: "faults-group",
 		ExtraGroup: history.ExtraGroupOf(p.Seed), History: h, Schemas: e.target.HasRegistry(),
 		Seed: p.Seed, Java: e.java, Python: e.python, Logs: res.dir}
-	if err = formCluster(ctx, e.target, c, a, res.store != nil); err == nil {
+	if err = formCluster(ctx, e.target, c, a, res); err == nil {
 		err = injectUnderLoad(ctx, e, c, a, o, res)
 	}
 	if err = errors.Join(err, stopObserving()); err != nil {
@@ -153,7 +161,7 @@ func (e *environment) run(ctx context.Context, p plan.Plan) (res *result, err er
 }
 
 // formCluster starts the nodes, creates the topics, and waits until all replicas are in sync.
-func formCluster(ctx context.Context, target cluster.Target, c *cluster.Cluster, a *admin.Admin, tiered bool) error {
+func formCluster(ctx context.Context, target cluster.Target, c *cluster.Cluster, a *admin.Admin, res *result) error {
 	ctx, cancel := context.WithTimeout(ctx, startMax)
 	defer cancel()
 	if err := c.Start(ctx); err != nil {
@@ -162,6 +170,11 @@ func formCluster(ctx context.Context, target cluster.Target, c *cluster.Cluster,
 	// These come before the topics, so a node that has them has these settings too.
 	if err := a.SubscribeToMetrics(ctx, time.Second); err != nil {
 		return err
+	}
+	if res.hasACLs() {
+		if err := a.Forbid(ctx); err != nil {
+			return err
+		}
 	}
 	if err := a.SetForGroup(ctx, string(history.Share), "share.auto.offset.reset", "earliest"); err != nil {
 		return err
@@ -173,7 +186,7 @@ func formCluster(ctx context.Context, target cluster.Target, c *cluster.Cluster,
 		}
 	}
 	create := func(name string, partitions int32, settings map[string]string) error {
-		if tiered {
+		if res.store != nil {
 			addTieredSettings(name, settings)
 		}
 		return a.CreateTopic(ctx, name, partitions, settings)
@@ -199,7 +212,7 @@ func formCluster(ctx context.Context, target cluster.Target, c *cluster.Cluster,
 // injectUnderLoad is the main part of a run, from the first record to the final read.
 func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a *admin.Admin, o load.Options, res *result) error {
 	s := newInjector(e.target, c, a)
-	s.store, s.observer = res.store, &res.observer
+	s.store, s.observer, s.history = res.store, &res.observer, o.History
 	if err := s.prepareProbe(ctx, o, res.plan); err != nil {
 		return err
 	}
@@ -216,7 +229,7 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	}
 	began := time.Now()
 	w := watchLeaders(ctx, a)
-	op := &operator{injector: s, history: o.History, seed: o.Seed, cli: e.cli, dir: res.dir}
+	op := &operator{injector: s, seed: o.Seed, cli: e.cli, dir: res.dir, hasACLs: res.hasACLs()}
 	stopOperating := op.start(ctx)
 	stopWriting := s.writeUnreplicated(ctx, s.harmless)
 	res.impacts, err = s.run(ctx, res.plan, began)
@@ -255,6 +268,9 @@ func injectUnderLoad(ctx context.Context, e *environment, c *cluster.Cluster, a 
 	}
 	s.checkProbed(ctx, res)
 	s.observer.ExpectFaults()
+	if err := op.restoreElsewhere(ctx, o, res); err != nil {
+		res.problem("the restore from the object store: %v", err)
+	}
 	if e.target.StopsClean() {
 		stopSkimming := load.StartSkimming(ctx, o) // the last answers must still name a broker
 		if err := c.StopAll(); err != nil {
@@ -285,7 +301,7 @@ func (r *result) writeFindings() error {
 
 // keepData copies the nodes' files, because their disks vanish with the cluster.
 func keepData(c *cluster.Cluster, res *result) {
-	for _, n := range c.Nodes {
+	for _, n := range c.Members() {
 		to := filepath.Join(res.dir, fmt.Sprintf("node%d.data", n.ID))
 		if err := os.CopyFS(to, os.DirFS(n.Dir())); err != nil {
 			res.problem("keep the data of node %d: %v", n.ID, err)
@@ -296,7 +312,7 @@ func keepData(c *cluster.Cluster, res *result) {
 // countErrors counts the error lines in the nodes' logs, by message.
 func countErrors(c *cluster.Cluster) map[string]int {
 	found := map[string]int{}
-	for _, n := range c.Nodes {
+	for _, n := range c.Members() {
 		text, err := os.ReadFile(n.Log)
 		if err != nil {
 			continue
@@ -316,7 +332,7 @@ func (e *environment) clear(seed uint64, keep bool) error {
 		return os.RemoveAll(e.dir(seed))
 	}
 	var err error
-	for id := 1; id <= plan.Nodes; id++ {
+	for id := 1; id <= lastID; id++ {
 		err = errors.Join(err, os.RemoveAll(cluster.NodeDir(e.dir(seed), id)))
 	}
 	return err

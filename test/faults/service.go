@@ -11,18 +11,22 @@ import (
 
 	"github.com/chronik/chronik/test/faults/admin"
 	"github.com/chronik/chronik/test/faults/cluster"
+	"github.com/chronik/chronik/test/faults/history"
 	"github.com/chronik/chronik/test/faults/load"
 	"github.com/chronik/chronik/test/faults/plan"
 )
 
 // Availability is judged for a fault that hits one node of a whole cluster. The two other nodes are then well, and a majority of the
 // voters. Each of the probe's partitions that has most of its replicas on those has to be written and read while the fault lasts.
+// It is also judged while all dedicated controllers are away. All partitions have to be served then, and the other clients must go on too.
 
 const (
 	// serviceMax is how long that may take. It is generous, because the machine may be busy; the model test has the tight bound.
 	serviceMax = time.Minute
 	// aloneMin is how long the plan must leave a fault to itself. Faults that are planned to meet an election are not delayed.
 	aloneMin = 5 * time.Second
+	// leaseMax is how long a broker may serve on a lease from a controller that is gone.
+	leaseMax = 2 * time.Second
 	// inSyncMax is how long a fault waits for the cluster to recover from the one before, and preparedMax for all that precedes its
 	// judgement. After that it runs unjudged.
 	inSyncMax, preparedMax = 3 * time.Second, 6 * time.Second
@@ -92,6 +96,11 @@ func (s *injector) judged(do handler) handler {
 		release := sync.OnceFunc(s.judging.Unlock)
 		defer release()
 		planned := time.Now()
+		if b.Kind.HitsControllers() { // the clients may still be starting, and their coordinators' topics need a controller
+			starting, cancel := context.WithTimeout(ctx, serviceMax)
+			_ = s.awaitWork(starting, 0) // if one never works, the judgement says so
+			cancel()
+		}
 		due := s.dueWithout(ctx, b.node.ID)
 		b.end = b.end.Add(time.Since(planned)) // it keeps its length
 		if len(due) == 0 {
@@ -100,10 +109,16 @@ func (s *injector) judged(do handler) handler {
 		}
 		b.awaitService = func() {
 			defer release()
-			began := time.Now()
+			if s.isController(b.node) { // until the brokers' leases end, they serve in any case
+				sleepUntil(ctx, time.Now().Add(leaseMax))
+			}
+			began, since := time.Now(), history.Now()
 			within, cancel := context.WithTimeout(ctx, serviceMax)
 			defer cancel()
 			err := s.probe.Serve(within, due)
+			if err == nil && b.Kind.HitsControllers() {
+				err = s.awaitWork(within, since)
+			}
 			imp.service = service{len(due), time.Since(began), err}
 		}
 		return do(ctx, b, imp)

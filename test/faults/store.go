@@ -27,10 +27,15 @@ func (s *store) pointAt(target string) error {
 	return errors.Join(os.Symlink(target, next), os.Rename(next, s.link))
 }
 
-// settings returns the nodes' settings. Objects, the cache and all intervals are so small that records are copied, removed
-// from the disks, downloaded again and swept well within one fault.
+func (s *store) url() string { return "file://" + s.link }
+
+// access returns the settings with which a node reaches the store.
+func (s *store) access() []string { return []string{"remote.storage.url=" + s.url()} }
+
+// settings returns the brokers' other settings. Objects, the cache and all intervals are so small that records are copied,
+// removed from the disks, downloaded again and swept well within one fault.
 func (s *store) settings() []string {
-	return []string{"remote.storage.url=file://" + s.link, "log.remote.storage.enable=true",
+	return []string{"log.remote.storage.enable=true",
 		"remote.storage.object.bytes=32768", "remote.log.cache.bytes=4194304", "remote.log.copy.interval.ms=3000",
 		"remote.storage.lag.max.ms=4000", "remote.restore.retention.ms=4000", "remote.sweep.interval.ms=3000"}
 }

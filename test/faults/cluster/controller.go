@@ -13,14 +13,14 @@ import (
 // ControllerID returns the id of the dedicated controller that StartController starts.
 func (c *Cluster) ControllerID() int { return len(c.Nodes) + 2 }
 
-// StartController starts a new dedicated controller, which joins without a vote. It has a network namespace, the nodes'
-// settings and an ordinary directory. No other may be running.
+// StartController starts a new dedicated controller, which joins without a vote. It has a network namespace and an
+// ordinary directory. No other may be running.
 func (c *Cluster) StartController() error {
 	id := c.ControllerID()
 	s := launcher.Spec{
 		ID: id, Place: c.place(id), Port: clientPort, ClusterPort: peerPort, Peers: c.peers,
-		Settings: append([]string{"process.roles=controller"}, c.options.Settings...),
-		DataDir:  filepath.Join(c.options.Work, "controller"), LogPath: filepath.Join(c.options.Work, "controller.log"),
+		Role: launcher.ControllerOnly, Settings: c.options.Settings,
+		DataDir: filepath.Join(c.options.Work, "controller"), LogPath: filepath.Join(c.options.Work, "controller.log"),
 	}
 	node, err := c.options.Target.Prepare(s, c.options.Work)
 	if err = errors.Join(err, os.RemoveAll(s.DataDir)); err != nil {

@@ -10,35 +10,41 @@ import (
 	launcher "github.com/chronik/chronik/internal/tools/nodes/cluster"
 )
 
-// Standby is a second cluster of one chronik node, at the other end of mirrors. It has a network namespace and an ordinary
-// directory. No fault is aimed at it, but an unplugged node cannot reach it.
+// Standby is a second cluster of one chronik node: at the other end of mirrors, or restored from the store. It has a network namespace
+// and an ordinary directory. No fault is aimed at it, but an unplugged node cannot reach it.
 type Standby struct {
 	ID      int
 	Address string // for clients
 	node    *launcher.Node
 }
 
-// StartStandby starts the standby, and waits until it accepts clients. Close ends it.
-func (c *Cluster) StartStandby(ctx context.Context, server, work string) (*Standby, error) {
-	id := len(c.Nodes) + 1
+// StartStandby starts the other end of the mirrors, and waits until it accepts clients. Close ends it.
+func (c *Cluster) StartStandby(ctx context.Context, server string, settings []string) (*Standby, error) {
+	return c.startAlone(ctx, server, len(c.Nodes)+1, "standby", settings)
+}
+
+// StartSuccessor is StartStandby for an empty node into which the cluster is to be restored. It takes the place of StartController's node.
+func (c *Cluster) StartSuccessor(ctx context.Context, server string, settings []string) (*Standby, error) {
+	return c.startAlone(ctx, server, c.ControllerID(), "successor", settings)
+}
+
+func (c *Cluster) startAlone(ctx context.Context, server string, id int, name string, settings []string) (*Standby, error) {
 	node := launcher.ChronikNode(server, launcher.Spec{
-		ID: id, Place: c.place(id), Port: clientPort,
-		DataDir: filepath.Join(work, "standby"), LogPath: filepath.Join(work, "standby.log"),
+		ID: id, Place: c.place(id), Port: clientPort, Settings: settings,
+		DataDir: filepath.Join(c.options.Work, name), LogPath: filepath.Join(c.options.Work, name+".log"),
 	})
 	if err := node.Start(); err != nil {
 		return nil, err
 	}
-	c.standby = &Standby{ID: id, Address: node.Addr, node: node}
-	return c.standby, node.AwaitListening(ctx)
+	s := &Standby{ID: id, Address: node.Addr, node: node}
+	c.standbys = append(c.standbys, s)
+	return s, node.AwaitListening(ctx)
 }
 
-// stop ends a standby, if there is one, and reports if it has exited by itself.
+// stop ends a standby, and reports if it has exited by itself.
 func (s *Standby) stop() error {
-	if s == nil {
-		return nil
-	}
 	if err := s.node.Kill(); err != nil {
-		return fmt.Errorf("the standby: %w", err)
+		return fmt.Errorf("node %d, which is a cluster of its own: %w", s.ID, err)
 	}
 	return nil
 }

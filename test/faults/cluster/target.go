@@ -79,8 +79,15 @@ func (Chronik) HasRegistry() bool { return true }
 // StopsClean implements Target.
 func (Chronik) StopsClean() bool { return true }
 
-// Prepare implements Target. It adds several transaction coordinators and shortSettings.
+// Prepare implements Target. It adds several transaction coordinators and shortSettings. A dedicated controller gets neither,
+// and no listener for clients.
 func (c Chronik) Prepare(s launcher.Spec, _ string) (*launcher.Node, error) {
+	if s.Role == launcher.ControllerOnly {
+		s.Settings = slices.Concat([]string{"controller.listener.names=CONTROLLER", "listeners=CONTROLLER://" + s.ClusterAddr()}, s.Settings)
+		args := s.ChronikArgs()
+		port := slices.Index(args, "--kafka-port")
+		return launcher.ProgramNode(s, slices.Concat([]string{c.Server}, args[:port], args[port+2:])...), nil
+	}
 	s.Settings = slices.Concat([]string{"transaction.state.log.num.partitions=5"}, shortSettings(), s.Settings)
 	return launcher.ChronikNode(c.Server, s), nil
 }

@@ -10,7 +10,7 @@ type Kind string
 
 // The faults.
 const (
-	// KillOne, KillTwo and KillAll end processes with SIGKILL; the page cache stays.
+	// KillOne, KillTwo and KillAll end processes with SIGKILL; the page cache stays. "All" includes the dedicated controllers.
 	KillOne Kind = "kill-one"
 	KillTwo Kind = "kill-two"
 	KillAll Kind = "kill-all"
@@ -26,6 +26,9 @@ const (
 	OneWayNoVote Kind = "one-way-no-vote"
 	// FromController cuts a node off from the controller only.
 	FromController Kind = "from-controller"
+	// ControllersDown stops or kills all dedicated controllers, and ControllersCut cuts them off from the brokers.
+	ControllersDown Kind = "controllers-down"
+	ControllersCut  Kind = "controllers-cut"
 	// DiskFull leaves hardly any space.
 	DiskFull Kind = "disk-full"
 	// SyncErrors makes fsyncs fail, followed by a power loss. In half of the cases the node starts once more before that.
@@ -68,8 +71,12 @@ const (
 func Kinds() []Kind {
 	return []Kind{KillOne, KillTwo, KillAll, Pause, Isolate, Unplug, OneWay, FromController, DiskFull, SyncErrors,
 		PowerOne, PowerAll, SlowDisk, HungDisk, BitFlips, Truncations, MissingFiles, MissingDirs, OldDisk,
-		RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown, StoreUnmounted, LostObjects, OneWayNoVote, BadSegment, BadDisk}
+		RollingRestart, Move, ElectPreferred, Votes, LostDisk, StoreDown, StoreUnmounted, LostObjects, OneWayNoVote, BadSegment, BadDisk,
+		ControllersDown, ControllersCut}
 }
+
+// HitsControllers reports whether the fault takes all dedicated controllers away. Only runs with such controllers have it.
+func (k Kind) HitsControllers() bool { return k == ControllersDown || k == ControllersCut }
 
 // HitsStore reports whether the fault is one of the object store. Those come on top of the others, in tiered runs.
 func (k Kind) HitsStore() bool { return k == StoreDown || k == StoreUnmounted || k == LostObjects }
@@ -87,13 +94,16 @@ func harmlessKinds() []Kind { return []Kind{RollingRestart, Move, ElectPreferred
 
 func (k Kind) harms() bool { return !slices.Contains(harmlessKinds(), k) }
 
-// HasVictim reports whether the fault hits a node. Administrative requests and the store's faults do not.
-func (k Kind) HasVictim() bool { return k != Move && k != ElectPreferred && !k.HitsStore() }
+// HasVictim reports whether the fault hits a chosen node. Administrative requests, and the faults of the store and of all
+// controllers do not.
+func (k Kind) HasVictim() bool {
+	return k != Move && k != ElectPreferred && !k.HitsStore() && !k.HitsControllers()
+}
 
 // durationRange returns the minimum and maximum duration of the fault. Kafka needs nine seconds to notice a silent broker.
 func (k Kind) durationRange() (least, most time.Duration) {
 	switch k {
-	case Pause, Isolate, Unplug, OneWay, OneWayNoVote, FromController:
+	case Pause, Isolate, Unplug, OneWay, OneWayNoVote, FromController, ControllersDown, ControllersCut:
 		return 4 * time.Second, 15 * time.Second
 	case BitFlips, Truncations, MissingFiles, MissingDirs: // the node is started again at once
 		return 3 * time.Second, 6 * time.Second

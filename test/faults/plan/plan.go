@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Nodes is how many nodes a cluster has: 1, 2 and 3.
-const Nodes = 3
+// Nodes is how many brokers a cluster has: 1, 2 and 3. ControllersMax is how many dedicated controllers it may have beside them.
+const Nodes, ControllersMax = 3, 3
 
 // Role is how a victim is chosen.
 type Role string
@@ -59,13 +59,15 @@ type Plan struct {
 	Mirrored bool
 	// Harmless is set if the plan has only an operator's ordinary work, one step after the other.
 	Harmless bool
-	Faults   []Fault // ordered by Begin
+	// Controllers is the number of dedicated controllers, which are then the only voters: 1 or 3 for four seeds in eleven, or else 0.
+	Controllers int
+	Faults      []Fault // ordered by Begin
 }
 
 // String formats the plan with one line per fault.
 func (p Plan) String() string {
 	lines := make([]string, 0, len(p.Faults)+1)
-	lines = append(lines, fmt.Sprintf("seed %d, %s", p.Seed, p.Length))
+	lines = append(lines, fmt.Sprintf("seed %d, %s, %d dedicated controllers", p.Seed, p.Length, p.Controllers))
 	for _, s := range p.Faults {
 		lines = append(lines, s.String())
 	}
@@ -83,7 +85,7 @@ const (
 )
 
 // New returns the plan for a seed. All given kinds of faults but the store's occur equally often. One seed in seven has
-// only the harmless ones, if all of those are given.
+// only the harmless ones, if all of those are given. A run with dedicated controllers begins with a fault of all of them, if one is given.
 func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 	rng := rand.New(rand.NewPCG(seed, 0))
 	p := Plan{Seed: seed, Length: length, Tiered: seed%2 == 1, Mirrored: seed%5 == 4 || seed%5 == 0}
@@ -94,8 +96,12 @@ func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 	if ofStore := slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return !k.HitsStore() }); p.Tiered && len(ofStore) > 0 {
 		p.Faults = storeOutages(ofStore, length, rand.New(rand.NewPCG(seed, 1)))
 	}
-	kinds = slices.DeleteFunc(slices.Clone(kinds), Kind.HitsStore)
-	deck := []Kind{}
+	p.Controllers = controllersOf(seed, kinds)
+	kinds = slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return k.HitsStore() || k.HitsControllers() && p.Controllers == 0 })
+	deck := slices.DeleteFunc(slices.Clone(kinds), func(k Kind) bool { return !k.HitsControllers() })
+	if len(deck) > 0 {
+		deck = shuffled(deck, rng)[:1]
+	}
 	for at := quietPeriod; at < length-quietPeriod && len(kinds) > 0; {
 		if len(deck) == 0 {
 			deck = shuffled(kinds, rng)
@@ -111,6 +117,17 @@ func New(seed uint64, length time.Duration, kinds []Kind) Plan {
 	}
 	slices.SortStableFunc(p.Faults, func(a, b Fault) int { return cmp.Compare(a.Begin, b.Begin) })
 	return p
+}
+
+// controllersOf returns the number of a seed's dedicated controllers. Every seed has some if all given faults need them.
+func controllersOf(seed uint64, kinds []Kind) int {
+	switch needed := len(kinds) > 0 && !slices.ContainsFunc(kinds, func(k Kind) bool { return !k.HitsControllers() }); {
+	case seed%11 == 2 || seed%11 == 9:
+		return ControllersMax
+	case seed%11 == 7 || seed%11 == 10 || needed:
+		return 1
+	}
+	return 0
 }
 
 // NextAfter returns how long after the fault with an index the next one begins that is not the store's, or the plan ends.
@@ -158,7 +175,7 @@ func between(least, most time.Duration, rng *rand.Rand) time.Duration {
 	return least + time.Duration(rng.Int64N(int64(most-least)+1)).Round(100*time.Millisecond)
 }
 
-// All are the nodes.
+// All are the brokers.
 func All() []int {
 	all := make([]int, Nodes)
 	for i := range all {
@@ -167,7 +184,7 @@ func All() []int {
 	return all
 }
 
-// Others are the nodes that are not the victim, in the order in which they follow it.
+// Others are the brokers that are not the victim, in the order in which they follow it.
 func Others(victim int) []int {
 	var others []int
 	for i := range Nodes - 1 {

@@ -92,6 +92,29 @@ func TestSomePlansAreHarmless(t *testing.T) {
 	}
 }
 
+// The first ten seeds, which make faults runs, combine dedicated controllers with a store and with mirrors. Only such runs lose
+// all their controllers, and each does.
+func TestSomePlansHaveDedicatedControllers(t *testing.T) {
+	var counts []int
+	tiered, mirrored := false, false
+	for seed := uint64(1); seed <= 10; seed++ {
+		p := New(seed, time.Minute, Kinds())
+		away := slices.ContainsFunc(p.Faults, func(f Fault) bool { return f.Kind.HitsControllers() })
+		if away != (p.Controllers > 0) {
+			t.Errorf("all controllers are away: %t in\n%s", away, p)
+		}
+		if p.Controllers > 0 {
+			counts, tiered, mirrored = append(counts, p.Controllers), tiered || p.Tiered, mirrored || p.Mirrored
+		}
+	}
+	if !slices.Contains(counts, 1) || !slices.Contains(counts, ControllersMax) || !tiered || !mirrored {
+		t.Errorf("controllers %v, tiered %t, mirrored %t", counts, tiered, mirrored)
+	}
+	if p := New(1, time.Minute, []Kind{ControllersCut}); p.Controllers == 0 || len(p.Faults) == 0 {
+		t.Errorf("the given kind does not decide:\n%s", p)
+	}
+}
+
 // The page promises a test for each failure, by the names of these faults.
 func TestTheGuaranteesNameEachFaultAndNoOther(t *testing.T) {
 	page, err := os.ReadFile("../../../docs/guarantees.md")
