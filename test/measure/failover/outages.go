@@ -14,6 +14,7 @@ import (
 	"github.com/chronik/chronik/internal/tools/bench/stats"
 	"github.com/chronik/chronik/internal/tools/bench/verify"
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
+	"github.com/chronik/chronik/internal/tools/nodes/kafka"
 	"github.com/chronik/chronik/test/measure/harness"
 	"github.com/chronik/chronik/test/measure/table"
 )
@@ -110,7 +111,8 @@ func (o Outages) Run(ctx context.Context, env *harness.Env) error {
 		return err
 	}
 	return r.measure(ctx, "Kafka", func(s cluster.Spec) (*cluster.Node, error) {
-		n, err := cluster.KafkaNode(tools, s, s.DataDir+"-config")
+		// These JVMs start soonest, which counts for more here than their throughput.
+		n, err := cluster.KafkaNode(kafka.JVM(tools.Java("512m")), s, s.DataDir+"-config")
 		if err != nil {
 			return nil, err
 		}

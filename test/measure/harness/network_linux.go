@@ -3,7 +3,6 @@ package harness
 import (
 	"context"
 	"errors"
-	"slices"
 	"time"
 
 	"github.com/chronik/chronik/internal/tools/nodes/cluster"
@@ -57,8 +56,10 @@ func (e *Env) WithDedicated(ctx context.Context, prepare func(cluster.Spec) (*cl
 	}
 	return e.Manage(ctx, prepared, func(c *Cluster) error {
 		c.CutOff = cutOff(network)
-		if err := c.Start(ctx, slices.Concat(c.ControllerIDs(), c.IDs())...); err != nil {
-			return err
+		for _, ids := range [][]int{c.ControllerIDs(), c.IDs()} {
+			if err := c.Start(ctx, ids...); err != nil {
+				return err
+			}
 		}
 		return do(c)
 	})
