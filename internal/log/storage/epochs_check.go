@@ -4,6 +4,7 @@ import (
 	"fmt"
 
 	"github.com/chronik/chronik/internal/kafka/model"
+	"github.com/chronik/chronik/internal/kafka/record"
 )
 
 // A batch's CRC does not cover its leader epoch. Below the recovery point the manifest has the epochs too, but above it recovery has only
@@ -11,11 +12,17 @@ import (
 // more, and compares that after Open.
 
 // CheckEpochAt returns a *CorruptError if the log has the record at an offset in another leader epoch than the one that is known.
+// A batch without records does not count: `chronik log repair` writes one for lost offsets, whose epochs it cannot know.
 func (l *Log) CheckEpochAt(offset model.Offset, known model.LeaderEpoch) error {
-	if epoch, ok := l.EpochAt(offset); ok && epoch != known {
-		return l.wrongEpoch(offset, fmt.Sprintf("leader epoch %d, and it was committed in %d", epoch, known))
+	epoch, ok := l.EpochAt(offset)
+	if !ok || epoch == known {
+		return nil
 	}
-	return nil
+	read, err := l.Read(Read{From: offset, To: l.EndOffset(), MinOneBatch: true})
+	if err == nil && len(read.Batches) >= record.HeaderSize && record.Batch(read.Batches).Count() == 0 {
+		return nil
+	}
+	return l.wrongEpoch(offset, fmt.Sprintf("leader epoch %d, and it was committed in %d", epoch, known))
 }
 
 // CheckLatestEpoch returns a *CorruptError if the log has a leader epoch that its partition has not reached. It takes that epoch out of

@@ -23,7 +23,7 @@ const forgottenTermsMax = 1000
 var errDiverged = errors.New("the cluster has lost committed metadata that this node has, as when another voter was started on a " +
 	"snapshot of its disk while this one was down. Keep this data directory, which may have the last copy of records. " +
 	"If nodes were started from copies, stop all nodes, put those copies back, and start the voters last. " +
-	"Give this node another directory only if no other node says this, and `chronik cluster health` finds no partition offline without it")
+	"Give this node another directory only if no other node says this, and no partition is offline without it")
 
 // SkipTerms makes the next election skip terms, if this node wins it. The number is random, because the lost history may have begun with
 // the same election.
