@@ -103,10 +103,32 @@ func (s *Supervisor) hear(w *brokerSession, at time.Time) {
 	w.heard, w.silence = at, timeout.Start(at, w.timeout)
 }
 
+// excuseSilence begins all brokers' session timeouts anew, if there are dedicated controllers and no broker was heard for half a session.
+// Then it is rather the controller that is cut off, and fencing could elect nobody. The brokers may still receive the metadata, as when
+// a firewall closes only the controller's port, and would stop serving.
+func (s *Supervisor) excuseSilence(now time.Time) {
+	var brokers []*brokerSession
+	for node, w := range s.brokers {
+		if s.image.Brokers.ByID(node).ControllerOnly() {
+			continue
+		}
+		if now.Sub(w.heard) < w.timeout/2 {
+			return
+		}
+		brokers = append(brokers, w)
+	}
+	if len(brokers) < len(s.brokers) {
+		for _, w := range brokers {
+			w.silence = timeout.Start(now, w.timeout)
+		}
+	}
+}
+
 // HeartbeatArrived renews a broker's session before the quorum has confirmed the controller. If the confirmation is slow, the
 // broker gives up on the heartbeat, and a controller that stalls would then fence every broker. This grants no lease.
 func (s *Supervisor) HeartbeatArrived(now time.Time, h Heartbeat) {
 	if w := s.brokers[h.Node]; w != nil && w.epoch == h.BrokerEpoch && now.After(w.heard) {
+		s.excuseSilence(now) // the first heartbeat after a cut gives the other brokers a whole session for theirs
 		w.timeout = s.sessionOf(h.Node, h.Session)
 		s.hear(w, now)
 	}

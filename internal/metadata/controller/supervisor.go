@@ -161,6 +161,7 @@ func (s *Supervisor) Apply(delta meta.Delta, image *meta.Image, now time.Time) {
 
 // Tick does what has become due.
 func (s *Supervisor) Tick(now time.Time) {
+	s.excuseSilence(now)
 	for _, node := range slices.Sorted(maps.Keys(s.brokers)) {
 		if w := s.brokers[node]; !w.fenced && (!w.fencing.IsZero() || w.silence.Expired(now)) {
 			s.fence(now, node, w)
