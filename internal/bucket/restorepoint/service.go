@@ -47,6 +47,8 @@ type Options struct {
 	URL string
 	// Settings gives the settings that govern the cluster.
 	Settings meta.ClusterSettings
+	// CutOff reports whether the active controller hears no broker.
+	CutOff func() bool
 	// Secret is this node's remote.restore.secret.key.
 	Secret string
 	Logger *slog.Logger

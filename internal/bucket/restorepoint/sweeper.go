@@ -71,10 +71,11 @@ func (s *sweeper) loop(ctx context.Context) {
 }
 
 // sweepOnce determines the horizon, and sweeps the own folder and the free sources. It returns false, nil if the cluster is not
-// ready for a sweep: it has no folder, is being restored, or waits for its first point.
+// ready for a sweep: it has no folder, is being restored, or waits for its first point. Nor is it while the controller is cut off: the
+// brokers go on by their older metadata then, which may name a manifest that has been replaced.
 func (s *sweeper) sweepOnce(ctx context.Context, sched schedule, free []meta.BucketSource) (done bool, err error) {
 	image := s.Relay.Image()
-	if image.Bucket.ID == "" || image.Bucket.Restoring() {
+	if image.Bucket.ID == "" || image.Bucket.Restoring() || s.CutOff() {
 		return false, nil
 	}
 	if _, err := s.Owner.ID(ctx); err != nil {

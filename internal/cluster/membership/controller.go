@@ -162,6 +162,13 @@ func (f *ActiveController) urgent(beat controller.Heartbeat) bool {
 	return beat.Leave || b == nil || b.Fenced || beat.First || beat.Disk != nil && beat.Disk.Troubled()
 }
 
+// CutOff is Supervisor.CutOff; it is false unless this node is the active controller.
+func (f *ActiveController) CutOff() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.mu.supervisor != nil && f.mu.supervisor.CutOff(time.Now())
+}
+
 // Answer handles a broker's answer to an election question.
 func (f *ActiveController) Answer(a controller.Answer) {
 	f.handle(func(s *controller.Supervisor, now time.Time) { s.Answer(now, a) })

@@ -103,22 +103,27 @@ func (s *Supervisor) hear(w *brokerSession, at time.Time) {
 	w.heard, w.silence = at, timeout.Start(at, w.timeout)
 }
 
-// excuseSilence begins all brokers' session timeouts anew, if there are dedicated controllers and no broker was heard for half a session.
-// Then it is rather the controller that is cut off, and fencing could elect nobody. The brokers may still receive the metadata, as when
-// a firewall closes only the controller's port, and would stop serving.
-func (s *Supervisor) excuseSilence(now time.Time) {
-	var brokers []*brokerSession
+// CutOff reports whether there are dedicated controllers, and no broker was heard for half a session. Then it is rather the controller
+// that is cut off, and the brokers go on without it.
+func (s *Supervisor) CutOff(now time.Time) (dedicated bool) {
 	for node, w := range s.brokers {
 		if s.image.Brokers.ByID(node).ControllerOnly() {
-			continue
+			dedicated = true
+		} else if now.Sub(w.heard) < w.timeout/2 {
+			return false
 		}
-		if now.Sub(w.heard) < w.timeout/2 {
-			return
-		}
-		brokers = append(brokers, w)
 	}
-	if len(brokers) < len(s.brokers) {
-		for _, w := range brokers {
+	return dedicated
+}
+
+// excuseSilence begins all brokers' session timeouts anew while the controller is cut off. Fencing could elect nobody. And the brokers
+// may still receive the metadata, as when a firewall closes only the controller's port, and would stop serving.
+func (s *Supervisor) excuseSilence(now time.Time) {
+	if !s.CutOff(now) {
+		return
+	}
+	for node, w := range s.brokers {
+		if !s.image.Brokers.ByID(node).ControllerOnly() {
 			w.silence = timeout.Start(now, w.timeout)
 		}
 	}

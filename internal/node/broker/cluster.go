@@ -38,6 +38,8 @@ type cluster interface {
 	// stuckNodes returns the nodes that are fenced because their disks hang, or they apply no metadata. Only the active controller
 	// knows them.
 	stuckNodes() (hung, stale []int32)
+	// cutOff reports whether this node is the active controller, and hears no broker.
+	cutOff() bool
 	// handOver moves leadership to other nodes, and waits for that for a limited time.
 	handOver()
 	// close releases what no stage owns.
@@ -53,6 +55,7 @@ func (standalone) partitionOptions(*partition.Options) {}
 func (standalone) relayNetwork() relay.Network         { return nil }
 func (standalone) applied(meta.Delta, *meta.Image)     {}
 func (standalone) ControllerSilent() bool              { return false }
+func (standalone) cutOff() bool                        { return false }
 func (standalone) stuckNodes() (hung, stale []int32)   { return nil, nil }
 func (standalone) handOver()                           {}
 func (standalone) close()                              {}

@@ -13,6 +13,8 @@ const suspectedFor = time.Second
 // ControllerSilent implements api.Others.
 func (b *clustered) ControllerSilent() bool { return b.member.ControllerSilent() }
 
+func (b *clustered) cutOff() bool { return b.controller.CutOff() }
+
 // OutOfTouch implements api.Others. A node is not isolated if no other broker may be up, since its clients have nowhere else to go.
 func (b *clustered) OutOfTouch() bool { return b.member.OutOfTouch() && !b.member.Alone() }
 

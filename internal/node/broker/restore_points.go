@@ -16,7 +16,7 @@ func (b *Broker) newRestorePoints() *restorepoint.Service {
 		return t.store
 	}
 	return restorepoint.New(restorepoint.Options{
-		Relay: b.relay, Quorum: b.quorum, Store: store, Bucket: t.bucket, Settings: b.settings,
+		Relay: b.relay, Quorum: b.quorum, Store: store, Bucket: t.bucket, Settings: b.settings, CutOff: b.cluster.cutOff,
 		Secret: b.config.Remote.SecretKey, Owner: t.folder, Copier: t.copier, URL: b.config.Remote.Store.URL, Logger: b.logger,
 	})
 }

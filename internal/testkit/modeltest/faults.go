@@ -102,7 +102,6 @@ func (w *world) isolate(a arguments) bool {
 }
 
 func (w *world) setIsolated(n *node, isolated bool) {
-	w.noteOutrun(isolated && isController(n.id))
 	for _, other := range w.members() {
 		w.network.SetCut(n.id, other.id, isolated)
 		w.network.SetCut(other.id, n.id, isolated)
@@ -129,7 +128,6 @@ func (w *world) cut(a arguments) bool {
 }
 
 func (w *world) cutRoutes(n *node, ways int, others ...*node) {
-	w.noteOutrun(isController(n.id))
 	for _, other := range others {
 		if ways&outward != 0 {
 			w.network.SetCut(n.id, other.id, true)
@@ -142,7 +140,6 @@ func (w *world) cutRoutes(n *node, ways int, others ...*node) {
 
 // setBlocked blocks or unblocks the connections that a node opens to the others, or that they open to it.
 func (w *world) setBlocked(n *node, ways int, blocked bool) {
-	w.noteOutrun(blocked && isController(n.id))
 	for _, other := range w.members() {
 		if ways&outward != 0 && other != n {
 			w.network.SetBlocked(n.id, other.id, blocked)

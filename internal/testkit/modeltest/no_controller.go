@@ -115,20 +115,15 @@ func (w *world) sendAway(away []*node, how int) {
 		w.endProcesses(away, how)
 		return
 	}
-	w.noteOutrun(true)
+	if len(w.controllers) == 0 && w.store != nil {
+		w.store.outruns.Store(true)
+	}
 	others := w.members()
 	if how == cutFromBrokers {
 		others = w.nodes
 	}
 	for _, n := range away {
 		w.cutRoutes(n, inward|outward, without(others, []*node{n})...)
-	}
-}
-
-// noteOutrun sets the store's outruns, if a fault cuts a controller off.
-func (w *world) noteOutrun(cutsOff bool) {
-	if cutsOff && w.store != nil {
-		w.store.outruns.Store(true)
 	}
 }
 

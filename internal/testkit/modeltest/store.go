@@ -45,7 +45,8 @@ type store struct {
 	wholeFrom  time.Time
 	// freedFrom is when the points of the earlier clusters have expired at the latest.
 	freedFrom time.Time
-	// outruns is set once a controller has been cut off from brokers that go on. It may sweep what their older metadata names (ADR 51).
+	// outruns is set once a broker that is the only voter has been cut off from brokers that go on. It may sweep what their older
+	// metadata names (ADR 51).
 	outruns atomic.Bool
 	// swept counts the calls that have deleted objects of logs or points, by node.
 	swept [inprocess.Machines]atomic.Int64
