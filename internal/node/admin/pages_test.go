@@ -102,7 +102,7 @@ func TestReadiness(t *testing.T) {
 			missing: []string{"has not registered"}},
 		{name: "out of two", records: slices.Concat(topic("orders", all, without, all), topic("a", without)),
 			missing: []string{"not in sync: 2 of 4 partitions"}, named: []string{"a-0", "orders-1"}},
-		{name: "without a quorum", records: topic("orders", all), outOfTouch: true, missing: []string{"quorum is lost"}},
+		{name: "without a quorum", records: topic("orders", all), outOfTouch: true, missing: []string{"no active controller answers"}},
 		{name: "a reassignment fills its replica", records: moving(without, all[:1], nil)},
 		{name: "a reassignment has replaced its replica", records: moving(without, all[2:], all[:1])},
 		{name: "a reassignment has not replaced its replica yet", records: moving(all[1:2], all[2:], all[:1]),

@@ -13,7 +13,7 @@ import (
 func TestHandlersFindTopicsByTheirCall(t *testing.T) {
 	// How often a file looks for topics that no client has named: a coordinator's own, and
 	// those of the controller's answers.
-	own := map[string]int{"09_offset_fetch.go": 1, "10_find_coordinator.go": 2, "16_list_groups.go": 1, "43_elect_leaders.go": 3}
+	own := map[string]int{"09_offset_fetch.go": 1, "10_find_coordinator.go": 2, "43_elect_leaders.go": 3}
 	files, err := filepath.Glob("[0-9][0-9]_*.go")
 	if err != nil || len(files) != len(apiTable()) {
 		t.Fatalf("%d files of handlers, and %d APIs; error: %v", len(files), len(apiTable()), err)

@@ -45,7 +45,7 @@ var storedAs = map[string]string{
 	loss.KindSubscription:   "SubscriptionResource",
 	loss.KindDeletedTopic:   "SoftDeleteTopicType UndeleteTopicType PurgeTopicType",
 	loss.KindMirror:         "MirrorType MirrorNoteType MirrorCheckpointType TopicMirrorType MirroredLogType KindFollowed",
-	ownToEachCluster: "VersionType ClusterType BucketType ProducerIDsType ProducerRangeType " + // the cluster
+	ownToEachCluster: "BrokerSettingsType VersionType ClusterType BucketType ProducerIDsType ProducerRangeType " + // the cluster
 		"RegisterBrokerType BrokerChangeType UnregisterBrokerType CopyIndexType " + // its nodes
 		"PartitionChangeType ReplicasChangeType UncleanElectionType " + // the placement of replicas
 		"group/2 group/3 group/5 group/6 group/7 group/8 group/10 group/12 group/13 group/14 group/16 " + // groups' members

@@ -294,6 +294,7 @@ func TestWhileLoading(t *testing.T) {
 		c := newCluster(t, 2)
 		defer c.stop()
 		c.gate = make(chan struct{})
+		c.leadOffsetsTopic(t)
 		ctx := t.Context()
 		id := "g0" // in partition 1 of 2
 		if c.PartitionFor(id) != 1 {

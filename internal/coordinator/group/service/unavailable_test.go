@@ -101,18 +101,24 @@ func TestListGroupsHasNoHoles(t *testing.T) {
 		synctest.Wait()
 		list := func() int16 { return c.ListGroups(t.Context(), kmsg.NewPtrListGroupsRequest()).ErrorCode }
 		wantCode(t, list(), nil)
-		id := model.TopicID{1}
-		records := []meta.Record{&meta.TopicRecord{ID: id, Name: group.OffsetsTopic}}
-		for i := range 2 {
-			records = append(records, &meta.PartitionRecord{Topic: id, Index: model.Partition(i),
-				Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1})
-		}
-		image, err := new(meta.Image).After(records, 1)
-		require.NoError(t, err)
-		c.image = image
+		c.leadOffsetsTopic(t)
 		wantCode(t, list(), kerr.CoordinatorLoadInProgress)
 		c.Elected(1, 1)
 		synctest.Wait()
 		wantCode(t, list(), nil)
 	})
+}
+
+// leadOffsetsTopic gives the node metadata in which it leads both partitions of the offsets topic.
+func (c *cluster) leadOffsetsTopic(t *testing.T) {
+	t.Helper()
+	id := model.TopicID{1}
+	records := []meta.Record{&meta.TopicRecord{ID: id, Name: group.OffsetsTopic}}
+	for i := range 2 {
+		records = append(records, &meta.PartitionRecord{Topic: id, Index: model.Partition(i),
+			Replicas: []model.NodeID{1}, ISR: []model.NodeID{1}, Leader: 1})
+	}
+	image, err := new(meta.Image).After(records, 1)
+	require.NoError(t, err)
+	c.image = image
 }
