@@ -2,12 +2,15 @@ package membership
 
 import (
 	"context"
+	"errors"
 	"math"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronik/chronik/internal/cluster/partition"
+	"github.com/chronik/chronik/internal/cluster/peer"
 	"github.com/chronik/chronik/internal/cluster/replica"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/controller"
@@ -33,11 +36,16 @@ type electionAnswers struct {
 		sync.Mutex
 		replica.Promises
 	}
+	probing atomic.Bool // probeFenced is in progress
 }
 
-func (a *electionAnswers) run(ctx context.Context, newest func() *meta.Image, send func(asker model.NodeID, items []controller.AnswerItem)) {
+// answerLoop sends the answers until ctx ends.
+func (m *Member) answerLoop(ctx context.Context) {
+	a := &m.answers
 	var held []controller.AnswerItem
 	var due <-chan time.Time
+	var probes sync.WaitGroup
+	defer probes.Wait()
 	for {
 		select {
 		case <-a.wake:
@@ -46,13 +54,39 @@ func (a *electionAnswers) run(ctx context.Context, newest func() *meta.Image, se
 			return
 		}
 		a.mu.Lock()
-		asker, items := a.mu.asker, slices.Concat(held, a.mu.items)
+		asker, items, fresh := a.mu.asker, slices.Concat(held, a.mu.items), len(a.mu.items) > 0
 		a.mu.items = nil
 		a.mu.Unlock()
-		if items, held, due = a.holdBack(items, newest()); len(items) > 0 {
-			send(asker, items)
+		image := m.o.Quorum.Applied()
+		if items, held, due = a.holdBack(items, image); len(items) > 0 {
+			m.sendAnswers(asker, items)
+		}
+		if fresh && len(held) > 0 && a.probing.CompareAndSwap(false, true) {
+			probes.Go(func() { m.probeFenced(ctx, image) })
 		}
 	}
+}
+
+// probeFenced ends the promises to the fenced brokers whose processes are gone, so that no election waits for a dead leader.
+func (m *Member) probeFenced(ctx context.Context, image *meta.Image) {
+	defer m.answers.probing.Store(false)
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
+	defer cancel()
+	var probes sync.WaitGroup
+	for b := range image.Brokers.WithoutControllers().All() {
+		if b.ID == m.o.Node || !b.Fenced {
+			continue
+		}
+		probes.Go(func() {
+			if errors.Is(m.o.Network.Probe(ctx, b.ID), peer.ErrRefused) {
+				m.answers.promised.Lock()
+				m.answers.promised.Gone(b.ID, b.Epoch)
+				m.answers.promised.Unlock()
+				signal(m.answers.wake)
+			}
+		})
+	}
+	probes.Wait()
 }
 
 // holdBack splits answers into those that may be sent and those that a promise holds back. due fires when the first of those may go.

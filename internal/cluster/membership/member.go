@@ -204,7 +204,7 @@ func (m *Member) Run(ctx context.Context) error {
 		m.events.redundancy.run(ctx, m.o.Quorum.Image, func() int { return len(m.o.Quorum.Members().Voters) })
 		return nil
 	})
-	g.Go(func() error { m.answers.run(ctx, m.o.Quorum.Applied, m.sendAnswers); return nil })
+	g.Go(func() error { m.answerLoop(ctx); return nil })
 	g.Go(func() error { m.proposals.run(ctx, m.submitProposals); return nil })
 	return g.Wait()
 }

@@ -18,6 +18,8 @@ type Promises struct {
 	// forgottenUntil is when the promises of this node's earlier runs have ended for certain.
 	forgottenUntil time.Time
 	given          []promise
+	// gone has the broker epoch of each node's last run that is known to have ended.
+	gone map[model.NodeID]model.BrokerEpoch
 }
 
 // promise covers the partitions that a leader has in an image.
@@ -31,7 +33,13 @@ type promise struct {
 
 // NewPromises returns the Promises of a process that has started at the given time. length is that of a lease.
 func NewPromises(node model.NodeID, started time.Time, length time.Duration) Promises {
-	return Promises{node: node, forgottenUntil: started.Add(length)}
+	return Promises{node: node, forgottenUntil: started.Add(length), gone: make(map[model.NodeID]model.BrokerEpoch)}
+}
+
+// Gone reports that a broker's run has ended, since nothing listens at its address. That ends all promises to it.
+func (s *Promises) Gone(node model.NodeID, epoch model.BrokerEpoch) {
+	s.gone[node] = epoch
+	s.given = slices.DeleteFunc(s.given, func(p promise) bool { return p.leader == node && p.brokerEpoch <= epoch })
 }
 
 // Give answers a leader's request by this node's newest metadata, and forgets the promises that the leader has returned.
@@ -67,7 +75,7 @@ func (s *Promises) followed(leader model.NodeID, image *meta.Image) (all []Leade
 // HeldUntil returns the time from which this node may answer in an election, unless a promise is returned or the image changes
 // before. election has the leader epoch of the question, and image is the node's newest metadata.
 func (s *Promises) HeldUntil(election Leadership, image *meta.Image) (until time.Time) {
-	if p := election.in(image); p != nil && slices.ContainsFunc(p.ISR, func(n model.NodeID) bool { return mayRunFenced(image, n) }) {
+	if p := election.in(image); p != nil && slices.ContainsFunc(p.ISR, func(n model.NodeID) bool { return s.mayRunFenced(image, n) }) {
 		until = s.forgottenUntil
 	}
 	for _, given := range s.given {
@@ -79,9 +87,9 @@ func (s *Promises) HeldUntil(election Leadership, image *meta.Image) (until time
 }
 
 // mayRunFenced reports whether a broker may still serve without knowing that it is fenced. One that has registered anew has not served since.
-func mayRunFenced(image *meta.Image, node model.NodeID) bool {
+func (s *Promises) mayRunFenced(image *meta.Image, node model.NodeID) bool {
 	b := image.Brokers.ByID(node)
-	return b != nil && b.Fenced && b.UnsyncedSince == b.Epoch
+	return b != nil && b.Fenced && b.UnsyncedSince == b.Epoch && s.gone[node] != b.Epoch
 }
 
 // in returns the partition in an image, or nil.

@@ -65,6 +65,9 @@ func (s *Supervisor) candidates(now time.Time, e *election) []model.NodeID {
 		return nil
 	}
 	candidates, answersMax := uncleanCandidates(s.image, p), s.timing.Retry
+	for _, node := range candidates { // a promise to the former leader may hold the best log's answer back for a lease (ADR 51)
+		answersMax = max(answersMax, s.brokers[node].timeout)
+	}
 	if len(p.Lost) == len(p.ISR) { // the logs may be far apart, so a late answer is worth more
 		answersMax += s.timing.Restart
 	}

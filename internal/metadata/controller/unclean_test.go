@@ -123,8 +123,12 @@ func TestCandidatesThatDoNotAnswerAreNotWaitedForForEver(t *testing.T) {
 	st.requestUnclean("a")
 	st.expect("ask 1: a/1 · ask 2: a/1")
 	st.answers(2, "a 0 1")
-	st.expectWithin(retry-1, "", 1, 2)
-	st.expectWithin(1, "elect a=2 uncleanly · ask 1: a/1", 1, 2)
+	if got := st.runFor(session-1, 1, 2); strings.Contains(got, "elect") { // a promise may hold node 1's answer back
+		t.Errorf("before the end of a session: %s", got)
+	}
+	if got := st.runFor(1, 1, 2); !strings.Contains(got, "elect a=2 uncleanly") {
+		t.Errorf("at the end of a session: %s", got)
+	}
 }
 
 // All ISR members are lost, as after a power failure in a topic that acknowledges before fsync.

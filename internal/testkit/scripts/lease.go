@@ -149,6 +149,11 @@ func (n *node) releaseAnswer() {
 		return
 	}
 	c, epoch, a := n.c, n.epoch, *n.held
+	for b := range n.image.Brokers.All() {
+		if b.Fenced && !c.isUp(b.ID) && !c.cuts[linkOf(n.id, b.ID)] {
+			n.promises.Gone(b.ID, b.Epoch) // its port refuses connections
+		}
+	}
 	if until := n.promises.HeldUntil(n.leadership(a.LeaderEpoch), n.image); until.After(c.now) {
 		n.print(routineIf(until.Equal(n.heldUntil)), "holds its answer back, until %s at the latest", until.Sub(c.began))
 		n.heldUntil = until

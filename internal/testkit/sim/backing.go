@@ -48,6 +48,11 @@ func (p *process) askForBacking(node model.NodeID, request replica.BackingReques
 func (p *process) sendHeldAnswers() {
 	held := p.heldAnswers
 	p.heldAnswers = nil
+	for i, n := range p.c.nodes {
+		if b := p.image.Brokers.ByID(n.id()); b != nil && b.Fenced && n.process == nil && !p.c.net.blocked[p.node.index][i] {
+			p.promises.Gone(b.ID, b.Epoch) // its port refuses connections
+		}
+	}
 	for _, a := range held {
 		item := &a.Items[0]
 		if until := p.promises.HeldUntil(replica.Leadership{Topic: item.Topic, Epoch: item.LeaderEpoch}, p.image); until.After(p.clock()) {
