@@ -73,6 +73,11 @@ func TestClientsGoOnForTenMinutesWithoutAController(t *testing.T) {
 		work(rounds)
 		require.NoError(t, register(`"int"`)) // as a serializer does that starts
 		require.NoError(t, register(`"long"`))
+		for _, node := range cluster.Nodes { // only one of them has given out a producer id before
+			id, err := kmsg.NewPtrInitProducerIDRequest().RequestWith(t.Context(), node.Client().SeedBrokers()[0])
+			require.NoError(t, err)
+			require.NoError(t, kerr.ErrorForCode(id.ErrorCode))
+		}
 		member := cluster.Client(kgo.ConsumeTopics("t"), kgo.ConsumerGroup("new"), kgo.FetchIsolationLevel(kgo.ReadCommitted()))
 		member.Read(3 * (rounds + 1))
 		cluster.StartController()

@@ -103,6 +103,7 @@ func (c *Coordinator) Run(ctx context.Context) error {
 	defer c.deliveries.end()
 	c.deliveries.Go(func() { c.watchHanging(ctx) })
 	c.deliveries.Go(func() { c.followTopics(ctx) })
+	c.deliveries.Go(func() { c.keepSpareIDs(ctx) })
 	return c.runtime.Run(ctx)
 }
 
