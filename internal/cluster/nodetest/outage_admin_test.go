@@ -247,6 +247,13 @@ func TestHealthIsJudgedInTimeWhateverHangs(t *testing.T) {
 	f("the followers", threeVoters, []int{1, 3}, health.Unavailable, 0)
 	f("all nodes", threeVoters, []int{1, 2, 3}, health.Unknown, 0)
 	f("the only voter", startWithOneVoter, []int{1}, health.Unavailable, 1)
+	f("no node, but all are cut off from each other", func(t *testing.T) *virtual.Cluster {
+		cluster := threeVoters(t)
+		cutOff(cluster, 1, true)
+		cutOff(cluster, 2, true)
+		time.Sleep(3 * time.Second)
+		return cluster
+	}, nil, health.Unavailable, 0)
 }
 
 func TestABootstrapServerThatIsCutOffDoesNotMeanALostQuorum(t *testing.T) {

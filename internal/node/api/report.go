@@ -3,6 +3,7 @@ package api
 import (
 	"iter"
 	"net"
+	"maps"
 	"slices"
 	"strconv"
 	"sync"
@@ -159,6 +160,7 @@ func isShort(t *meta.Topic, brokers meta.Brokers) bool {
 // reportMachine keeps only the kind of an alarm about a topic that the client may not describe.
 func (c call) reportMachine() *nodeinfo.Machine {
 	m := c.h.Report.Machine()
+	maps.DeleteFunc(m.Unserved, func(topic string, _ []int32) bool { return !c.hasRight(acl.Describe, acl.Topic, topic) })
 	m.Alarms = append([]nodeinfo.Alarm{}, m.Alarms...)
 	for i, a := range m.Alarms {
 		if a.Topic != "" && !c.hasRight(acl.Describe, acl.Topic, a.Topic) {

@@ -2,11 +2,13 @@ package broker
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"runtime"
 	"time"
 
+	"github.com/chronik/chronik/internal/cluster/partition"
 	"github.com/chronik/chronik/internal/kafka/extension/nodeinfo"
 	"github.com/chronik/chronik/internal/kafka/model"
 	"github.com/chronik/chronik/internal/metadata/balance"
@@ -41,8 +43,12 @@ func (b *Broker) reportMachine(started time.Time) *nodeinfo.Machine {
 		}
 	}
 	held := make(map[string]int64)
+	m.Unserved = make(map[string][]int32)
 	for p := range b.partitions.All() {
 		held[p.Directory()] += p.SizeBytes()
+		if name := p.Name(); p.State().Leading && errors.Is(p.CheckLeader(model.NoLeaderEpoch), partition.ErrNotLeader) {
+			m.Unserved[name.Topic] = append(m.Unserved[name.Topic], int32(name.Partition))
+		}
 	}
 	unopened := maps.Collect(b.partitions.EachOffline)
 	m.Unopened = len(unopened)

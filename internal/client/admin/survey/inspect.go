@@ -127,14 +127,18 @@ func (s *State) AddReported() {
 }
 
 // dropUnbackedLeaders takes the leader from each partition that is not served for lack of a quorum. A leader of chronik then goes on only
-// while a majority of the ISR follows it, and nobody can take a node that is down out of the ISR.
+// while a majority of the ISR follows it, and nobody can take a node that is down out of the ISR. Only the leader knows of a cut
+// between nodes that are up.
 func (s *State) dropUnbackedLeaders() {
 	if !s.Chronik || !s.QuorumLost() {
 		return
 	}
 	down := s.Down()
 	for i := range s.Partitions {
-		if p := &s.Partitions[i]; len(p.InSync(down)) < isr.Majority(len(p.ISR)+len(p.Lost)) {
+		p := &s.Partitions[i]
+		r := s.Node(p.Leader).Report
+		refuses := r != nil && r.Machine != nil && slices.Contains(r.Machine.Unserved[p.Name.Topic], int32(p.Name.Partition))
+		if refuses || len(p.InSync(down)) < isr.Majority(len(p.ISR)+len(p.Lost)) {
 			p.Leader = -1
 		}
 	}

@@ -90,10 +90,12 @@ type LackedSettings struct {
 
 // Machine is a node's process and its disks.
 type Machine struct {
-	Version   string  `json:"version"`
-	Started   int64   `json:"started"`
-	Disks     []Disk  `json:"disks"`
-	StartedBy Starter `json:"started_by,omitempty"`
+	// Unserved has, by topic, the partitions that the node leads but does not serve, since it has neither a lease nor their backing.
+	Unserved  map[string][]int32 `json:"unserved,omitempty"`
+	Version   string             `json:"version"`
+	Started   int64              `json:"started"`
+	Disks     []Disk             `json:"disks"`
+	StartedBy Starter            `json:"started_by,omitempty"`
 	// Unopened counts the replicas whose logs cannot be opened.
 	Unopened int `json:"unopened"`
 	// Journal is nil if the node does not use one.
