@@ -55,9 +55,22 @@ func TestAnEarlyClientLeavesNoTopicWithTooFewReplicas(t *testing.T) {
 		c.Start(3)
 		first.Client().CreateTopic("orders", 1, -1)
 		askForCoordinator(t, first, 1)
-		for _, topic := range []string{"orders", "__consumer_offsets", "__transaction_state"} {
+		for _, topic := range []string{"orders", "__transaction_state"} {
 			require.Until(t, topic+" has two replicas", func() bool { return replicasInSync(first, topic) == 2 })
 		}
+		require.Equal(t, replicasInSync(first, "__consumer_offsets"), 1) // or all groups would need both brokers
+	})
+}
+
+func TestAnInternalTopicGetsItsReplicasWithTheThirdBroker(t *testing.T) {
+	virtual.Test(t, func(t *testing.T) {
+		c := virtual.NewDedicatedCluster(t, brokertest.Logger(t))
+		c.StartController()
+		c.Start(1)
+		askForCoordinator(t, c.Nodes[0], 0)
+		require.Equal(t, replicasInSync(c.Nodes[0], "__consumer_offsets"), 1)
+		c.Start(2, 3)
+		require.Until(t, "the topic has three replicas", func() bool { return replicasInSync(c.Nodes[0], "__consumer_offsets") == 3 })
 	})
 }
 

@@ -10,7 +10,8 @@ import (
 )
 
 // An internal topic is created when the first client needs it. If only one broker has joined by then, no setting tells how many are to
-// come. So the topic gets one replica, and the Supervisor adds the others as brokers arrive.
+// come. So the topic gets one replica, and the Supervisor adds the others once three brokers are there. A second replica alone would make
+// all groups depend on both of two brokers, so it is added only if a setting asks for that.
 
 // internalFactors lists the topics that the cluster creates for itself, each with the setting of its replication factor.
 var internalFactors = [...]struct{ topic, setting string }{
@@ -36,10 +37,13 @@ func (s *Supervisor) growInternalTopics() {
 		return
 	}
 	var grown []Reassign
-	brokers, cluster := s.image.Brokers.WithoutControllers(), s.local.Settings.In(s.image)
+	brokers, cluster := s.image.Brokers.WithoutControllers().Len(), s.local.Settings.In(s.image)
+	if brokers < settings.UsualReplicas {
+		brokers = 1
+	}
 	for _, f := range internalFactors {
 		if t := s.image.Topics.ByName(f.topic); t != nil && (t.Internal || t.Name == AuditTopic) {
-			grown = append(grown, addReplicas(s.image, t, int(cluster.ReplicationFactorBy(f.setting, brokers.Len())))...)
+			grown = append(grown, addReplicas(s.image, t, int(cluster.ReplicationFactorBy(f.setting, brokers)))...)
 		}
 	}
 	if len(grown) > 0 {

@@ -12,15 +12,21 @@ import (
 // ControllerID is the id of a cluster's dedicated controller.
 const ControllerID = clusterSize + 1
 
-// StartDedicatedCluster starts three brokers, and a dedicated controller as the only voter.
-func StartDedicatedCluster(t *testing.T, logger *slog.Logger, settings ...string) *Cluster {
-	t.Helper()
+// NewDedicatedCluster returns a cluster of three brokers, with a dedicated controller as the only voter. No node is started.
+func NewDedicatedCluster(t *testing.T, logger *slog.Logger, settings ...string) *Cluster {
 	voters := []string{"controller.quorum.voters=4@" + inprocess.ClusterAddress(ControllerID), "cluster.ssl.required=false"}
 	c := NewCluster(t, logger, nil, slices.Concat(voters, settings)...)
 	c.peers = nil
 	for i := range c.Settings {
 		c.Settings[i] = []string{"process.roles=broker", "raft.addr=" + inprocess.ClusterAddress(i+1)}
 	}
+	return c
+}
+
+// StartDedicatedCluster is NewDedicatedCluster, and starts all nodes.
+func StartDedicatedCluster(t *testing.T, logger *slog.Logger, settings ...string) *Cluster {
+	t.Helper()
+	c := NewDedicatedCluster(t, logger, settings...)
 	c.StartController()
 	c.Start(1, 2, 3)
 	return c

@@ -472,7 +472,7 @@ func TestExportKnowsAllThatAClusterHolds(t *testing.T) {
 	t.Parallel()
 	for holder, known := range map[reflect.Type]struct{ written, named, ownToEachCluster string }{
 		reflect.TypeFor[meta.Image](): {
-			"Topics Configs ACLs Users Quotas", "SoftDeleted Tokens Mirrors", "Index ClusterID Version Brokers Bucket NextProducerID FlushChanged",
+			"Topics Configs ACLs Users Quotas", "SoftDeleted Tokens Mirrors", "Index ClusterID Version Brokers Bucket NextProducerID FlushChanged governing",
 		},
 		reflect.TypeFor[meta.Topic]():   {"Name Partitions", "Internal Mirror", "ID Creator FlushChanged Undeleted Starts Unclean Remotes"},
 		reflect.TypeFor[stored.Entry](): {"Key Schema", "Config Mode HighestID Followed", "Restores Seed Removed"},
