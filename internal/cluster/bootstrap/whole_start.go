@@ -76,8 +76,9 @@ func (n *Node) newSurvey(answers map[model.NodeID]peer.Hello) survey {
 // mayTakePart compares this node's metadata with the answers of askNodes, and reports whether it may hear Raft's messages. If the
 // cluster starts as a whole, it waits briefly for absent nodes, which may have the newest metadata.
 func (n *Node) mayTakePart(ctx context.Context, answers map[model.NodeID]peer.Hello) bool {
-	for repeated := false; n.state() == peer.StateStarting && n.clusterID() != ""; repeated = true {
-		s := n.newSurvey(answers)
+	for behind := false; n.state() == peer.StateStarting && n.clusterID() != ""; {
+		s, repeated := n.newSurvey(answers), behind
+		behind = s.votersBehind()
 		for _, h := range s.answers {
 			// Of two nodes with different histories the one stops that has been left behind. The errors mean that it stops anyway.
 			if h.State == peer.StateRunning || h.AppliedTerm > s.answers[s.self].AppliedTerm {
@@ -85,9 +86,9 @@ func (n *Node) mayTakePart(ctx context.Context, answers map[model.NodeID]peer.He
 			}
 		}
 		switch newest := s.newest(); {
-		case s.votersBehind() && !s.wholeStart() && !repeated:
+		case behind && !s.wholeStart() && !repeated:
 			// The voters may have elected a leader between their answers and that of the running node. The next round shows that.
-		case s.votersBehind():
+		case behind:
 			if slices.Contains(newest.Voters, n.o.Node) {
 				_ = n.quorum.Outdated(ctx, fmt.Sprintf("node %d has applied entry %d, which no voter has", newest.Node, newest.Applied))
 			}
