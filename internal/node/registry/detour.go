@@ -41,7 +41,7 @@ func (s *Service) reachLeader(ctx context.Context, image *meta.Image, to relay.T
 
 // brokerAfter returns the next unfenced broker in the order of ids, wrapping around. It leaves out this node.
 func (s *Service) brokerAfter(image *meta.Image, node model.NodeID) model.NodeID {
-	others := slices.DeleteFunc(image.Brokers.Sorted(), func(b *meta.Broker) bool { return b.Fenced || b.ID == s.Relay.Node })
+	others := slices.DeleteFunc(image.Brokers.WithoutControllers().Sorted(), func(b *meta.Broker) bool { return b.Fenced || b.ID == s.Relay.Node })
 	if len(others) == 0 {
 		return node
 	}
