@@ -281,6 +281,9 @@ func (w *world) goBack(to *point.Point, calm bool) {
 		}
 		for _, p := range t.partitions {
 			n := model.Partition(p.number)
+			for _, held := range to.HeldBack { // the restore aborts later transactions, and its account names what compaction has removed
+				p.noteReplaced(func(e *entry) bool { return e.batch.txn != nil && !e.batch.located.Before(held.Since.Time()) })
+			}
 			w.cutOff(p, int64(restored.StartOf(n)), &to.Partitions[t.id][n], restored.RemoteOf(n).Exists())
 		}
 		w.share.topicDeleted(t)
@@ -324,7 +327,7 @@ func (w *world) cutOff(p *partition, start int64, has *point.Partition, hasRemot
 		w.count(restoreWithTail)
 	case !covered && (hasRemoteLog || len(has.Runs) > 0):
 		p.gaps = append(p.gaps, [2]int64{end, int64(has.Cut)})
-		p.noteReplaced(end)
+		p.noteReplaced(func(e *entry) bool { return e.offset >= end || e.offset == unknown })
 	}
 	for _, e := range p.entries() {
 		e.stored, e.batch.offDisk = time.Time{}, true

@@ -116,15 +116,15 @@ func restoredRange(start int64, has *point.Partition, hasRemoteLog bool) (from, 
 	}
 }
 
-// noteReplaced marks the records that compaction may have removed for the sake of those from an offset on, which are about to be lost.
-func (p *partition) noteReplaced(from int64) {
+// noteReplaced marks the records that compaction may have removed for the sake of others, which may be about to be lost.
+func (p *partition) noteReplaced(mayBeLost func(*entry) bool) {
 	if !p.compacted() {
 		return
 	}
 	all := p.entries()
 	for _, e := range all {
 		e.replaced = e.replaced || slices.ContainsFunc(all, func(lost *entry) bool {
-			return lost != e && lost.key == e.key && (lost.offset >= from || lost.offset == unknown) && (lost.committed() || lost.doubtful())
+			return lost != e && lost.key == e.key && mayBeLost(lost) && (lost.committed() || lost.doubtful())
 		})
 	}
 }
