@@ -26,7 +26,7 @@ wait for them instead.
      node's usual command line, and add "recover", or put it in place of "raft-cluster".
   3. Start the node as usual. It is now the only voter, and the other survivors follow it.
 
-recover first asks the other nodes for their state. It refuses if most voters are up, or if another
+recover first asks the other nodes for their state. It refuses if a quorum is left, or if another
 node has newer metadata. It shows what may be lost, and asks before it changes anything. The cluster
 keeps its id. After an interruption, run recover again.
 

@@ -19,7 +19,8 @@
 // A node that returns asks about a recovery before it takes part in the quorum (fence.go).
 //
 // If all nodes start, their disks may be copies from different moments. They compare their metadata first, and go on with the newest
-// (survey.go decides, whole_start.go acts). A copy at new addresses never dials the original (addresses.go).
+// (survey.go decides, whole_start.go acts). Voters that lack an entry which any node has applied elect nobody (lacking.go). A copy at new
+// addresses never dials the original (addresses.go).
 //
 // A node that meets a release that is too old stops, unless its metadata is migrated (older_releases.go).
 //

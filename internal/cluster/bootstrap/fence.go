@@ -86,8 +86,11 @@ func (n *Node) MayHear(from model.NodeID) bool {
 				n.compareWithStore(n.o.Stopping)
 			}
 			c.barred = !n.halted.Load() && !n.mayTakePart(n.o.Stopping, answers)
+			if !c.barred && n.lacksWith(from) {
+				_ = retry.Sleep(n.o.Stopping, surveyBackoff) // the two nodes make each other ask again
+			}
 		}
-		if c.barred || n.o.Stopping.Err() != nil { // the check may have been cut short
+		if c.barred || n.lacksWith(from) || n.o.Stopping.Err() != nil { // the check may have been cut short
 			return false
 		}
 	}

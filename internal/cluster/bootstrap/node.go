@@ -120,6 +120,7 @@ type Node struct {
 	start         wholeStart
 	storedEra     atomic.Uint32 // the object store has the notice of this era, or of a later one
 	copies        membership.Copies
+	unreached     atomic.Pointer[[]model.NodeID] // by the last round of fetchCopy
 }
 
 // Register founds or joins a cluster if necessary, and returns once member has registered the node. The network

@@ -17,6 +17,10 @@ import (
 // ErrOnlyVoter means that there is nothing to recover, or that it has been done.
 var ErrOnlyVoter = errors.New("this node is the only voter, and needs no other to start")
 
+// unlessDiverged ends the refusals that trust the other nodes' metadata. A recovery cannot see whether that is of a second history.
+const unlessDiverged = ". But if this node has stopped because the cluster has lost committed metadata, the running nodes lack what it has: " +
+	"to go on from this node, stop those that have gone on without it, and run the command here again"
+
 // Recovery is the plan to make a cluster of the nodes that are left, after most of the voters were lost (ADR 41).
 type Recovery struct {
 	Node model.NodeID
@@ -53,7 +57,7 @@ func PlanRecovery(ctx context.Context, o Options, remains *quorum.Remains, gone 
 	if err := ctx.Err(); err != nil { // or all would count as gone
 		return nil, err
 	}
-	if err := r.check(members, remains.Term); err != nil {
+	if err := r.check(remains); err != nil {
 		return nil, err
 	}
 	incomplete, err := o.Dir.Incomplete()
@@ -64,11 +68,14 @@ func PlanRecovery(ctx context.Context, o Options, remains *quorum.Remains, gone 
 }
 
 // check refuses a recovery that is not needed, or that another node has to do.
-func (r *Recovery) check(members quorum.Members, term uint64) error {
+//
+// A majority of the voters is not enough if none of them has an entry that another node has applied: they elect nobody (lacking.go).
+func (r *Recovery) check(remains *quorum.Remains) error {
+	members, term, applied := remains.Members, remains.Term, remains.Applied
 	newest := Witness{Node: r.Node, last: r.Before.Index, term: term}
-	var up []model.NodeID
+	ends := map[model.NodeID]uint64{} // of the logs of the nodes that can take part
 	if r.Damage == nil {
-		up = append(up, r.Node)
+		ends[r.Node] = r.Before.Index
 	}
 	for _, w := range r.Others {
 		switch {
@@ -76,21 +83,22 @@ func (r *Recovery) check(members quorum.Members, term uint64) error {
 			return w.doubt
 		case w.leads:
 			return fmt.Errorf("node %d leads the metadata quorum, so most of the voters are up and nothing has to be recovered: "+
-				"start this node as usual", w.Node)
+				"start this node as usual"+unlessDiverged, w.Node)
 		case !w.Survives || w.Withdrawn:
 			continue
 		case cmp.Or(cmp.Compare(w.last, newest.last), cmp.Compare(w.term, newest.term)) > 0:
 			newest = w
 		}
-		up = append(up, w.Node)
+		ends[w.Node], applied = w.last, max(applied, w.applied)
 	}
-	switch {
-	case hasMajority(up, members.Voters) && (len(members.Leaving) == 0 || hasMajority(up, members.Leaving)):
+	up := slices.Sorted(maps.Keys(ends))
+	switch electable := slices.ContainsFunc(r.Voters, func(voter model.NodeID) bool { return ends[voter] >= applied }); {
+	case electable && hasMajority(up, members.Voters) && (len(members.Leaving) == 0 || hasMajority(up, members.Leaving)):
 		return fmt.Errorf("the nodes %v are left, which is enough of the voters %v, so nothing has to be recovered: "+
-			"start this node as usual", slices.Sorted(slices.Values(up)), r.Voters)
+			"start this node as usual"+unlessDiverged, up, r.Voters)
 	case newest.Node != r.Node:
 		return fmt.Errorf("node %d has newer metadata (entry %d of term %d, and this node %d of %d): start this node as usual, "+
-			"stop node %[1]d, and run the command there", newest.Node, newest.last, newest.term, r.Before.Index, term)
+			"stop node %[1]d, and run the command there"+unlessDiverged, newest.Node, newest.last, newest.term, r.Before.Index, term)
 	}
 	return nil
 }

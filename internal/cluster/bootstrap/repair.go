@@ -2,6 +2,7 @@ package bootstrap
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -42,7 +43,7 @@ func (n *Node) distrustReplicas(oldCopy bool) error {
 // logged returns Hello.Logged. A node that has never applied a registration of its own makes no claim, because
 // UnsyncedSince proves nothing about it (see mustHaveLogged).
 func (n *Node) logged() uint64 {
-	if !n.ranBefore {
+	if !n.ranBefore && !n.registered.Load() {
 		return 0
 	}
 	return n.quorum.Logged()
@@ -93,6 +94,7 @@ func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 		return nil, ErrRestart
 	}
 	for {
+		var unreached []model.NodeID
 		for _, node := range slices.Sorted(n.Others()) {
 			file, err := membership.FetchCopy(ctx, n.network, node)
 			if err == nil {
@@ -100,8 +102,12 @@ func (n *Node) fetchCopy(ctx context.Context) ([]byte, error) {
 				n.start.copiesEnd.Store(0)
 				return file, nil
 			}
+			if _, answered := errors.AsType[*peer.RemoteError](err); !answered {
+				unreached = append(unreached, node)
+			}
 			n.logger.Debug("a node has not given a copy of the metadata", "asked", node, "error", err)
 		}
+		n.unreached.Store(&unreached)
 		if retry.Sleep(ctx, fetchBackoff) != nil {
 			return nil, ctx.Err()
 		}
@@ -126,8 +132,11 @@ func (n *Node) HandleCopy(ctx context.Context, from model.NodeID, body []byte) (
 
 // logWithdrawn logs why a node with damaged or outdated metadata has no copy yet.
 func (n *Node) logWithdrawn(why error) {
-	advice := "start the other voters, or all nodes if they come from copies; if most of the voters are damaged or gone for good, " +
-		n.o.Syntax.recoverAdvice()
-	n.logger.Warn("Waiting for a copy of the metadata: a majority of the voters is needed, without this node",
-		"reason", why, "nodes", n.withAddresses(slices.Sorted(n.Others())...), "advice", advice)
+	silent := slices.Sorted(n.Others())
+	if unreached := n.unreached.Load(); unreached != nil {
+		silent = *unreached
+	}
+	advice := fmt.Sprintf("start the silent nodes, which may have the newest metadata; one without a vote is awaited for at most %s. "+
+		"If this message stays, and most of the voters are damaged or gone for good, %s", copyWait, n.o.Syntax.recoverAdvice())
+	n.logger.Warn("Waiting for a copy of the metadata from the other nodes", "reason", why, "silent", n.withAddresses(silent...), "advice", advice)
 }

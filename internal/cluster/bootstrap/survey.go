@@ -40,16 +40,40 @@ func (s survey) wholeStart() bool {
 	return true
 }
 
-// newest returns the answer of the node that has applied the latest entry. This node wins a tie. The term counts first, since a node that
-// the others have left behind may have a longer log.
+// newest returns the answer of the node that has applied the latest entry. This node wins a tie.
 func (s survey) newest() peer.Hello {
 	newest := s.answers[s.self]
 	for _, h := range s.answers {
-		if cmp.Or(cmp.Compare(h.AppliedTerm, newest.AppliedTerm), cmp.Compare(h.Applied, newest.Applied)) > 0 {
+		if isNewer(h, newest) {
 			newest = h
 		}
 	}
 	return newest
+}
+
+// isNewer reports whether a has applied a later entry than b. The term counts first, since a node that the others have left behind may
+// have a longer log.
+func isNewer(a, b peer.Hello) bool {
+	return cmp.Or(cmp.Compare(a.AppliedTerm, b.AppliedTerm), cmp.Compare(a.Applied, b.Applied)) > 0
+}
+
+// lackOf returns which voters lack the entry that proof has applied, or nil unless this node is one of them. A voter with metadata that
+// makes no claim about its log may have the entry.
+func (s survey) lackOf(proof peer.Hello) *lack {
+	l := &lack{proof: proof}
+	for _, node := range s.answers[s.self].Voters {
+		h, answered := s.answers[node]
+		if !answered {
+			l.silent = append(l.silent, node)
+		}
+		if len(h.Voters) == 0 || h.Logged > 0 && h.Logged < proof.Applied {
+			l.voters = append(l.voters, node)
+		}
+	}
+	if !slices.Contains(l.voters, s.self) {
+		return nil
+	}
+	return l
 }
 
 // count returns how many of the nodes have answered in one of the states.

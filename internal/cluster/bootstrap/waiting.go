@@ -9,7 +9,7 @@ import (
 
 // LogWaiting logs what the start is waiting for. It is called repeatedly until the node has registered.
 func (n *Node) LogWaiting() {
-	leader, voters := n.quorum.Leader(), n.quorum.Members().Voters
+	leader, voters, lacked := n.quorum.Leader(), n.quorum.Members().Voters, n.blockingLack()
 	switch why := n.quorum.Withdrawn(); {
 	case why != nil:
 		n.logWithdrawn(why)
@@ -22,6 +22,8 @@ func (n *Node) LogWaiting() {
 	case len(voters) == 0:
 		n.logger.Info("Waiting to join the cluster of these nodes",
 			"nodes", n.withAddresses(slices.Sorted(n.Others())...), "advice", n.joinAdvice())
+	case leader == model.NoNode && lacked != nil:
+		n.logLack(lacked)
 	case leader == model.NoNode && n.addressBook().movedAway():
 		n.logger.Info("Waiting for other nodes: this node has a new address and so have its peers, so it dials only those",
 			"voters", voters, "nodes", n.withAddresses(slices.Sorted(n.Others())...),

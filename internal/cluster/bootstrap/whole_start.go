@@ -31,6 +31,9 @@ const (
 type wholeStart struct {
 	// copiesEnd is the last index of the newest copy, once several nodes are known to be on older ones. Otherwise it is 0.
 	copiesEnd atomic.Uint64
+	// proof and lack are written by noteLack, during a turn of contacts.
+	proof peer.Hello
+	lack  atomic.Pointer[lack]
 
 	mu sync.Mutex
 	// electable is since when enough voters have been up for an election, and givable since when survey.mayGiveCopy has held.
@@ -85,6 +88,7 @@ func (n *Node) mayTakePart(ctx context.Context, answers map[model.NodeID]peer.He
 				_ = n.quorum.CompareHistory(ctx, h.Node, h.Applied, h.AppliedTerm)
 			}
 		}
+		n.noteLack(ctx, s)
 		switch newest := s.newest(); {
 		case behind && !s.wholeStart() && !repeated:
 			// The voters may have elected a leader between their answers and that of the running node. The next round shows that.

@@ -37,6 +37,7 @@ type Witness struct {
 	doubt        error // why it can count neither as left nor as gone
 	directory    model.DirectoryID
 	last, term   uint64 // of its metadata log
+	applied      uint64
 	leads        bool
 }
 
@@ -141,7 +142,7 @@ func (w *Witness) question(ctx context.Context, network *peer.Network, theirs *a
 		w.Absence = "it runs with an empty data directory"
 		return nil
 	}
-	w.Withdrawn = len(hello.Voters) == 0
+	w.Withdrawn, w.applied = len(hello.Voters) == 0, hello.Applied
 	w.Survives, w.directory, w.last, w.term, w.leads = true, hello.Directory, status.Commit, status.Term, status.Leader == w.Node
 	for _, r := range slices.Concat(status.Voters, status.Learners) {
 		if r.Node == w.Node && r.LogEnd > 0 {

@@ -2,7 +2,6 @@ package nodetest_test
 
 import (
 	"fmt"
-	"log/slog"
 	"maps"
 	"slices"
 	"strings"
@@ -34,6 +33,7 @@ type filedNodes struct {
 	voters     []int
 	voterRoles string
 	clusterIDs map[int]string // each node's CLUSTER_ID
+	logged     nodeLogs
 }
 
 func withFiledNodes(t *testing.T, name, voterRoles string, voters []int, clusterID string, test func(*filedNodes)) {
@@ -66,30 +66,32 @@ func forFirstNodes(t *testing.T, test func(*filedNodes)) {
 }
 
 func (c *filedNodes) start(ids ...int) {
-	var voters []string
-	for _, id := range c.voters {
-		voters = append(voters, fmt.Sprint(id, "@", c.clusterAddress(id)))
-	}
 	for _, id := range ids {
-		settings := map[string]any{"log.dir": "/data", "controller.quorum.voters": strings.Join(voters, ","),
-			"controller.listener.names": "CONTROLLER", "process.roles": c.voterRoles, "listeners": "CONTROLLER://" + c.clusterAddress(id)}
-		switch clients := "PLAINTEXT://" + inprocess.ClientAddress(id); {
-		case !slices.Contains(c.voters, id):
-			settings["process.roles"], settings["listeners"], settings["raft.addr"] = "broker", clients, c.clusterAddress(id)
-		case c.voterRoles != "controller":
-			settings["listeners"] = clients + ",CONTROLLER://" + c.clusterAddress(id)
-		}
-		configured, err := inprocess.Configure(id, nil, settings)
-		require.NoError(c.t, err)
-		configured.ClusterID = c.clusterIDs[id]
-		c.run(id, configured)
+		c.run(id, c.configure(id))
 	}
 }
 
+func (c *filedNodes) configure(id int) *config.Config {
+	var voters []string
+	for _, voter := range c.voters {
+		voters = append(voters, fmt.Sprint(voter, "@", c.clusterAddress(voter)))
+	}
+	settings := map[string]any{"log.dir": "/data", "controller.quorum.voters": strings.Join(voters, ","),
+		"controller.listener.names": "CONTROLLER", "process.roles": c.voterRoles, "listeners": "CONTROLLER://" + c.clusterAddress(id)}
+	switch clients := "PLAINTEXT://" + inprocess.ClientAddress(id); {
+	case !slices.Contains(c.voters, id):
+		settings["process.roles"], settings["listeners"], settings["raft.addr"] = "broker", clients, c.clusterAddress(id)
+	case c.voterRoles != "controller":
+		settings["listeners"] = clients + ",CONTROLLER://" + c.clusterAddress(id)
+	}
+	configured, err := inprocess.Configure(id, nil, settings)
+	require.NoError(c.t, err)
+	configured.ClusterID = c.clusterIDs[id]
+	return configured
+}
+
 func (c *filedNodes) run(id int, configured *config.Config) {
-	p, err := inprocess.NewProcess(c.network, broker.Options{
-		Config: configured, FS: c.disks[id], Logger: slog.New(slog.NewTextHandler(c.t.Output(), nil)).With("on", id),
-	})
+	p, err := inprocess.NewProcess(c.network, broker.Options{Config: configured, FS: c.disks[id], Logger: c.logger(id)})
 	require.NoError(c.t, err)
 	exit := make(chan error, 1)
 	c.processes[id], c.exits[id] = p, exit

@@ -170,7 +170,7 @@ func (n *Network) logRefusal(conn net.Conn, h Hello, err error) {
 		return
 	}
 	if n.shouldLog(r.Reason) {
-		n.logger.Info("A node was not accepted", "node", h.Node, "remote", conn.RemoteAddr().String(), "reason", r.Reason)
+		n.logger.Warn("A node was not accepted", "node", h.Node, "remote", conn.RemoteAddr().String(), "reason", r.Reason)
 	}
 }
 

@@ -53,19 +53,21 @@ func (l *link) run(ctx context.Context) {
 type linkLog struct {
 	away     bool
 	insecure bool
-	reasons  map[string]string // of the last rejection at each address
+	// rejections are those that were logged. The last one is not enough: a node that keeps checking alternates between two reasons.
+	rejections map[[2]string]bool // by address and reason
 }
 
 // down logs why there is no connection, unless that reason has been logged already.
 func (g *linkLog) down(l *link, err error) {
 	if r, ok := errors.AsType[*Rejection](err); ok {
-		if r.Reason != g.reasons[r.Address] {
+		key := [2]string{r.Address, r.Reason}
+		if !g.rejections[key] {
 			l.n.logger.Warn("A node does not accept this one", "node", l.to, "address", r.Address, "reason", r.Reason)
 		}
-		if g.reasons == nil {
-			g.reasons = make(map[string]string)
+		if g.rejections == nil || len(g.rejections) >= loggedRefusalsMax {
+			g.rejections = make(map[[2]string]bool)
 		}
-		g.reasons[r.Address] = r.Reason
+		g.rejections[key] = true
 		return
 	}
 	switch _, obsolete := errors.AsType[*ObsoleteError](err); {

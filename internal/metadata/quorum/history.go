@@ -21,9 +21,11 @@ const forgottenTermsMax = 1000
 // errDiverged stops a node that has returned too late for such an election. It cannot follow: the cluster may have used the leader
 // epochs and producer ids of the lost entries again, for other records than this node has.
 var errDiverged = errors.New("the cluster has lost committed metadata that this node has, as when another voter was started on a " +
-	"snapshot of its disk while this one was down. Keep this data directory, which may have the last copy of records. " +
-	"If nodes were started from copies, stop all nodes, put those copies back, and start the voters last. " +
-	"Give this node another directory only if no other node says this, and no partition is offline without it")
+	"snapshot of its disk while this one was down. Keep this data directory: it may have the last copy of topics and records " +
+	"that the other nodes have forgotten, and so do not report as missing. To go on from it, stop all nodes that still run, " +
+	"start the other nodes that have stopped with this message, repeat this node's command with `recover`, and start this node. " +
+	"The nodes that still ran then need new directories, and what clients have written to them meanwhile stays only in their old ones. " +
+	"To go on without what only this node has, replace it with a new directory, and keep this one")
 
 // SkipTerms makes the next election skip terms, if this node wins it. The number is random, because the lost history may have begun with
 // the same election.

@@ -27,6 +27,8 @@ type Remains struct {
 	Members Members
 	// Term is the newest term that the node is known to have heard of.
 	Term uint64
+	// Applied is the index of the last entry of Image that the node is known to have applied, or 0.
+	Applied uint64
 	// Damage says why the node cannot start with this metadata, or is nil.
 	Damage error
 }
@@ -100,7 +102,8 @@ func readRemains(fs vfs.FS, dataDir string, node model.NodeID) (*Remains, error)
 	if err != nil {
 		return nil, fmt.Errorf("replay the metadata log: %w", err)
 	}
-	return &Remains{Image: m.Image(), Members: m.Members(), Term: max(r.base.term, state.GetTerm())}, nil
+	applied := min(readApplied(fs, dir).index, r.last())
+	return &Remains{Image: m.Image(), Members: m.Members(), Term: max(r.base.term, state.GetTerm()), Applied: applied}, nil
 }
 
 // salvage is a snapshot with the entries that continue it.
