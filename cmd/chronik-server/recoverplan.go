@@ -21,9 +21,9 @@ func describeRecovery(plan *bootstrap.Recovery, all bool) string {
 	for _, w := range plan.Others {
 		switch {
 		case w.Withdrawn:
-			fmt.Fprintf(&b, "  node %d  is left, and stays as a broker; its metadata is damaged, so its replicas have to catch up\n", w.Node)
+			fmt.Fprintf(&b, "  node %d  is left, and stays without a vote; its metadata is damaged, so its replicas have to catch up\n", w.Node)
 		case w.Survives:
-			fmt.Fprintf(&b, "  node %d  is left, and stays as a broker\n", w.Node)
+			fmt.Fprintf(&b, "  node %d  is left, and stays without a vote\n", w.Node)
 		default:
 			fmt.Fprintf(&b, "  node %d  is GONE, and leaves the cluster (%s)\n", w.Node, w.Absence)
 		}

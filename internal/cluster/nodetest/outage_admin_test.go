@@ -251,7 +251,7 @@ func TestHealthIsJudgedInTimeWhateverHangs(t *testing.T) {
 		cluster := threeVoters(t)
 		cutOff(cluster, 1, true)
 		cutOff(cluster, 2, true)
-		time.Sleep(3 * time.Second)
+		<-time.After(3 * time.Second)
 		return cluster
 	}, nil, health.Unavailable, 0)
 }

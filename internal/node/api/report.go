@@ -2,8 +2,8 @@ package api
 
 import (
 	"iter"
-	"net"
 	"maps"
+	"net"
 	"slices"
 	"strconv"
 	"sync"
