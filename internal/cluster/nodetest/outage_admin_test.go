@@ -251,7 +251,8 @@ func TestHealthIsJudgedInTimeWhateverHangs(t *testing.T) {
 		cluster := threeVoters(t)
 		cutOff(cluster, 1, true)
 		cutOff(cluster, 2, true)
-		<-time.After(3 * time.Second)
+		served := servedBy(t, cluster.Nodes[1], "t")
+		require.Until(t, "the leader has stopped", func() bool { return !served() })
 		return cluster
 	}, nil, health.Unavailable, 0)
 }
