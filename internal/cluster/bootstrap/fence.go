@@ -173,7 +173,7 @@ func (n *Node) askNode(ctx context.Context, node model.NodeID, address string) (
 	switch r, rejected := errors.AsType[*peer.Rejection](err); {
 	case err == nil:
 		n.learnAddress(h)
-		n.giveWay(n.identity(), h)
+		_ = n.giveWay(n.identity(), h) // the check is over, so there is nothing to reject
 	case rejected && !n.StopIfLeftOut(node, r) && isOutdated(r) && !n.registered.Load():
 		n.Rejected(node, r)
 	}

@@ -46,7 +46,7 @@ func (n *node) sync() {
 	for n.hasDiskWork() {
 		if len(n.diskWork) == 0 {
 			n.log.synced = n.log.EndOffset()
-			n.print(everything, "has fsynced its log, to end %d", n.log.synced)
+			n.say(everything, "has fsynced its log, to end %d", n.log.synced)
 			n.replica.Synced(n.log.synced, n.c.now)
 			n.afterEvent(nil)
 			continue
@@ -55,7 +55,7 @@ func (n *node) sync() {
 		n.diskWork = n.diskWork[1:]
 		if e.Kind == replica.SaveNormal {
 			n.normal = e.Epoch
-			n.print(everything, "is normal in epoch %d", e.Epoch)
+			n.say(everything, "is normal in epoch %d", e.Epoch)
 			n.replica.NormalSaved(e.Epoch, n.c.now)
 		} else {
 			n.truncate(e)
@@ -68,9 +68,9 @@ func (n *node) truncate(e replica.Effect) {
 	switch end := n.log.EndOffset(); {
 	case e.Offset >= end:
 	case e.Keep == replica.Discard:
-		n.print(outcomes, "truncates %s", describeOffsets(e.Offset, end))
+		n.say(outcomes, "truncates %s", describeOffsets(e.Offset, end))
 	default:
-		n.print(outcomes, "truncates %s, and keeps a copy for the operator", describeOffsets(e.Offset, end))
+		n.say(outcomes, "truncates %s, and keeps a copy for the operator", describeOffsets(e.Offset, end))
 	}
 	n.log.truncate(e.Offset)
 	n.replica.Truncated(n.c.now)

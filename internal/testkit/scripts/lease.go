@@ -155,7 +155,7 @@ func (n *node) releaseAnswer() {
 		}
 	}
 	if until := n.promises.HeldUntil(n.leadership(a.LeaderEpoch), n.image); until.After(c.now) {
-		n.print(routineIf(until.Equal(n.heldUntil)), "holds its answer back, until %s at the latest", until.Sub(c.began))
+		n.say(routineIf(until.Equal(n.heldUntil)), "holds its answer back, until %s at the latest", until.Sub(c.began))
 		n.heldUntil = until
 		return
 	}
@@ -212,7 +212,7 @@ func (n *node) notePermission() {
 	was := n.permission
 	n.permission, n.permittedUntil = n.currentPermission()
 	if n.permission != was {
-		n.print(outcomes, "%s", n.permission)
+		n.say(outcomes, "%s", n.permission)
 	}
 	for _, other := range n.c.nodes {
 		if other == n || !n.serves() || !other.serves() {

@@ -69,10 +69,10 @@ func (n *node) start() {
 func (n *node) end(crash bool) {
 	if !crash {
 		n.log.synced = n.log.EndOffset()
-		n.print(outcomes, "has stopped")
+		n.say(outcomes, "has stopped")
 	}
 	if n.log.synced < n.log.EndOffset() {
-		n.print(outcomes, "loses %s, for want of an fsync", describeOffsets(n.log.synced, n.log.EndOffset()))
+		n.say(outcomes, "loses %s, for want of an fsync", describeOffsets(n.log.synced, n.log.EndOffset()))
 	}
 	n.log.truncate(n.log.synced)
 	n.refuseWaiting()
@@ -137,7 +137,7 @@ func (n *node) apply(image *meta.Image) {
 	view, elections := replica.ViewOf(&topic.Partitions[0], image.Brokers, minInsync), topic.UncleanIn(0)
 	view.Decisions = replica.Decisions{Unclean: elections.Unclean, Doubtful: elections.Doubtful}
 	if view.LeaderEpoch != n.replica.View().LeaderEpoch {
-		n.print(everything, "learns of epoch %d", view.LeaderEpoch)
+		n.say(everything, "learns of epoch %d", view.LeaderEpoch)
 		n.refuseWaiting()
 	}
 	n.replica.Apply(view, n.c.now)
@@ -205,7 +205,7 @@ func (n *node) perform(e replica.Effect, incoming []model.LeaderEpoch) {
 	switch e.Kind {
 	case replica.StartEpoch:
 		n.log.epochs.Begin(e.Epoch, n.log.EndOffset())
-		n.print(outcomes, "leads epoch %d, from offset %d", e.Epoch, n.log.EndOffset())
+		n.say(outcomes, "leads epoch %d, from offset %d", e.Epoch, n.log.EndOffset())
 		n.checkAcknowledged()
 	case replica.SaveNormal, replica.Truncate, replica.StartOver:
 		n.diskWork = append(n.diskWork, e)
@@ -215,9 +215,9 @@ func (n *node) perform(e replica.Effect, incoming []model.LeaderEpoch) {
 		n.sendToReplica(c.node(e.Node), e.Message, nil)
 	case replica.Committed:
 		if _, leads := n.replica.Leads(); leads {
-			n.print(outcomes, "commits: high watermark %d", e.Offset)
+			n.say(outcomes, "commits: high watermark %d", e.Offset)
 		} else {
-			n.print(everything, "learns of the high watermark %d", e.Offset)
+			n.say(everything, "learns of the high watermark %d", e.Offset)
 		}
 	case replica.Propose:
 		change := *e.Change
@@ -233,7 +233,7 @@ func (n *node) perform(e replica.Effect, incoming []model.LeaderEpoch) {
 func (n *node) append(records []model.LeaderEpoch, level detail) {
 	from := n.log.EndOffset()
 	n.log.append(records)
-	n.print(level, "appends %s", describeOffsets(from, n.log.EndOffset()))
+	n.say(level, "appends %s", describeOffsets(from, n.log.EndOffset()))
 	n.replica.Appended(n.c.now)
 }
 
@@ -247,7 +247,7 @@ func (n *node) sendToReplica(to *node, m replica.Message, records []model.Leader
 			return
 		}
 		if epoch := to.replica.View().LeaderEpoch; m.Epoch < epoch {
-			to.print(everything, "is in epoch %d, and gets a message of epoch %d", epoch, m.Epoch)
+			to.say(everything, "is in epoch %d, and gets a message of epoch %d", epoch, m.Epoch)
 		}
 		to.replica.Receive(n.id, m, n.c.now)
 		to.afterEvent(records)

@@ -46,8 +46,8 @@ var ruleNames = [...]string{
 	13: "elect the former leader again, so that its successor can catch up",
 }
 
-// print adds a line of output, after the time if that has moved.
-func (c *cluster) print(level detail, subject, text string) {
+// say adds a line of output, after the time if that has moved.
+func (c *cluster) say(level detail, subject, text string) {
 	if level > c.shown {
 		return
 	}
@@ -58,16 +58,16 @@ func (c *cluster) print(level detail, subject, text string) {
 	c.output = append(c.output, fmt.Sprintf("%-16s %s", subject, text))
 }
 
-func (n *node) print(level detail, format string, args ...any) {
-	n.c.print(level, nameOf(n.id), fmt.Sprintf(format, args...))
+func (n *node) say(level detail, format string, args ...any) {
+	n.c.say(level, nameOf(n.id), fmt.Sprintf(format, args...))
 }
 
 func (n *node) printToProducer(text string) {
-	n.c.print(outcomes, fmt.Sprintf("%d -> producer", n.id), text)
+	n.c.say(outcomes, fmt.Sprintf("%d -> producer", n.id), text)
 }
 
 func (c *cluster) printMessage(level detail, from, to model.NodeID, text string) {
-	c.print(level, strings.ReplaceAll(nameOf(from)+" -> "+nameOf(to), "node ", ""), text)
+	c.say(level, strings.ReplaceAll(nameOf(from)+" -> "+nameOf(to), "node ", ""), text)
 }
 
 // printRuling prints the rules that have decided, unless they are the same as before and still name no winner.
@@ -85,7 +85,7 @@ func (c *cluster) printRuling(r controller.Ruling, commands []controller.Command
 		case rule >= len(ruleNames):
 			c.fail("rule %d has no name in ruleNames", rule)
 		case rule > 0:
-			c.print(outcomes, nameOf(controllerID), fmt.Sprintf("rule %d: %s", rule, ruleNames[rule]))
+			c.say(outcomes, nameOf(controllerID), fmt.Sprintf("rule %d: %s", rule, ruleNames[rule]))
 		}
 	}
 }
@@ -95,24 +95,24 @@ func (c *cluster) printChanges(old, next *meta.Image) {
 	for _, n := range c.nodes {
 		switch was, is := old.Brokers.ByID(n.id), next.Brokers.ByID(n.id); {
 		case was.Epoch != is.Epoch:
-			c.print(outcomes, "metadata", nameOf(n.id)+" has registered anew")
+			c.say(outcomes, "metadata", nameOf(n.id)+" has registered anew")
 		case was.Fenced && !is.Fenced:
-			c.print(outcomes, "metadata", nameOf(n.id)+" is unfenced")
+			c.say(outcomes, "metadata", nameOf(n.id)+" is unfenced")
 		case !was.Fenced && is.Fenced:
-			c.print(outcomes, "metadata", nameOf(n.id)+" is fenced")
+			c.say(outcomes, "metadata", nameOf(n.id)+" is fenced")
 		case !was.Leaving && is.Leaving:
-			c.print(outcomes, "metadata", nameOf(n.id)+" is leaving")
+			c.say(outcomes, "metadata", nameOf(n.id)+" is leaving")
 		}
 	}
 	if is := describePartition(next); is != describePartition(old) {
-		c.print(outcomes, "metadata", is)
+		c.say(outcomes, "metadata", is)
 	}
 }
 
 func (c *cluster) printState() {
-	c.print(outcomes, "metadata", describePartition(c.image))
+	c.say(outcomes, "metadata", describePartition(c.image))
 	for _, n := range c.nodes {
-		n.print(outcomes, "%s", n.describe())
+		n.say(outcomes, "%s", n.describe())
 	}
 }
 
@@ -148,10 +148,9 @@ func describePartition(image *meta.Image) string {
 		leader = fmt.Sprintf("leader %d", p.Leader)
 	}
 	text := fmt.Sprintf("epoch %d, %s, ISR %v", p.LeaderEpoch, leader, p.ISR)
-	switch elections := t.UncleanIn(0); p.LeaderEpoch {
-	case elections.Unclean:
+	if elections := t.UncleanIn(0); p.LeaderEpoch == elections.Unclean {
 		text += ", after an unclean election"
-	case elections.Doubtful:
+	} else if p.LeaderEpoch == elections.Doubtful {
 		text += ", after a doubtful election"
 	}
 	return text

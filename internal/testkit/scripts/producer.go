@@ -18,13 +18,13 @@ func (n *node) produce(count int, acksAll bool) {
 	epoch, leads := n.replica.Leads()
 	switch view := n.replica.View(); {
 	case !leads:
-		n.print(outcomes, "refuses the batch: it does not lead")
+		n.say(outcomes, "refuses the batch: it does not lead")
 		return
 	case !n.serves():
-		n.print(outcomes, "refuses the batch: it may have a successor")
+		n.say(outcomes, "refuses the batch: it may have a successor")
 		return
 	case acksAll && len(view.ISR()) < view.MinInsync:
-		n.print(outcomes, "refuses the batch: too few replicas are in sync")
+		n.say(outcomes, "refuses the batch: too few replicas are in sync")
 		return
 	}
 	b := batch{from: n.log.EndOffset(), end: n.log.EndOffset() + model.Offset(count), epoch: epoch, acksAll: acksAll}
@@ -70,7 +70,7 @@ func (n *node) checkAcknowledged() {
 		if b.epoch > view.LeaderEpoch || b.end <= n.log.EndOffset() && n.log.records[b.end-1] == b.epoch {
 			return false
 		}
-		n.print(outcomes, "LACKS the acknowledged %s", b)
+		n.say(outcomes, "LACKS the acknowledged %s", b)
 		if b.acksAll && view.Decisions.Unclean < b.epoch {
 			n.c.fail("a clean election has lost %s", b)
 		}
