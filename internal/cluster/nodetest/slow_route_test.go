@@ -28,7 +28,8 @@ func TestADistantControllerFencesNobody(t *testing.T) {
 				}
 				cluster.SetDelay(node, 0)
 			}
-			if log.Count("Node is down") > 0 || log.Count("state=Leader") > elected {
+			raftMayElect := 2*delay > 700*time.Millisecond // a round trip outlasts its election timeout
+			if log.Count("Node is down") > 0 || log.Count("state=Leader") > elected && !raftMayElect {
 				t.Error(log.String())
 			}
 		})
