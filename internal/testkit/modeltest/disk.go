@@ -52,6 +52,7 @@ type plannedFailure struct {
 	left   atomic.Int64 // changes until the error
 	power  bool         // the machine loses power once the process has stopped
 	seed   uint64
+	hit    vfs.Op // the operation that has failed
 }
 
 // failJournal plans an I/O error of a node's journal.
@@ -69,7 +70,8 @@ func (w *world) failSyncs(a arguments) bool {
 	w.heal()
 	for _, n := range w.members() {
 		plan := &plannedFailure{counts: func(op vfs.Op) bool {
-			return (op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncData) && (a["segments"] == 0 || filepath.Ext(op.Name) == ".log")
+			chosen := a["segments"] == 0 && filepath.Base(op.Name) != ".disk-probe" || filepath.Ext(op.Name) == ".log" // the probe has no data
+			return (op.Kind == vfs.OpSync || op.Kind == vfs.OpSyncData) && chosen
 		}}
 		plan.left.Store(int64(a["syncs"]))
 		n.process.failing.Store(plan)
@@ -94,6 +96,7 @@ func (p *process) injectFailure(op vfs.Op) error {
 	if left := plan.left.Add(-1); left != 0 {
 		return nil
 	}
+	plan.hit = op
 	p.failed.Store(plan)
 	switch {
 	case op.Kind == vfs.OpWrite:
@@ -113,7 +116,7 @@ func (w *world) awaitStopAfterFailure(n *node) {
 	select {
 	case <-n.process.Ended():
 	case <-time.After(healthyTimeout):
-		w.fail(kindNode, "node %d goes on although its disk has failed", n.id)
+		w.fail(kindNode, "node %d goes on although its disk has failed in %+v", n.id, n.process.failed.Load().hit)
 	}
 }
 
